@@ -16,7 +16,7 @@
 #![allow(clippy::unwrap_used, clippy::expect_used, clippy::panic, reason = "a benchmark stops at the first surprise")]
 
 use quorate::Node;
-use quorate_bench::target::{Connection, Embedded, Target as _};
+use quorate_bench::target::{Connection, EmbeddedTarget, Target as _};
 use quorate_sort::IndirectSort;
 use std::sync::Arc;
 use std::sync::atomic::{AtomicBool, AtomicU64, Ordering};
@@ -24,8 +24,8 @@ use std::time::Duration;
 use tokio::time::Instant;
 
 const ROUNDS: usize = 3;
-const TAKES: Duration = Duration::from_secs(3);
-const TURN: Duration = Duration::from_millis(100);
+const CASE_DURATION: Duration = Duration::from_secs(3);
+const TURN_DURATION: Duration = Duration::from_millis(100);
 const TURNS: usize = 90;
 
 #[tokio::main]
@@ -75,7 +75,7 @@ async fn prepare(node: &Node) {
 }
 
 async fn connect(node: &Node) -> Box<dyn Connection> {
-    Embedded::new(std::slice::from_ref(node), "a node").connect(0).await.expect("a session")
+    EmbeddedTarget::new(std::slice::from_ref(node), "a node").connect(0).await.expect("a session")
 }
 
 /// The node on which transactions begin, and the leaders that they find: the ranges of the accounts `here` + 1 to 1000
@@ -119,7 +119,7 @@ fn median(mut values: Vec<f64>) -> f64 {
 /// Measures a statement for one turn, and adds its latencies in milliseconds to `each`.
 async fn latencies(connection: &mut dyn Connection, each: &mut Vec<f64>, sql: impl Fn(usize) -> String) {
     let began = Instant::now();
-    while began.elapsed() < TURN {
+    while began.elapsed() < TURN_DURATION {
         let at = Instant::now();
         connection.query(&sql(each.len())).await.expect("it commits");
         each.push(at.elapsed().as_secs_f64() * 1e3);
@@ -185,9 +185,9 @@ async fn rate(node: &Node, callers: usize, in_transaction: bool) -> f64 {
             }
         });
     }
-    tokio::time::sleep(TAKES / 3).await;
+    tokio::time::sleep(CASE_DURATION / 3).await;
     let (began, before) = (Instant::now(), done.load(Ordering::Relaxed));
-    tokio::time::sleep(TAKES).await;
+    tokio::time::sleep(CASE_DURATION).await;
     let rate = (done.load(Ordering::Relaxed) - before) as f64 / began.elapsed().as_secs_f64();
     stop.store(true, Ordering::Relaxed);
     while tasks.join_next().await.is_some() {}
@@ -227,9 +227,9 @@ async fn increments(node: &Node, (clients, readers, rows): (usize, usize, &str))
             }
         });
     }
-    tokio::time::sleep(TAKES / 3).await;
+    tokio::time::sleep(CASE_DURATION / 3).await;
     let (began, before) = (Instant::now(), done.load(Ordering::Relaxed));
-    tokio::time::sleep(TAKES).await;
+    tokio::time::sleep(CASE_DURATION).await;
     let rate = (done.load(Ordering::Relaxed) - before) as f64 / began.elapsed().as_secs_f64();
     stop.store(true, Ordering::Relaxed);
     while let Some(ended) = tasks.join_next().await {

@@ -4,7 +4,7 @@
 
 use bytes::Bytes;
 use criterion::{BatchSize, Criterion, Throughput, criterion_group, criterion_main};
-use quorate_net::frame::{Decoder, FrameBatch, FrameHeader};
+use quorate_net::frame::{FrameBatch, FrameDecoder, FrameHeader};
 use quorate_storage::engine::{EngineSettings, LsmEngine, MemoryEngine};
 use quorate_storage::log::{DiskLog, GroupAppend, LogBatch, LogSettings};
 use quorate_storage::{Engine, Keyspace, LogStore, Op, RangeId, Span};
@@ -91,7 +91,7 @@ fn frames(c: &mut Criterion) {
         b.iter(|| {
             let mut batch = FrameBatch::default();
             batch.push(&header, Bytes::from_static(&[7; 256]));
-            let mut decoder = Decoder::new(1 << 20);
+            let mut decoder = FrameDecoder::new(1 << 20);
             batch.take().into_iter().for_each(|piece| decoder.push(piece));
             black_box(decoder.next_frame())
         });

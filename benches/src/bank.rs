@@ -50,7 +50,7 @@ async fn balance(connection: &mut dyn Connection, account: i64) -> Result<i64, T
 
 /// The result of a check.
 #[derive(Debug, Clone, PartialEq, Eq)]
-pub struct Audit {
+pub struct AuditResult {
     /// Sum of all balances.
     pub total: i64,
     /// Accounts whose balance differs from what the transfers say, given the opening balance.
@@ -60,7 +60,7 @@ pub struct Audit {
 }
 
 /// Reads sums and transfers at one snapshot.
-pub async fn audit(target: &dyn Target, opening: i64) -> Result<Audit, TargetError> {
+pub async fn audit(target: &dyn Target, opening: i64) -> Result<AuditResult, TargetError> {
     let mut connection = target.connect(0).await?;
     connection.batch("BEGIN ISOLATION LEVEL REPEATABLE READ").await?;
     let total = connection.query("SELECT sum(balance) FROM account").await?;
@@ -75,7 +75,7 @@ pub async fn audit(target: &dyn Target, opening: i64) -> Result<Audit, TargetErr
     let transfers = connection.query("SELECT id FROM transfer ORDER BY id").await?;
     connection.batch("COMMIT").await?;
     let first = |rows: &[Vec<Cell>]| rows.first().map_or(0, |row| row[0].int());
-    Ok(Audit {
+    Ok(AuditResult {
         total: first(&total),
         wrong: first(&wrong),
         transfers: transfers.iter().map(|row| row[0].int()).collect(),

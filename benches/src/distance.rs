@@ -1,6 +1,6 @@
 //! Typical statements, timed through a gateway that leads nothing, in round trips between nodes.
 //!
-//! The caller provides three nodes that are equally far apart, and places the leaders for each [`Layout`]. The same cases run over
+//! The caller provides three nodes that are equally far apart, and places the leaders for each [`LeaderLayout`]. The same cases run over
 //! real sockets and in the simulator, where their counts are tests.
 
 use crate::target::{Connection, TargetError};
@@ -8,15 +8,15 @@ use std::time::Duration;
 use tokio::time::{Instant, sleep};
 
 const SCHEMA: &str = include_str!("distance.sql");
-/// The tables that get a range each in [`Layout::Spread`].
+/// The tables that get a range each in [`LeaderLayout::Spread`].
 const TABLES: [&str; 10] =
     ["plain", "other", "warehouse", "district", "customer", "item", "stock", "orders", "new_order", "order_line"];
-/// Long enough for the node to renew the promises that stale reads need.
-const SETTLING: Duration = Duration::from_millis(1200);
+/// Long enough for the node to renew the closed timestamps that stale reads need.
+const SETTLE_TIME: Duration = Duration::from_millis(1200);
 
 /// Where the data of a case is led.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
-pub enum Layout {
+pub enum LeaderLayout {
     /// In one range, on the oracle's node.
     Together,
     /// In a range for each table, on the oracle's node, except that a third node leads `other` and `item`.
@@ -25,9 +25,9 @@ pub enum Layout {
 
 /// A sequence of statements.
 #[derive(Clone, Copy, Debug)]
-pub struct Case {
+pub struct DistanceCase {
     pub name: &'static str,
-    pub layout: Layout,
+    pub layout: LeaderLayout,
     /// The most round trips that it should take.
     pub aim: u32,
     runs: u32,
@@ -37,40 +37,48 @@ pub struct Case {
     around: [&'static str; 2],
 }
 
-impl Case {
-    const fn new(name: &'static str, aim: u32, statements: fn(u32) -> Vec<String>) -> Case {
-        Case { name, layout: Layout::Together, aim, runs: 5, statements, around: ["", ""] }
+impl DistanceCase {
+    const fn new(name: &'static str, aim: u32, statements: fn(u32) -> Vec<String>) -> DistanceCase {
+        DistanceCase { name, layout: LeaderLayout::Together, aim, runs: 5, statements, around: ["", ""] }
     }
 }
 
-/// All cases, those of [`Layout::Together`] first.
-pub const CASES: &[Case] = &[
-    Case::new("point read", 1, |n| vec![read(n)]),
-    Case {
+/// All cases, those of [`LeaderLayout::Together`] first.
+pub const CASES: &[DistanceCase] = &[
+    DistanceCase::new("point read", 1, |n| vec![read(n)]),
+    DistanceCase {
         around: ["SET max_staleness = '5s'", "RESET max_staleness"],
-        ..Case::new("read that may be stale", 0, |n| vec![read(n)])
+        ..DistanceCase::new("read that may be stale", 0, |n| vec![read(n)])
     },
-    Case::new("INSERT", 3, |n| vec![format!("INSERT INTO plain VALUES ({}, 0)", 10_000 + n)]),
-    Case::new("INSERT with three foreign keys", 3, |n| {
+    DistanceCase::new("INSERT", 3, |n| vec![format!("INSERT INTO plain VALUES ({}, 0)", 10_000 + n)]),
+    DistanceCase::new("INSERT with three foreign keys", 3, |n| {
         vec![format!("INSERT INTO web (u, p, p2, p3) VALUES ({n}, {k}, {k}, {k}) RETURNING id", k = key(n))]
     }),
-    Case::new("UPDATE", 3, |n| vec![add("plain", n, 1)]),
-    Case::new("lock, update, commit", 3, |n| block("", [format!("{} FOR UPDATE", read(n)), add("plain", n, 1)])),
-    Case::new("ten reads at READ COMMITTED", 11, |n| block("ISOLATION LEVEL READ COMMITTED", (n..n + 10).map(read))),
-    Case::new("ten reads in one snapshot", 1, |n| block("READ ONLY", (n..n + 10).map(read))),
-    Case::new("new order of ten lines", 15, new_order),
-    Case {
+    DistanceCase::new("UPDATE", 3, |n| vec![add("plain", n, 1)]),
+    DistanceCase::new("lock, update, commit", 3, |n| {
+        block("", [format!("{} FOR UPDATE", read(n)), add("plain", n, 1)])
+    }),
+    DistanceCase::new("ten reads at READ COMMITTED", 11, |n| {
+        block("ISOLATION LEVEL READ COMMITTED", (n..n + 10).map(read))
+    }),
+    DistanceCase::new("ten reads in one snapshot", 1, |n| block("READ ONLY", (n..n + 10).map(read))),
+    DistanceCase::new("new order of ten lines", 15, new_order),
+    DistanceCase {
         around: ["SET postpone_locks = on", "RESET postpone_locks"],
-        ..Case::new("new order with postponed locks", 4, new_order)
+        ..DistanceCase::new("new order with postponed locks", 4, new_order)
     },
-    Case::new("new order as one CALL", 3, |n| vec![format!("CALL place_order({n}, {})", key(n))]),
-    Case::new("CREATE TABLE", 7, |n| vec![format!("CREATE TABLE t{n} (k int PRIMARY KEY, v text)")]),
-    Case { runs: 0, ..Case::new("100 tables in one transaction", 650, migration) },
-    Case {
-        layout: Layout::Spread,
-        ..Case::new("transfer between two leaders", 6, |n| block("", [add("other", n, -1), add("plain", n, 1)]))
+    DistanceCase::new("new order as one CALL", 3, |n| vec![format!("CALL place_order({n}, {})", key(n))]),
+    DistanceCase::new("CREATE TABLE", 7, |n| vec![format!("CREATE TABLE t{n} (k int PRIMARY KEY, v text)")]),
+    DistanceCase { runs: 0, ..DistanceCase::new("100 tables in one transaction", 650, migration) },
+    DistanceCase {
+        layout: LeaderLayout::Spread,
+        ..DistanceCase::new("transfer between two leaders", 6, |n| block("", [add("other", n, -1), add("plain", n, 1)]))
     },
-    Case { layout: Layout::Spread, runs: 2, ..Case::new("new order, a range for each table", 22, new_order) },
+    DistanceCase {
+        layout: LeaderLayout::Spread,
+        runs: 2,
+        ..DistanceCase::new("new order, a range for each table", 22, new_order)
+    },
 ];
 
 fn key(number: u32) -> u32 {
@@ -130,7 +138,7 @@ pub async fn load(connection: &mut dyn Connection) -> Result<(), TargetError> {
     connection.batch(SCHEMA).await
 }
 
-/// Splits the tables for [`Layout::Spread`], and returns the ranges that the third node has to lead.
+/// Splits the tables for [`LeaderLayout::Spread`], and returns the ranges that the third node has to lead.
 ///
 /// # Errors
 /// Those of the target.
@@ -142,7 +150,7 @@ pub async fn spread(connection: &mut dyn Connection) -> Result<Vec<u64>, TargetE
     Ok(ranges.iter().map(|row| row[0].int().cast_unsigned()).collect())
 }
 
-impl Case {
+impl DistanceCase {
     /// The time of the fastest run. A first one warms the caches and does not count, unless it is the only one. `numbers` must not
     /// repeat itself over all cases.
     ///
@@ -162,7 +170,7 @@ impl Case {
             if run > 0 || self.runs == 0 {
                 fastest = fastest.min(began.elapsed());
             } else if !before.is_empty() {
-                sleep(SETTLING).await;
+                sleep(SETTLE_TIME).await;
             }
         }
         if !after.is_empty() {

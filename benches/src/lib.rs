@@ -2,8 +2,8 @@
 //! of a cluster.
 //!
 //! ```text
-//!   tpcc ──► target ──► Embedded (quorate::Database in this process)
-//!    │          └─────► Postgres (any PostgreSQL URL: Quorate, PostgreSQL, ...)
+//!   tpcc ──► target ──► EmbeddedTarget (quorate::Database in this process)
+//!    │          └─────► PostgresTarget (any PostgreSQL URL: Quorate, PostgreSQL, ...)
 //!    └─► report (text and JSON, percentiles from HDR histograms)
 //! ```
 //!

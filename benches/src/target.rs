@@ -7,8 +7,8 @@ use std::sync::Arc;
 mod embedded;
 mod postgres;
 mod value;
-pub use embedded::Embedded;
-pub use postgres::{Dial, Dialled, Postgres, Protocol, Secured, Stream};
+pub use embedded::EmbeddedTarget;
+pub use postgres::{ByteStream, DialedConnection, PostgresTarget, QueryProtocol, TargetDialer, TlsTarget};
 pub use value::{Cell, Decimal, Param, Row};
 
 /// A statement of a workload, with `$1`-style parameters. Prepared once per connection where the protocol can.

@@ -23,7 +23,7 @@ use bincode::error::{DecodeError, EncodeError};
 use bincode::{Decode, Encode};
 use bytes::{BufMut, BytesMut};
 
-const MOST_RESERVED: usize = 1 << 30;
+const MAX_RESERVED: usize = 1 << 30;
 
 /// The reason why bytes cannot be decoded. They are damaged, or their sender speaks another version; retrying does not
 /// help.
@@ -72,11 +72,11 @@ pub fn decode<T: Decode<()>>(bytes: &[u8], limit: usize) -> Result<T, CodecError
         0x401..=0x4000 => 1 << 20,
         0x4001..=0x4_0000 => 16 << 20,
         0x4_0001..=0x40_0000 => 256 << 20,
-        _ => MOST_RESERVED,
+        _ => MAX_RESERVED,
     };
     // The limit is part of the decoder's type. One limit, partly used up in advance, compiles each message's decoder only once.
-    let mut decoder = DecoderImpl::new(Unread(bytes), legacy().with_limit::<MOST_RESERVED>(), ());
-    decoder.claim_bytes_read(MOST_RESERVED - allowed)?;
+    let mut decoder = DecoderImpl::new(Unread(bytes), legacy().with_limit::<MAX_RESERVED>(), ());
+    decoder.claim_bytes_read(MAX_RESERVED - allowed)?;
     let value = T::decode(&mut decoder)?;
     match decoder.reader().0.len() {
         0 => Ok(value),

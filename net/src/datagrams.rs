@@ -11,12 +11,12 @@ use std::task::{Context, Poll, ready};
 
 /// The datagrams of a socket since it was opened.
 #[derive(Debug, Default)]
-pub struct Datagrams {
+pub struct DatagramCounts {
     sent: AtomicU64,
     received: AtomicU64,
 }
 
-impl Datagrams {
+impl DatagramCounts {
     /// The number that the system has taken for sending.
     #[must_use]
     pub fn sent(&self) -> u64 {
@@ -34,7 +34,7 @@ impl Datagrams {
 #[derive(Debug)]
 pub(crate) struct CountedSocket {
     pub(crate) socket: Arc<dyn AsyncUdpSocket>,
-    pub(crate) datagrams: Arc<Datagrams>,
+    pub(crate) datagrams: Arc<DatagramCounts>,
 }
 
 impl AsyncUdpSocket for CountedSocket {

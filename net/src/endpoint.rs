@@ -17,7 +17,7 @@ use quinn::{
 use socket2::{Domain, Protocol, Socket, Type};
 use tokio_util::task::TaskTracker;
 
-use crate::datagrams::{CountedSocket, Datagrams};
+use crate::datagrams::{CountedSocket, DatagramCounts};
 use crate::identity::Identity;
 use crate::runtime::Runtime;
 
@@ -25,11 +25,11 @@ const KEEP_ALIVE: Duration = Duration::from_secs(1);
 /// The idle time-out, six keep-alives long: a shorter one breaks connections when a machine is merely overloaded.
 const IDLE_MS: u32 = 6_000;
 const STREAM_WINDOW: u32 = 8 << 20;
-/// More than the lanes, two images and the large frames can take together: QUIC gives this credit out regardless of priority, so
+/// More than the lanes, two snapshots and the large frames can take together: QUIC gives this credit out regardless of priority, so
 /// control messages would wait if the others could use it up.
 const CONNECTION_WINDOW: u32 = 96 << 20;
 /// Maximum streams per connection: two lanes, and the rest for concurrent bulk transfers.
-const STREAMS: u32 = 66;
+const MAX_STREAMS: u32 = 66;
 /// Maximum one-way streams per connection: two lanes and the large frames in flight, with room for ended ones whose credit has not
 /// come back yet.
 const ONE_WAY_STREAMS: u32 = 64;
@@ -49,7 +49,7 @@ pub(crate) fn transport_config() -> TransportConfig {
     config
         .keep_alive_interval(Some(KEEP_ALIVE))
         .max_idle_timeout(Some(VarInt::from_u32(IDLE_MS).into()))
-        .max_concurrent_bidi_streams(VarInt::from_u32(STREAMS))
+        .max_concurrent_bidi_streams(VarInt::from_u32(MAX_STREAMS))
         .max_concurrent_uni_streams(VarInt::from_u32(ONE_WAY_STREAMS))
         .datagram_receive_buffer_size(None)
         .stream_receive_window(VarInt::from_u32(STREAM_WINDOW))
@@ -136,7 +136,7 @@ pub(crate) fn is_certificate_error(error: &ConnectionError) -> bool {
 pub(crate) struct CountedRuntime {
     pub(crate) runtime: Runtime,
     pub(crate) tasks: TaskTracker,
-    pub(crate) datagrams: Arc<Datagrams>,
+    pub(crate) datagrams: Arc<DatagramCounts>,
 }
 
 impl quinn::Runtime for CountedRuntime {

@@ -9,7 +9,7 @@
 //!  19   -  payload       opaque
 //! ```
 //!
-//! [`FrameBatch`] collects frames to be written at once; [`Decoder`] takes the pieces in which a stream arrives. A frame that lies
+//! [`FrameBatch`] collects frames to be written at once; [`FrameDecoder`] takes the pieces in which a stream arrives. A frame that lies
 //! within one piece is a slice of it; otherwise its pieces are copied together.
 //!
 //! Invariant: the length is checked before anything is reserved, and memory then grows only as bytes arrive.
@@ -137,7 +137,7 @@ impl FrameBatch {
 
 /// Cuts a stream of bytes, given in pieces, into frames.
 #[derive(Debug)]
-pub struct Decoder {
+pub struct FrameDecoder {
     limit: usize,
     /// The beginning of a frame that the pieces so far did not complete.
     partial: BytesMut,
@@ -145,7 +145,7 @@ pub struct Decoder {
     piece: Bytes,
 }
 
-impl Decoder {
+impl FrameDecoder {
     /// A decoder that refuses frames longer than `limit` bytes.
     #[must_use]
     pub fn new(limit: usize) -> Self {
@@ -231,7 +231,7 @@ mod tests {
     }
 
     fn decode_in_pieces(bytes: &[u8], piece: usize) -> Vec<Frame> {
-        let mut decoder = Decoder::new(MAX_FRAME);
+        let mut decoder = FrameDecoder::new(MAX_FRAME);
         let mut frames = Vec::new();
         for piece in bytes.chunks(piece) {
             decoder.push(Bytes::copy_from_slice(piece));
@@ -261,10 +261,10 @@ mod tests {
 
     #[test]
     fn lengths_are_checked_before_the_payload_arrives() {
-        let mut decoder = Decoder::new(100);
+        let mut decoder = FrameDecoder::new(100);
         decoder.push(Bytes::from_static(&[101, 0, 0, 0]));
         assert!(matches!(decoder.next_frame(), Err(FrameError::TooLarge { length: 101, limit: 100 })));
-        let mut decoder = Decoder::new(100);
+        let mut decoder = FrameDecoder::new(100);
         decoder.push(Bytes::from_static(&[14, 0]));
         assert!(decoder.next_frame().unwrap().is_none());
         decoder.push(Bytes::from_static(&[0, 0]));
@@ -279,7 +279,7 @@ mod tests {
 
         #[test]
         fn arbitrary_bytes_never_panic(pieces in proptest::collection::vec(proptest::collection::vec(any::<u8>(), 0..60), 0..8)) {
-            let mut decoder = Decoder::new(64);
+            let mut decoder = FrameDecoder::new(64);
             for piece in pieces {
                 decoder.push(Bytes::from(piece));
                 while let Ok(Some(_)) = decoder.next_frame() {}

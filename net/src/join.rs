@@ -8,7 +8,7 @@
 //! ```
 //!
 //! Each direction is one frame on one stream; then the joiner closes. The request's header has as its kind the newest
-//! message version that the joiner knows ([`crate::Versions`]), and the answer's header the version that nodes must
+//! message version that the joiner knows ([`crate::ProtocolVersions`]), and the answer's header the version that nodes must
 //! know. Releases before these versions ignore the kind, and send 0.
 //!
 //! Invariant: the secret is sent only over a connection whose peer has proved to be of the pinned authority.
@@ -29,7 +29,7 @@ use crate::endpoint::{dial_alone, is_certificate_error};
 use crate::frame::{FrameBatch, FrameHeader};
 use crate::identity::{ClusterId, IdentityError, join_client_config, pin_of_pem};
 use crate::runtime::Runtime;
-use crate::secret::Reception;
+use crate::secret::SecretAcceptor;
 use crate::stream::FrameReader;
 use crate::token::JoinToken;
 
@@ -101,7 +101,7 @@ pub trait JoinHandler: Send + Sync + 'static {
     }
 
     /// The service for callers that prove a shared secret, if this node has one. Called for each connection.
-    fn reception(&self) -> Option<&Reception> {
+    fn reception(&self) -> Option<&SecretAcceptor> {
         None
     }
 }

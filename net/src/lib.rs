@@ -11,7 +11,7 @@
 //! ```
 //!
 //! A node binds one UDP socket. Between two nodes there is one connection, used in both directions. Its streams have
-//! [priorities](Priority), so that neither an image of a range nor a large write delays a heartbeat. A message is a kind, which
+//! [priorities](Priority), so that neither a snapshot of a range nor a large write delays a heartbeat. A message is a kind, which
 //! the layer above defines, and opaque bytes.
 //!
 //! A lost connection says nothing about what the peer did: [`NetError::maybe_delivered`] tells whether a call may have been
@@ -45,15 +45,16 @@ pub mod transport;
 pub mod trust;
 
 pub use backoff::Backoff;
-pub use datagrams::Datagrams;
+pub use datagrams::DatagramCounts;
 pub use identity::{ClusterAuthority, ClusterId, Identity, IdentityError, NodeKey};
 pub use join::{JoinError, JoinHandler, JoinReply, JoinRequest};
-pub use loopback::Hub;
-pub use process::Process;
+pub use loopback::LoopbackHub;
+pub use process::SimulatedProcess;
 pub use quic::QuicTransport;
-pub use relay::{Relay, Route};
+pub use relay::{PeerRoute, RelayTransport};
 pub use runtime::Runtime;
 pub use token::{JoinToken, TokenError};
 pub use transport::{
-    ChunkList, ChunkSource, ChunkStream, Class, Handler, Message, NetError, PeerId, Priority, Transport, Versions,
+    ChunkList, ChunkSource, ChunkStream, Handler, Message, NetError, PeerId, Priority, ProtocolVersions, TrafficClass,
+    Transport,
 };

@@ -32,15 +32,15 @@ use tokio::runtime::Handle;
 use tokio::sync::Semaphore;
 
 /// Polls that are typically shorter run in place: they delay others by little more than a change of threads costs.
-const BRIEF: Duration = Duration::from_micros(200);
+const BRIEF_POLL: Duration = Duration::from_micros(200);
 /// The most that one poll adds to the typical length, so that a few brief ones undo it.
-const LONGEST_SAMPLE: Duration = Duration::from_millis(2);
+const MAX_SAMPLE: Duration = Duration::from_millis(2);
 /// The least number of polls that use up an allowance. A single one may only have been preempted.
-const LEAST_POLLS: u32 = 3;
+const MIN_POLLS: u32 = 3;
 /// How long a task keeps its thread while it has work.
-const TURN: Duration = Duration::from_millis(8);
+const TURN_DURATION: Duration = Duration::from_millis(8);
 /// A turn that lasts this long cannot yield. It goes on without its permit, or it would stop all other long work.
-const OVERDUE: Duration = Duration::from_millis(50);
+const OVERDUE_TURN: Duration = Duration::from_millis(50);
 
 thread_local! {
     /// Whether the task that is being polled has called [`restart`].
@@ -53,16 +53,16 @@ pub fn restart() {
 }
 
 /// The turns of a node's long work.
-pub(crate) struct Turns {
+pub(crate) struct LongWorkQueue {
     permits: Semaphore,
     /// The duration of all turns so far, in nanoseconds.
     taken: AtomicU64,
 }
 
-impl Turns {
-    pub(crate) fn new() -> Turns {
+impl LongWorkQueue {
+    pub(crate) fn new() -> LongWorkQueue {
         let processors = std::thread::available_parallelism().map_or(1, NonZero::get);
-        Turns { permits: Semaphore::new(processors), taken: AtomicU64::new(0) }
+        LongWorkQueue { permits: Semaphore::new(processors), taken: AtomicU64::new(0) }
     }
 
     pub(crate) fn taken(&self) -> Duration {
@@ -83,16 +83,16 @@ struct Usage {
 impl Usage {
     fn new(allowance: Duration) -> Usage {
         let used = allowance.is_zero().then_some(Duration::ZERO);
-        Usage { allowance, used, typical: BRIEF }
+        Usage { allowance, used, typical: BRIEF_POLL }
     }
 
     fn is_long(&self) -> bool {
-        self.used.is_some_and(|used| used >= self.allowance) && self.typical >= BRIEF
+        self.used.is_some_and(|used| used >= self.allowance) && self.typical >= BRIEF_POLL
     }
 
     fn add(&mut self, poll: Duration) {
-        self.used = Some(self.used.unwrap_or_default() + poll.min(self.allowance / LEAST_POLLS));
-        self.typical = (3 * self.typical + poll.min(LONGEST_SAMPLE)) / 4;
+        self.used = Some(self.used.unwrap_or_default() + poll.min(self.allowance / MIN_POLLS));
+        self.typical = (3 * self.typical + poll.min(MAX_SAMPLE)) / 4;
     }
 }
 
@@ -124,7 +124,7 @@ impl<T> Work<T> {
             // Only `block_on` gives a cooperative budget here, without which a loop over a ready socket would never yield.
             let polled = home.block_on(poll_fn(|_| Poll::Ready(self.poll(&mut Context::from_waker(&waker)))));
             let (took, is_due) = (self.runtime.now() - began, wakeup.is_due.load(Ordering::SeqCst));
-            if polled.is_ready() || !is_due || took >= TURN || !self.usage.is_long() {
+            if polled.is_ready() || !is_due || took >= TURN_DURATION || !self.usage.is_long() {
                 self.runtime.turns().taken.fetch_add(took.as_nanos() as u64, Ordering::Relaxed);
                 return polled;
             }
@@ -179,7 +179,7 @@ impl<T: Send + 'static> Owner<T> {
         let permit = runtime.turns().permits.acquire().await;
         let (work, wakeup) = (self.0.clone(), wakeup.clone());
         let mut turn = tokio::task::spawn_blocking(move || with_long_slices(|| work.lock().take_turn(&wakeup)));
-        let in_time = runtime.timeout(OVERDUE, &mut turn).await;
+        let in_time = runtime.timeout(OVERDUE_TURN, &mut turn).await;
         drop(permit);
         let ended = match in_time {
             Some(ended) => ended,

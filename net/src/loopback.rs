@@ -1,4 +1,4 @@
-//! The transport between nodes of one process: a [`Hub`] instead of sockets.
+//! The transport between nodes of one process: a [`LoopbackHub`] instead of sockets.
 //!
 //! ```text
 //!   send   sender ──► inbox of the receiver (bounded, in order) ──► its delivery task ──► on_message
@@ -8,7 +8,7 @@
 //!
 //! The semantics are those of QUIC: one-way messages are dropped when the inbox is full, a call whose reply was cut off
 //! may have been executed, and handlers keep running for a while after their caller has gone. There is no delay and no
-//! loss besides what a test asks for with [`Hub::disconnect`]. On a current-thread runtime the order of events is
+//! loss besides what a test asks for with [`LoopbackHub::disconnect`]. On a current-thread runtime the order of events is
 //! deterministic.
 //!
 //! Invariant: no lock is held while a handler runs.
@@ -33,7 +33,7 @@ const INBOX_MESSAGES: usize = 4096;
 
 /// Connects the nodes of one process.
 #[derive(Clone)]
-pub struct Hub {
+pub struct LoopbackHub {
     shared: Arc<Shared>,
 }
 
@@ -61,7 +61,7 @@ fn pair(a: PeerId, b: PeerId) -> (PeerId, PeerId) {
     (a.min(b), a.max(b))
 }
 
-impl Hub {
+impl LoopbackHub {
     /// A hub without nodes.
     #[must_use]
     pub fn new(runtime: Runtime) -> Self {
@@ -310,8 +310,8 @@ mod tests {
         Message { kind, payload: Bytes::from_static(b"ping") }
     }
 
-    fn hub() -> (Hub, Arc<dyn Transport>, Arc<Echo>) {
-        let hub = Hub::new(Runtime::seeded(1));
+    fn hub() -> (LoopbackHub, Arc<dyn Transport>, Arc<Echo>) {
+        let hub = LoopbackHub::new(Runtime::seeded(1));
         let echo = Arc::new(Echo::default());
         let one = hub.join(PeerId(1), Arc::new(Echo::default()));
         hub.join(PeerId(2), echo.clone());

@@ -21,11 +21,11 @@ use tokio::task::{AbortHandle, JoinHandle};
 use tokio::time::Instant;
 
 /// Finished tasks are pruned whenever this many more have been started.
-const SWEEP: usize = 256;
+const SWEEP_EVERY: usize = 256;
 
 /// A simulated process. Clones are handles on the same one.
 #[derive(Clone, Debug)]
-pub struct Process {
+pub struct SimulatedProcess {
     state: Arc<Mutex<State>>,
 }
 
@@ -58,13 +58,13 @@ impl Clock {
     }
 }
 
-impl Process {
+impl SimulatedProcess {
     /// Starts a process whose clock matches the simulation's.
     ///
     /// # Panics
     /// Time is simulated only inside a tokio runtime with a paused clock; the caller must provide one.
     #[must_use]
-    pub fn start() -> Process {
+    pub fn start() -> SimulatedProcess {
         let now = Instant::now();
         let state = State {
             paused: false,
@@ -74,7 +74,7 @@ impl Process {
             started: 0,
             clock: Clock { since: now, shows: now, rate: 1.0 },
         };
-        Process { state: Arc::new(Mutex::new(state)) }
+        SimulatedProcess { state: Arc::new(Mutex::new(state)) }
     }
 
     /// Stops polling its tasks.
@@ -134,7 +134,7 @@ impl Process {
             return task;
         }
         state.started += 1;
-        if state.started.is_multiple_of(SWEEP) {
+        if state.started.is_multiple_of(SWEEP_EVERY) {
             state.tasks.retain(|task| !task.is_finished());
         }
         state.tasks.push(task.abort_handle());
@@ -145,7 +145,7 @@ impl Process {
 
 /// A task that is polled only while its process runs.
 struct Scheduled<T> {
-    process: Process,
+    process: SimulatedProcess,
     future: BoxFuture<'static, T>,
 }
 
@@ -178,8 +178,8 @@ mod tests {
         }
     }
 
-    fn started() -> (Process, Arc<AtomicU64>) {
-        let (process, count) = (Process::start(), Arc::new(AtomicU64::new(0)));
+    fn started() -> (SimulatedProcess, Arc<AtomicU64>) {
+        let (process, count) = (SimulatedProcess::start(), Arc::new(AtomicU64::new(0)));
         let runtime = Runtime::simulated(1, process.clone());
         drop(runtime.spawn(counting(runtime.clone(), count.clone())));
         (process, count)

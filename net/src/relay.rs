@@ -4,7 +4,7 @@
 //!   n1 ── to n3: [n3, kind, deadline] payload ──► n2 ── from n1: [n1, kind, deadline] payload ──► n3
 //! ```
 //! The receiver's [`Handler`] gets the message as one of its first sender, at the priority of its kind. The third node vouches
-//! for the sender, as members trust each other. The layer above chooses the [`Route`] to each peer, and must not choose a
+//! for the sender, as members trust each other. The layer above chooses the [`PeerRoute`] to each peer, and must not choose a
 //! detour while a peer may be of a release without this file. Kinds from `0xff00` on are reserved.
 //!
 //! Invariant: a message passes at most one other node, so none travels in a circle.
@@ -23,7 +23,7 @@ use futures::future::{BoxFuture, Either, select};
 use parking_lot::RwLock;
 use tokio::sync::Notify;
 
-use crate::transport::{ChunkSource, Handler, Message, NetError, PeerId, Priority, Transport, Versions};
+use crate::transport::{ChunkSource, Handler, Message, NetError, PeerId, Priority, ProtocolVersions, Transport};
 
 /// The first of the three kinds, one for each of [`PRIORITIES`], that a third node is to pass on.
 const OUTBOUND: u16 = 0xff00;
@@ -43,7 +43,7 @@ mod outcome {
 
 /// The way to a peer.
 #[derive(Clone, Copy, Debug, Default, PartialEq, Eq)]
-pub enum Route {
+pub enum PeerRoute {
     /// Over the connection to it.
     #[default]
     Direct,
@@ -54,21 +54,21 @@ pub enum Route {
 }
 
 /// Sends over another transport, by the route that is set for each peer.
-pub struct Relay {
+pub struct RelayTransport {
     direct: Arc<dyn Transport>,
     /// The routes that are not direct. Held for one lookup or change.
-    routes: RwLock<BTreeMap<PeerId, Route>>,
+    routes: RwLock<BTreeMap<PeerId, PeerRoute>>,
     /// Signals a change of the routes. A `watch` channel would wake the calls in a random order, which no seed could replay.
     changed: Notify,
     /// Weak, because the handler leads back here.
     handler: OnceLock<Weak<dyn Handler>>,
 }
 
-impl Relay {
+impl RelayTransport {
     /// A relay whose routes are all direct.
     #[must_use]
-    pub fn new(direct: Arc<dyn Transport>) -> Arc<Relay> {
-        Arc::new(Relay { direct, routes: RwLock::default(), changed: Notify::new(), handler: OnceLock::new() })
+    pub fn new(direct: Arc<dyn Transport>) -> Arc<RelayTransport> {
+        Arc::new(RelayTransport { direct, routes: RwLock::default(), changed: Notify::new(), handler: OnceLock::new() })
     }
 
     /// The handler to give to the direct transport. It passes on what is meant for others, and leaves the rest to `handler`.
@@ -89,13 +89,13 @@ impl Relay {
 
     /// The present route to a peer.
     #[must_use]
-    pub fn route(&self, peer: PeerId) -> Route {
+    pub fn route(&self, peer: PeerId) -> PeerRoute {
         self.routes.read().get(&peer).copied().unwrap_or_default()
     }
 
     /// Replaces all routes; those that are not given are direct. Calls on a route that is given up end as lost.
-    pub fn set_routes(&self, mut routes: BTreeMap<PeerId, Route>) {
-        routes.retain(|_, route| *route != Route::Direct);
+    pub fn set_routes(&self, mut routes: BTreeMap<PeerId, PeerRoute>) {
+        routes.retain(|_, route| *route != PeerRoute::Direct);
         if *self.routes.read() != routes {
             *self.routes.write() = routes;
             self.changed.notify_waiters();
@@ -141,13 +141,13 @@ impl Relay {
     async fn while_routed(
         &self,
         to: PeerId,
-        taken: Route,
+        taken: PeerRoute,
         work: impl Future<Output = Result<Bytes, NetError>>,
     ) -> Result<Bytes, NetError> {
         let replaced = async {
             loop {
                 let changed = self.changed.notified();
-                if ![Route::Direct, taken].contains(&self.route(to)) {
+                if ![PeerRoute::Direct, taken].contains(&self.route(to)) {
                     return;
                 }
                 changed.await;
@@ -162,29 +162,29 @@ impl Relay {
     /// A measure of the way to a peer. The second half of a detour is taken to be as long as the first.
     fn along(&self, peer: PeerId, measure: impl Fn(PeerId) -> Option<Duration>) -> Option<Duration> {
         match self.route(peer) {
-            Route::Direct => measure(peer),
-            Route::Via(third) => Some(measure(third)? * 2),
-            Route::Closed => None,
+            PeerRoute::Direct => measure(peer),
+            PeerRoute::Via(third) => Some(measure(third)? * 2),
+            PeerRoute::Closed => None,
         }
     }
 }
 
 #[async_trait]
-impl Transport for Relay {
+impl Transport for RelayTransport {
     fn send(&self, to: PeerId, message: Message) {
         match self.route(to) {
-            Route::Direct => self.direct.send(to, message),
-            Route::Via(third) => self.direct.send(third, self.outbound(to, &message, Duration::ZERO)),
-            Route::Closed => {}
+            PeerRoute::Direct => self.direct.send(to, message),
+            PeerRoute::Via(third) => self.direct.send(third, self.outbound(to, &message, Duration::ZERO)),
+            PeerRoute::Closed => {}
         }
     }
 
     async fn call(&self, to: PeerId, message: Message, deadline: Duration) -> Result<Bytes, NetError> {
         let route = self.route(to);
         let answer = match route {
-            Route::Direct => self.direct.call(to, message, deadline),
-            Route::Via(third) => Box::pin(self.call_via(third, to, message, deadline)),
-            Route::Closed => return Err(NetError::Unreachable { peer: to }),
+            PeerRoute::Direct => self.direct.call(to, message, deadline),
+            PeerRoute::Via(third) => Box::pin(self.call_via(third, to, message, deadline)),
+            PeerRoute::Closed => return Err(NetError::Unreachable { peer: to }),
         };
         self.while_routed(to, route, answer).await
     }
@@ -199,12 +199,12 @@ impl Transport for Relay {
         let route = self.route(to);
         let answer = async {
             match route {
-                Route::Direct => self.direct.send_bulk(to, kind, header, chunks).await,
-                Route::Via(third) => {
+                PeerRoute::Direct => self.direct.send_bulk(to, kind, header, chunks).await,
+                PeerRoute::Via(third) => {
                     let outer = self.outbound(to, &Message { kind, payload: header }, Duration::ZERO);
                     open_answer(to, self.direct.send_bulk(third, outer.kind, outer.payload, chunks).await)
                 }
-                Route::Closed => Err(NetError::Unreachable { peer: to }),
+                PeerRoute::Closed => Err(NetError::Unreachable { peer: to }),
             }
         };
         self.while_routed(to, route, answer).await
@@ -221,9 +221,9 @@ impl Transport for Relay {
     fn reachable(&self) -> Vec<(PeerId, bool)> {
         let connected = self.direct.reachable();
         let is_reached = |peer, is_connected| match self.route(peer) {
-            Route::Direct => is_connected,
-            Route::Via(third) => connected.contains(&(third, true)),
-            Route::Closed => false,
+            PeerRoute::Direct => is_connected,
+            PeerRoute::Via(third) => connected.contains(&(third, true)),
+            PeerRoute::Closed => false,
         };
         connected.iter().map(|(peer, is_connected)| (*peer, is_reached(*peer, *is_connected))).collect()
     }
@@ -381,7 +381,7 @@ impl Handler for Receiver {
         }
     }
 
-    fn versions(&self) -> Versions {
+    fn versions(&self) -> ProtocolVersions {
         self.handler.versions()
     }
 

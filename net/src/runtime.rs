@@ -10,7 +10,7 @@
 //!   simulated   its process's clock  a fixed date + now()         a function of the seed            in place
 //! ```
 //!
-//! A simulated runtime belongs to a [`Process`], which can be paused and killed. A test that pauses tokio's clock on a
+//! A simulated runtime belongs to a [`SimulatedProcess`], which can be paused and killed. A test that pauses tokio's clock on a
 //! current-thread runtime therefore decides time as well as randomness, and the same seed gives the same run.
 //!
 //! The tasks of a real runtime run where it was made, or where [`Runtime::on`] says, whichever thread spawns them.
@@ -26,8 +26,8 @@ use std::pin::Pin;
 use std::sync::{Arc, OnceLock};
 use std::time::Duration;
 
-use crate::long_work::{self, Turns};
-use crate::process::Process;
+use crate::long_work::{self, LongWorkQueue};
+use crate::process::SimulatedProcess;
 use crate::scheduler::with_long_slices;
 use parking_lot::Mutex;
 use rand::rngs::StdRng;
@@ -54,9 +54,9 @@ struct Shared {
     source: Mutex<StdRng>,
     wall: Wall,
     /// The simulated process that owns these tasks and this clock, if any.
-    process: Option<Process>,
+    process: Option<SimulatedProcess>,
     /// Made at the first turn, since counting the processors reads files.
-    turns: OnceLock<Turns>,
+    turns: OnceLock<LongWorkQueue>,
 }
 
 enum Wall {
@@ -91,11 +91,11 @@ impl Runtime {
 
     /// The runtime of a simulated node: as a seeded one, with the tasks and the clock of `process`.
     #[must_use]
-    pub fn simulated(seed: u64, process: Process) -> Self {
+    pub fn simulated(seed: u64, process: SimulatedProcess) -> Self {
         Self::new(StdRng::seed_from_u64(seed), Wall::Virtual(OnceLock::new()), Some(process))
     }
 
-    fn new(mut source: StdRng, wall: Wall, process: Option<Process>) -> Self {
+    fn new(mut source: StdRng, wall: Wall, process: Option<SimulatedProcess>) -> Self {
         let mut root = [0; 32];
         source.fill_bytes(&mut root);
         let shared = Shared { root, source: Mutex::new(source), wall, process, turns: OnceLock::new() };
@@ -111,7 +111,7 @@ impl Runtime {
     /// The current time on the clock that [`Runtime::sleep`] uses.
     #[must_use]
     pub fn now(&self) -> Instant {
-        self.shared.process.as_ref().map_or_else(Instant::now, Process::now)
+        self.shared.process.as_ref().map_or_else(Instant::now, SimulatedProcess::now)
     }
 
     /// Microseconds since 1970-01-01 UTC. For display and certificates; nothing orders transactions by it.
@@ -209,11 +209,11 @@ impl Runtime {
     /// The time that demoted work has spent on other threads.
     #[must_use]
     pub fn long_work_time(&self) -> Duration {
-        self.shared.turns.get().map_or(Duration::ZERO, Turns::taken)
+        self.shared.turns.get().map_or(Duration::ZERO, LongWorkQueue::taken)
     }
 
-    pub(crate) fn turns(&self) -> &Turns {
-        self.shared.turns.get_or_init(Turns::new)
+    pub(crate) fn turns(&self) -> &LongWorkQueue {
+        self.shared.turns.get_or_init(LongWorkQueue::new)
     }
 
     /// The next random number of the shared generator.

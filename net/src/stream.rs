@@ -2,7 +2,7 @@
 
 use quinn::{ReadError, RecvStream};
 
-use crate::frame::{Decoder, Frame, FrameError};
+use crate::frame::{Frame, FrameDecoder, FrameError};
 
 /// Why a stream cannot be read any further.
 #[derive(Debug, thiserror::Error)]
@@ -27,13 +27,13 @@ pub(crate) enum StreamError {
 /// A stream, read frame by frame.
 pub(crate) struct FrameReader {
     stream: RecvStream,
-    decoder: Decoder,
+    decoder: FrameDecoder,
 }
 
 impl FrameReader {
     /// Reads frames of at most `limit` bytes.
     pub(crate) fn new(stream: RecvStream, limit: usize) -> Self {
-        Self { stream, decoder: Decoder::new(limit) }
+        Self { stream, decoder: FrameDecoder::new(limit) }
     }
 
     /// The next frame; `None` when the peer has finished the stream.

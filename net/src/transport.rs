@@ -7,7 +7,7 @@
 //!   Bulk      and answer    at most once per transfer     of its chunks    its own stream, waits for the receiver
 //! ```
 //!
-//! [`Transport`] has two implementations: [`crate::QuicTransport`] and the in-process one of [`crate::Hub`].
+//! [`Transport`] has two implementations: [`crate::QuicTransport`] and the in-process one of [`crate::LoopbackHub`].
 //! A [`Handler`] is the node that receives.
 //!
 //! Invariant: after an error for which [`NetError::maybe_delivered`] is false, the peer has not seen the request.
@@ -34,7 +34,7 @@ impl fmt::Display for PeerId {
 
 /// The classes of traffic; each has streams of its own.
 #[derive(Debug, Clone, Copy, PartialEq, Eq)]
-pub enum Class {
+pub enum TrafficClass {
     /// One-way messages of consensus.
     Raft,
     /// Calls and their replies.
@@ -51,14 +51,14 @@ pub enum Priority {
     Control,
     /// Requests and replication.
     Ordinary,
-    /// Large messages. Ordinary calls and replies of at least [`LARGE`] bytes count as such.
+    /// Large messages. Ordinary calls and replies of at least [`LARGE_MESSAGE_BYTES`] bytes count as such.
     Bulk,
 }
 
 /// From this many bytes on, a call or a reply has a stream of its own, and its time on the wire does not count against the deadline.
-pub const LARGE: usize = 64 << 10;
+pub const LARGE_MESSAGE_BYTES: usize = 64 << 10;
 /// How long a large call or reply may be on the wire before it is given up.
-pub const LONGEST_TRANSFER: Duration = Duration::from_secs(60);
+pub const MAX_TRANSFER: Duration = Duration::from_secs(60);
 
 /// A kind, which the layer above defines, and bytes, which only it understands.
 #[derive(Debug, Clone, PartialEq, Eq)]
@@ -79,7 +79,7 @@ pub trait Transport: Send + Sync + 'static {
     /// Sends one way, best effort: dropped when there is no connection or the peer's queue is full. Never waits.
     fn send(&self, to: PeerId, message: Message);
 
-    /// Asks and waits for the reply, at most for `deadline` and the transfer of [`LARGE`] payloads.
+    /// Asks and waits for the reply, at most for `deadline` and the transfer of [`LARGE_MESSAGE_BYTES`] payloads.
     async fn call(&self, to: PeerId, message: Message, deadline: Duration) -> Result<Bytes, NetError>;
 
     /// Sends chunks over a stream of their own and returns the receiver's answer. They arrive as they are sent, each of at
@@ -136,11 +136,11 @@ pub trait Handler: Send + Sync + 'static {
     }
 
     /// The message versions that this node knows, and that its peers have to know. Called for each connection.
-    fn versions(&self) -> Versions {
-        Versions::default()
+    fn versions(&self) -> ProtocolVersions {
+        ProtocolVersions::default()
     }
 
-    /// Called when a peer with a valid certificate is of a later [epoch](Versions::epoch) than this node.
+    /// Called when a peer with a valid certificate is of a later [epoch](ProtocolVersions::epoch) than this node.
     fn on_superseded(&self) {}
 
     /// Called when a peer with a valid certificate has answered with its [refusal](Handler::refusal).
@@ -158,7 +158,7 @@ pub trait Handler: Send + Sync + 'static {
 
 /// The versions of the messages of the layer above. This layer only compares them.
 #[derive(Debug, Clone, Copy, Default, PartialEq, Eq)]
-pub struct Versions {
+pub struct ProtocolVersions {
     /// The newest version that this node knows.
     pub known: u16,
     /// The version that a peer must know.
@@ -167,7 +167,7 @@ pub struct Versions {
     pub epoch: u64,
 }
 
-impl Versions {
+impl ProtocolVersions {
     /// The reason to refuse a peer that knows versions up to `known`, if there is one. Releases that announce none know
     /// version 1.
     pub(crate) fn refusal(&self, known: u16) -> Option<String> {

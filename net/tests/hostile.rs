@@ -3,13 +3,13 @@
 use std::net::SocketAddr;
 use std::sync::Arc;
 
-use crate::support::{ECHO, Node, PATIENCE, any_port, authority, identity, pair};
+use crate::support::{ECHO, Node, WAIT_TIMEOUT, any_port, authority, identity, pair};
 use bytes::Bytes;
 use quinn::crypto::rustls::QuicClientConfig;
 use quinn::{Connection, ConnectionError, Endpoint};
 use quorate_net::frame::{FrameBatch, FrameHeader, HELLO, MAX_FRAME};
 use quorate_net::quic::NODE_PROTOCOL;
-use quorate_net::{Identity, NetError, PeerId, Transport, Versions, codec};
+use quorate_net::{Identity, NetError, PeerId, ProtocolVersions, Transport, codec};
 
 /// A connection made by hand, with the certificate of `identity`.
 async fn connect(identity: &Identity, to: SocketAddr, name: &str) -> Result<Connection, ConnectionError> {
@@ -24,7 +24,7 @@ fn name(identity: &Identity, node: u64) -> String {
 }
 
 async fn closed(connection: &Connection) -> ConnectionError {
-    tokio::time::timeout(PATIENCE, connection.closed()).await.expect("the node closes the connection")
+    tokio::time::timeout(WAIT_TIMEOUT, connection.closed()).await.expect("the node closes the connection")
 }
 
 /// Sends bytes on the first stream of a fresh connection of node 9 and returns why node 1 closed it.
@@ -106,7 +106,8 @@ impl rustls::client::ResolvesClientCert for NoCertificate {
 async fn a_node_whose_release_is_too_old_is_refused_in_words() {
     let authority = authority(1);
     let start = |node, known, required| {
-        Node::start_with(any_port(), identity(&authority, node), None, Versions { known, required, epoch: 0 }).unwrap()
+        Node::start_with(any_port(), identity(&authority, node), None, ProtocolVersions { known, required, epoch: 0 })
+            .unwrap()
     };
     let one = start(1, 3, 2);
     // The first of them announces nothing, as releases did before there were versions.

@@ -10,10 +10,10 @@ use std::time::Duration;
 use tokio::sync::oneshot;
 use tokio::task::yield_now;
 
-const POLL: Duration = Duration::from_millis(1);
+const POLL_INTERVAL: Duration = Duration::from_millis(1);
 
 fn compute(runtime: &Runtime) {
-    let end = runtime.now() + POLL;
+    let end = runtime.now() + POLL_INTERVAL;
     while runtime.now() < end {}
 }
 
@@ -39,7 +39,7 @@ async fn work_leaves_after_its_allowance_and_returns_when_it_restarts() {
         }
         is_home
     };
-    assert_eq!(runtime.demote_after(3 * POLL, work).await, [true, true, true, false].repeat(2));
+    assert_eq!(runtime.demote_after(3 * POLL_INTERVAL, work).await, [true, true, true, false].repeat(2));
     assert!(runtime.long_work_time() > Duration::ZERO);
 }
 

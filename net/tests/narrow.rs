@@ -4,7 +4,7 @@ use std::sync::Arc;
 use std::sync::atomic::{AtomicUsize, Ordering};
 use std::time::Duration;
 
-use crate::support::{ECHO, HEAVY, Node, PATIENCE, URGENT, any_port, authority, identity};
+use crate::support::{ECHO, HEAVY, Node, URGENT, WAIT_TIMEOUT, any_port, authority, identity};
 use bytes::Bytes;
 use quorate_net::{Message, PeerId, Transport};
 use tokio::net::UdpSocket;
@@ -54,7 +54,7 @@ async fn small_calls_overtake_large_calls_and_bulk_messages() {
     let (large, ()) = tokio::join!(one.ask(2, ECHO, vec![2; MUCH / 6]), small);
     assert_eq!(large.unwrap().len(), MUCH / 6);
     for kind in [URGENT, HEAVY] {
-        assert_eq!(tokio::time::timeout(PATIENCE, two.messages.recv()).await.unwrap().unwrap().1.kind, kind);
+        assert_eq!(tokio::time::timeout(WAIT_TIMEOUT, two.messages.recv()).await.unwrap().unwrap().1.kind, kind);
     }
 }
 

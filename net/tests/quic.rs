@@ -2,7 +2,7 @@
 
 use std::time::Duration;
 
-use crate::support::{EARLY, ECHO, ECHO_LATER, Node, PATIENCE, SILENCE, authority, identity, pair};
+use crate::support::{EARLY, ECHO, ECHO_LATER, Node, SILENCE, WAIT_TIMEOUT, authority, identity, pair};
 use async_trait::async_trait;
 use bytes::Bytes;
 use quorate_net::{ChunkList, ChunkSource, ClusterAuthority, ClusterId, Message, NetError, PeerId, Runtime, Transport};
@@ -35,7 +35,7 @@ async fn messages_arrive_in_order() {
         one.transport.send(PeerId(2), Message { kind, payload: Bytes::from(vec![7; 5000]) });
     }
     for kind in 0..100 {
-        let (from, message) = tokio::time::timeout(PATIENCE, two.messages.recv()).await.unwrap().unwrap();
+        let (from, message) = tokio::time::timeout(WAIT_TIMEOUT, two.messages.recv()).await.unwrap().unwrap();
         assert_eq!((from, message.kind, message.payload.len()), (PeerId(1), kind, 5000));
     }
 }
@@ -49,7 +49,7 @@ async fn a_thousand_calls_at_once_in_both_directions() {
         let payload = Bytes::from(index.to_string().repeat(1 + index % 300));
         tokio::spawn(async move {
             let message = Message { kind, payload: payload.clone() };
-            assert_eq!(transport.call(PeerId(to), message, PATIENCE).await.unwrap(), payload);
+            assert_eq!(transport.call(PeerId(to), message, WAIT_TIMEOUT).await.unwrap(), payload);
         })
     };
     let calls: Vec<_> = (0..1000).flat_map(|index| [ask(&one, 2, index), ask(&two, 1, index)]).collect();
@@ -97,12 +97,12 @@ async fn a_restarted_peer_is_connected_again() {
     let address = two.address();
     one.knows(2, &two);
     one.ask(2, ECHO, "before").await.unwrap();
-    let waiting = one.transport.call(PeerId(2), Message { kind: SILENCE, payload: Bytes::new() }, PATIENCE);
+    let waiting = one.transport.call(PeerId(2), Message { kind: SILENCE, payload: Bytes::new() }, WAIT_TIMEOUT);
     let (lost, ()) = tokio::join!(waiting, two.transport.close());
     assert!(lost.unwrap_err().maybe_delivered());
 
     let again = Node::start_at(address, identity(&authority, 2), None).expect("closing has released the port");
-    let answer = tokio::time::timeout(PATIENCE, async {
+    let answer = tokio::time::timeout(WAIT_TIMEOUT, async {
         loop {
             match one.ask(2, ECHO, "after").await {
                 Ok(answer) => return answer,
@@ -129,7 +129,7 @@ async fn a_killed_and_restarted_peer_resets_old_connections() {
     let address = two.address();
     one.knows(2, &two);
     one.ask(2, ECHO, "before").await.unwrap();
-    tokio::task::spawn_blocking(move || doomed.shutdown_timeout(PATIENCE)).await.unwrap();
+    tokio::task::spawn_blocking(move || doomed.shutdown_timeout(WAIT_TIMEOUT)).await.unwrap();
     drop(two);
 
     let again = Node::start_at(address, two_identity, None).unwrap();

@@ -2,7 +2,9 @@
 
 use async_trait::async_trait;
 use bytes::Bytes;
-use quorate_net::{ChunkList, ChunkStream, Handler, Hub, Message, NetError, PeerId, Priority, Relay, Route};
+use quorate_net::{
+    ChunkList, ChunkStream, Handler, LoopbackHub, Message, NetError, PeerId, PeerRoute, Priority, RelayTransport,
+};
 use quorate_net::{Runtime, Transport};
 use std::sync::{Arc, OnceLock};
 use std::time::Duration;
@@ -69,11 +71,11 @@ impl Handler for Later {
 }
 
 /// The relay of node 1 among three nodes, and the messages that arrive anywhere.
-fn three_nodes() -> (Hub, Arc<Relay>, mpsc::UnboundedReceiver<String>) {
-    let (hub, (sender, messages)) = (Hub::new(Runtime::seeded(1)), mpsc::unbounded_channel());
+fn three_nodes() -> (LoopbackHub, Arc<RelayTransport>, mpsc::UnboundedReceiver<String>) {
+    let (hub, (sender, messages)) = (LoopbackHub::new(Runtime::seeded(1)), mpsc::unbounded_channel());
     let [relay, ..] = [ONE, TWO, THREE].map(|id| {
         let later = Arc::new(Later::default());
-        let relay = Relay::new(hub.join(id, later.clone()));
+        let relay = RelayTransport::new(hub.join(id, later.clone()));
         later.0.get_or_init(|| relay.receiver(Arc::new(Witness(sender.clone()))));
         relay
     });
@@ -89,7 +91,7 @@ async fn a_detour_keeps_the_sender_and_the_kind() {
     let (hub, relay, mut messages) = three_nodes();
     hub.disconnect(ONE, THREE);
     assert_eq!(relay.reachable(), [(TWO, true), (THREE, false)]);
-    relay.set_routes([(THREE, Route::Via(TWO))].into());
+    relay.set_routes([(THREE, PeerRoute::Via(TWO))].into());
     assert_eq!(relay.reachable(), [(TWO, true), (THREE, true)]);
     relay.send(THREE, message(7));
     assert_eq!(messages.recv().await.unwrap(), "1 sends 7 a");
@@ -101,7 +103,7 @@ async fn a_detour_keeps_the_sender_and_the_kind() {
 #[tokio::test(start_paused = true)]
 async fn errors_on_a_detour_tell_whether_the_call_may_have_arrived() {
     let (hub, relay, _messages) = three_nodes();
-    relay.set_routes([(THREE, Route::Via(TWO))].into());
+    relay.set_routes([(THREE, PeerRoute::Via(TWO))].into());
     assert!(relay.call(THREE, message(IGNORED), SECOND).await.unwrap_err().maybe_delivered());
     hub.disconnect(TWO, THREE);
     assert!(matches!(relay.call(THREE, message(ANSWERED), SECOND).await, Err(NetError::Unreachable { peer: THREE })));
@@ -114,7 +116,7 @@ async fn a_call_ends_when_its_route_is_given_up() {
     let (_hub, relay, _messages) = three_nodes();
     let closing = async {
         Runtime::seeded(1).sleep(SECOND).await;
-        relay.set_routes([(THREE, Route::Closed)].into());
+        relay.set_routes([(THREE, PeerRoute::Closed)].into());
     };
     let (ended, other, ()) = futures::join!(
         relay.call(THREE, message(IGNORED), 60 * SECOND),

@@ -17,11 +17,11 @@ const ALLOW_THP: mi_option_t = 43;
 const MINIMAL_PURGE_KIB: mi_option_t = 44;
 
 /// A node with a smaller budget never has huge pages: it could exceed the budget between two checks.
-const ROOMY: u64 = 2 << 30;
+const MIN_BUDGET_FOR_HUGE_PAGES: u64 = 2 << 30;
 /// The time between two checks of a node's process.
-const PERIOD: Duration = Duration::from_secs(2);
+const CHECK_INTERVAL: Duration = Duration::from_secs(2);
 /// A process is idle after this many checks in a row, each with less than this CPU time since the last.
-const IDLE: (u32, Duration) = (5, Duration::from_millis(100));
+const IDLE_THRESHOLD: (u32, Duration) = (5, Duration::from_millis(100));
 
 /// Sets options, unless the environment does. No other thread may run yet.
 #[expect(unsafe_code, reason = "mimalloc's options have no safe wrapper")]
@@ -43,7 +43,7 @@ pub fn tune() {
 /// Replaces the options of [`tune`] by those for nodes with a budget of memory, before any thread starts. The result
 /// must run for as long as they do.
 pub(crate) fn keep_within(budget: u64) -> impl Future<Output = ()> {
-    let is_roomy = budget >= ROOMY;
+    let is_roomy = budget >= MIN_BUDGET_FOR_HUGE_PAGES;
     if !is_roomy {
         set_options(&[(MINIMAL_PURGE_KIB, 64), (PURGE_DELAY, 10), (COLLECT_EVERY, 200)]);
         // A purge that is already scheduled with the delay of `tune` would hold up all later ones.
@@ -56,11 +56,15 @@ pub(crate) fn keep_within(budget: u64) -> impl Future<Output = ()> {
     async move {
         let (mut quiet, mut cpu_before) = (0, Duration::ZERO);
         loop {
-            tokio::time::sleep(PERIOD).await;
+            tokio::time::sleep(CHECK_INTERVAL).await;
             let Some(process) = Process::current() else { return };
             let cpu = Duration::from_secs_f64(process.cpu_seconds);
-            quiet = if cpu.saturating_sub(std::mem::replace(&mut cpu_before, cpu)) < IDLE.1 { quiet + 1 } else { 0 };
-            let is_frugal = !is_roomy || quiet >= IDLE.0 || process.resident_bytes > budget / 4 * 3;
+            quiet = if cpu.saturating_sub(std::mem::replace(&mut cpu_before, cpu)) < IDLE_THRESHOLD.1 {
+                quiet + 1
+            } else {
+                0
+            };
+            let is_frugal = !is_roomy || quiet >= IDLE_THRESHOLD.0 || process.resident_bytes > budget / 4 * 3;
             allow_huge_pages(!is_frugal);
             if is_frugal {
                 return_free_memory();

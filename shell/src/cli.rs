@@ -21,14 +21,14 @@ Examples:
 #[command(disable_help_subcommand = true)]
 struct Cli {
     #[command(flatten)]
-    global: Global,
+    global: GlobalFlags,
     #[command(subcommand)]
     command: Command,
 }
 
 /// Flags of all commands.
 #[derive(Clone, Debug, Args)]
-pub struct Global {
+pub struct GlobalFlags {
     /// When to use colours
     #[arg(long, global = true, value_enum, default_value_t, env = "QUORATE_COLOR", hide_env = true)]
     pub color: ColorChoice,
@@ -79,7 +79,7 @@ enum Command {
 
 impl Command {
     /// The log level, unless `QUORATE_LOG` sets one.
-    fn log_level(&self, global: &Global) -> &'static str {
+    fn log_level(&self, global: &GlobalFlags) -> &'static str {
         match (self, global.verbose, global.quiet) {
             (_, 0, true) => "error",
             (Command::Start(_), 0, _) => "info",
@@ -109,7 +109,7 @@ pub fn run() -> ExitCode {
     let terminal = Terminal::detect(cli.global.color);
     let filter = std::env::var("QUORATE_LOG").ok();
     logging::start(cli.command.log_level(&cli.global), filter.as_deref(), cli.global.log_format, &terminal);
-    let context = command::Context { global: cli.global, terminal };
+    let context = command::CommandContext { global: cli.global, terminal };
     let done = match cli.command {
         Command::Sql(args) => sql::run(&context, args),
         Command::Start(args) => start::run(&context, args),

@@ -23,9 +23,9 @@ const ANXIOUS: &str = "raft_engine=error";
 
 /// A writer to standard error that ignores errors. If the log's disk is full, lines are lost; otherwise the subscriber
 /// would panic in the middle of a task.
-struct Patient(Stderr);
+struct RetryingWriter(Stderr);
 
-impl Write for Patient {
+impl Write for RetryingWriter {
     fn write(&mut self, bytes: &[u8]) -> Result<usize> {
         Ok(self.0.write(bytes).unwrap_or(bytes.len()))
     }
@@ -52,7 +52,7 @@ pub fn start(default: &str, filter: Option<&str>, format: LogFormat, terminal: &
         Some(text) => EnvFilter::new(text),
         None => filter_of(default),
     };
-    let builder = tracing_subscriber::fmt().with_env_filter(filter).with_writer(|| Patient(std::io::stderr()));
+    let builder = tracing_subscriber::fmt().with_env_filter(filter).with_writer(|| RetryingWriter(std::io::stderr()));
     let json = match format {
         LogFormat::Auto => !terminal.stderr,
         LogFormat::Text => false,

@@ -1,4 +1,4 @@
-//! The crate's only use of bincode: serializes structs for entries, images, messages and local records.
+//! The crate's only use of bincode: serializes structs for entries, snapshots, messages and local records.
 //!
 //! Fixed-width little-endian integers, `u64` lengths, enum variants as `u32` (bincode's legacy configuration). Decoding
 //! is bounded: no length field in the input can make it allocate more than [`MAX_BYTES`].

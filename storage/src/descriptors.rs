@@ -1,14 +1,14 @@
 //! The limit on open files of the process, and the part of it that storage needs.
 //!
 //! A store that cannot open a file stops. So the layers above must leave it [`reserve`] descriptors: those of the tables that
-//! are kept open, and those of the log, of merges, of images and of scratch files.
+//! are kept open, and those of the log, of merges, of snapshots and of scratch files.
 
 use std::io;
 
 /// Table files kept open where the limit allows it.
-const TABLES: usize = 256;
+const OPEN_TABLES: usize = 256;
 /// Descriptors for all other files of a store.
-const OTHERS: usize = 128;
+const OTHER_DESCRIPTORS: usize = 128;
 
 /// The number of files that this process may have open.
 #[must_use]
@@ -18,13 +18,13 @@ pub fn limit() -> usize {
 
 /// Table files that an engine keeps open under `limit`.
 pub(crate) fn tables(limit: usize) -> usize {
-    (limit / 4).clamp(1, TABLES)
+    (limit / 4).clamp(1, OPEN_TABLES)
 }
 
 /// Descriptors that storage needs under `limit`.
 #[must_use]
 pub fn reserve(limit: usize) -> usize {
-    tables(limit) + (limit / 4).min(OTHERS)
+    tables(limit) + (limit / 4).min(OTHER_DESCRIPTORS)
 }
 
 /// Raises the soft limit as far as the system allows, and returns the new one. This concerns the whole process, so only a

@@ -30,8 +30,8 @@
 //! Invariant: nothing is written into a directory that is locked, foreign, newer or damaged.
 
 use crate::engine::{EngineSettings, LsmEngine, copy};
-use crate::kept::Kept;
-use crate::scratch::Scratch;
+use crate::kept::SavedFiles;
+use crate::scratch::ScratchDirectory;
 use crate::{Engine, Error, NodeId};
 use std::fs::{self, File, OpenOptions, TryLockError};
 use std::io::{ErrorKind, Read, Write};
@@ -164,16 +164,16 @@ impl DataDir {
     ///
     /// # Errors
     /// An I/O error.
-    pub fn scratch(&self) -> Result<Scratch, Error> {
-        Scratch::open(self.path.join(SCRATCH))
+    pub fn scratch(&self) -> Result<ScratchDirectory, Error> {
+        ScratchDirectory::open(self.path.join(SCRATCH))
     }
 
     /// Copies the files that opening the engine and the log may truncate.
     ///
     /// # Errors
     /// An I/O error.
-    pub fn keep_tails(&self) -> Result<Kept, Error> {
-        Kept::copy(&self.path, &self.engine(), &self.log())
+    pub fn keep_tails(&self) -> Result<SavedFiles, Error> {
+        SavedFiles::copy(&self.path, &self.engine(), &self.log())
     }
 
     /// Where certificates and keys are.

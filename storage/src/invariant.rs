@@ -15,7 +15,7 @@ use std::fmt;
 use std::panic::Location;
 
 /// Maximum breaches that are kept. One bug usually breaks its invariant again and again.
-const MOST_BREACHES: usize = 8;
+const MAX_BREACHES: usize = 8;
 
 std::thread_local! {
     static IS_WATCHED: Cell<bool> = const { Cell::new(false) };
@@ -58,7 +58,7 @@ pub fn breach(message: fmt::Arguments<'_>) {
     let breach = format!("an invariant is broken at {}: {message}", Location::caller());
     assert!(IS_WATCHED.get(), "{breach}");
     BREACHES.with_borrow_mut(|breaches| {
-        if breaches.len() < MOST_BREACHES && !breaches.contains(&breach) {
+        if breaches.len() < MAX_BREACHES && !breaches.contains(&breach) {
             breaches.push(breach);
         }
     });

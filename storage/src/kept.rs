@@ -20,15 +20,15 @@ const COPIES: &str = "kept";
 
 /// Copies of files; dropping this restores them.
 #[derive(Debug)]
-pub struct Kept {
+pub struct SavedFiles {
     copies: PathBuf,
     originals: Vec<PathBuf>,
 }
 
-impl Kept {
+impl SavedFiles {
     /// Copies the journals below `engine` and the newest file of `log`, if there are any. A disk without room for
     /// copies does not keep a node from starting.
-    pub(crate) fn copy(directory: &Path, engine: &Path, log: &Path) -> Result<Kept, Error> {
+    pub(crate) fn copy(directory: &Path, engine: &Path, log: &Path) -> Result<SavedFiles, Error> {
         let copies = directory.join(COPIES);
         let io = |error| Error::io(format!("copying journals to {}", copies.display()), error);
         if copies.exists() {
@@ -36,7 +36,7 @@ impl Kept {
         }
         let mut originals = files(engine, "jnl");
         originals.extend(files(log, "raftlog").pop());
-        let mut kept = Kept { copies: copies.clone(), originals: Vec::new() };
+        let mut kept = SavedFiles { copies: copies.clone(), originals: Vec::new() };
         if originals.is_empty() {
             return Ok(kept);
         }
@@ -56,7 +56,7 @@ impl Kept {
     }
 }
 
-impl Drop for Kept {
+impl Drop for SavedFiles {
     fn drop(&mut self) {
         for file in &self.originals {
             let copy = copy_of(&self.copies, file);
@@ -107,12 +107,12 @@ mod tests {
             fs::write(&newest, b"").unwrap();
         };
 
-        let kept = Kept::copy(dir.path(), &engine, &log).unwrap();
+        let kept = SavedFiles::copy(dir.path(), &engine, &log).unwrap();
         cut();
         drop(kept);
         assert_eq!((read(&journal), read(&newest)), (b"journal".to_vec(), b"newest".to_vec()));
 
-        let kept = Kept::copy(dir.path(), &engine, &log).unwrap();
+        let kept = SavedFiles::copy(dir.path(), &engine, &log).unwrap();
         cut();
         kept.forget();
         assert_eq!((read(&journal), read(&newest)), (b"jour".to_vec(), Vec::new()));

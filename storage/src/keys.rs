@@ -20,7 +20,7 @@
 //!  Lock       key                                     the intent on the key, at most one
 //!  Record     escape(part_key) 00 01 | attempt (32)   participant records and attempt markers
 //!  Values     escape(key) 00 01 | reference (16)      large values, to which versions of the key refer
-//!  Local      range id (8, BE) | suffix               this replica's own state; never part of an image's spans
+//!  Local      range id (8, BE) | suffix               this replica's own state; never part of a snapshot's spans
 //! ```
 //! `escape` writes 00 as 00 ff, so that `escape(k) 00 01` sorts as `k` does and no key is a prefix of another.
 
@@ -62,7 +62,7 @@ pub enum Keyspace {
 }
 
 impl Keyspace {
-    /// All keyspaces, in the order in which images carry them.
+    /// All keyspaces, in the order in which snapshots carry them.
     pub const ALL: [Keyspace; 6] =
         [Keyspace::Data, Keyspace::History, Keyspace::Lock, Keyspace::Record, Keyspace::Local, Keyspace::Values];
     /// The keyspaces that belong to a range by key.

@@ -32,7 +32,7 @@ const HISTORY_HEADER_BYTES: usize = 1;
 
 /// Names a large value of a row.
 #[derive(Clone, Copy, Debug, PartialEq, Eq, Encode, Decode)]
-pub struct Reference {
+pub struct LargeValueRef {
     pub column: u32,
     /// The bytes of the value.
     pub length: u32,
@@ -40,7 +40,7 @@ pub struct Reference {
     pub token: u64,
 }
 
-impl Reference {
+impl LargeValueRef {
     /// The value's key in [`Keyspace::Values`].
     pub fn key(self, row_key: &[u8]) -> Vec<u8> {
         escape_with_suffix(row_key, &self.to_bytes())
@@ -50,18 +50,18 @@ impl Reference {
         (u128::from(self.column) << 96 | u128::from(self.length) << 64 | u128::from(self.token)).to_be_bytes()
     }
 
-    fn from_bytes(bytes: &[u8; REFERENCE_BYTES]) -> Reference {
+    fn from_bytes(bytes: &[u8; REFERENCE_BYTES]) -> LargeValueRef {
         let bits = u128::from_be_bytes(*bytes);
-        Reference { column: (bits >> 96) as u32, length: (bits >> 64) as u32, token: bits as u64 }
+        LargeValueRef { column: (bits >> 96) as u32, length: (bits >> 64) as u32, token: bits as u64 }
     }
 }
 
 /// A reference, with its value if that is attached.
-pub type LargeValue<'a> = (Reference, Option<&'a [u8]>);
+pub type LargeValue<'a> = (LargeValueRef, Option<&'a [u8]>);
 
 /// A row that has large values.
 #[derive(Clone, Copy, Debug)]
-pub struct Envelope<'a> {
+pub struct LargeRow<'a> {
     /// The envelope without attached values, as a version stores it.
     pub head: &'a [u8],
     /// The row without the columns that have references.
@@ -70,20 +70,20 @@ pub struct Envelope<'a> {
     attached: &'a [u8],
 }
 
-impl<'a> Envelope<'a> {
+impl<'a> LargeRow<'a> {
     /// `None` for any other value.
     #[inline]
-    pub fn parse(value: &'a [u8]) -> Option<Envelope<'a>> {
-        if let [0xff, ..] = value { Envelope::parse_marked(value) } else { None }
+    pub fn parse(value: &'a [u8]) -> Option<LargeRow<'a>> {
+        if let [0xff, ..] = value { LargeRow::parse_marked(value) } else { None }
     }
 
-    fn parse_marked(value: &'a [u8]) -> Option<Envelope<'a>> {
+    fn parse_marked(value: &'a [u8]) -> Option<LargeRow<'a>> {
         let mut rest = value.strip_prefix(&MARK)?;
         let count = rest.try_get_u32().ok()? as usize;
         let inline_bytes = rest.try_get_u32().ok()? as usize;
         let (references, _) = rest.split_off(..count.checked_mul(REFERENCE_BYTES)?)?.as_chunks();
         let inline = rest.split_off(..inline_bytes)?;
-        let envelope = Envelope { head: &value[..value.len() - rest.len()], inline, references, attached: rest };
+        let envelope = LargeRow { head: &value[..value.len() - rest.len()], inline, references, attached: rest };
         let ascends = envelope.references().is_sorted_by(|one, next| one.column < next.column);
         let attached_bytes: usize = envelope.attached().map(|(_, value)| size_of::<u32>() + value.len()).sum();
         (count > 0 && ascends && attached_bytes == rest.len()).then_some(envelope)
@@ -108,14 +108,14 @@ impl<'a> Envelope<'a> {
     }
 
     /// The references, ascending by column.
-    pub fn references(self) -> impl Iterator<Item = Reference> {
-        self.references.iter().map(Reference::from_bytes)
+    pub fn references(self) -> impl Iterator<Item = LargeValueRef> {
+        self.references.iter().map(LargeValueRef::from_bytes)
     }
 
     /// The references, each with its value if that is attached.
     pub fn values(self) -> impl Iterator<Item = LargeValue<'a>> {
         let mut rest = self.attached;
-        let mut take = move |reference: Reference| {
+        let mut take = move |reference: LargeValueRef| {
             rest = rest.strip_prefix(&reference.column.to_be_bytes())?;
             rest.split_off(..reference.length as usize)
         };
@@ -123,33 +123,33 @@ impl<'a> Envelope<'a> {
     }
 
     /// The values that are attached.
-    pub fn attached(self) -> impl Iterator<Item = (Reference, &'a [u8])> {
+    pub fn attached(self) -> impl Iterator<Item = (LargeValueRef, &'a [u8])> {
         self.values().filter_map(|(reference, value)| Some((reference, value?)))
     }
 
     /// The references whose values are not attached.
-    pub fn unattached(self) -> impl Iterator<Item = Reference> {
+    pub fn unattached(self) -> impl Iterator<Item = LargeValueRef> {
         self.values().filter_map(|(reference, value)| value.is_none().then_some(reference))
     }
 
-    /// A copy with the further values that `find` has. It is asked for each of [`Envelope::unattached`] in turn.
-    pub fn with_values<V: AsRef<[u8]>>(self, find: impl FnMut(Reference) -> Option<V>) -> Vec<u8> {
+    /// A copy with the further values that `find` has. It is asked for each of [`LargeRow::unattached`] in turn.
+    pub fn with_values<V: AsRef<[u8]>>(self, find: impl FnMut(LargeValueRef) -> Option<V>) -> Vec<u8> {
         let found = Vec::from_iter(self.unattached().map(find));
         let mut found = found.iter().map(|value| value.as_ref().map(AsRef::as_ref));
         let values = self.values().map(|(reference, value)| (reference, value.or_else(|| found.next()?)));
-        Envelope::encode(self.inline, &Vec::from_iter(values))
+        LargeRow::encode(self.inline, &Vec::from_iter(values))
     }
 }
 
 /// The part of any written value that its version stores.
 #[inline]
 pub fn head(value: &[u8]) -> &[u8] {
-    Envelope::parse(value).map_or(value, |envelope| envelope.head)
+    LargeRow::parse(value).map_or(value, |envelope| envelope.head)
 }
 
 /// The references of any value.
-pub fn references(value: &[u8]) -> impl Iterator<Item = Reference> {
-    Envelope::parse(value).into_iter().flat_map(Envelope::references)
+pub fn references(value: &[u8]) -> impl Iterator<Item = LargeValueRef> {
+    LargeRow::parse(value).into_iter().flat_map(LargeRow::references)
 }
 
 /// Visits the keys in [`Keyspace::Values`] that belong to rows of `span`, and to which no version refers.
@@ -193,16 +193,16 @@ mod tests {
     use crate::engine::MemoryEngine;
     use crate::{Engine, Op};
 
-    fn reference(column: u32) -> Reference {
-        Reference { column, length: 2, token: 9 }
+    fn reference(column: u32) -> LargeValueRef {
+        LargeValueRef { column, length: 2, token: 9 }
     }
 
     #[test]
     fn the_head_stays_the_same_whatever_is_attached() {
-        let written = Envelope::encode(b"row", &[(reference(1), None), (reference(4), Some(b"cd"))]);
-        let whole = Envelope::parse(&written).unwrap().with_values(|_| Some(b"ab"));
+        let written = LargeRow::encode(b"row", &[(reference(1), None), (reference(4), Some(b"cd"))]);
+        let whole = LargeRow::parse(&written).unwrap().with_values(|_| Some(b"ab"));
         assert_eq!(whole, [head(&written), b"\0\0\0\x01ab\0\0\0\x04cd"].concat());
-        let valid_cuts = (0..whole.len()).filter(|end| Envelope::parse(&whole[..*end]).is_some());
+        let valid_cuts = (0..whole.len()).filter(|end| LargeRow::parse(&whole[..*end]).is_some());
         assert_eq!(Vec::from_iter(valid_cuts), [48, 54]);
     }
 
@@ -210,7 +210,7 @@ mod tests {
     fn a_value_without_a_version_is_an_orphan() {
         let engine = MemoryEngine::default();
         let put = |keyspace, key, value| engine.write(vec![Op::Put { keyspace, key, value }]).unwrap();
-        let version = |header, column| [vec![1; header], Envelope::encode(b"", &[(reference(column), None)])].concat();
+        let version = |header, column| [vec![1; header], LargeRow::encode(b"", &[(reference(column), None)])].concat();
         put(Keyspace::Data, b"k".into(), version(DATA_HEADER_BYTES, 1));
         put(Keyspace::History, escape_with_suffix(b"k", &[0; 8]), version(HISTORY_HEADER_BYTES, 2));
         let keys = [(b"k", 1), (b"k", 2), (b"k", 3), (b"l", 1)].map(|(row, column)| reference(column).key(row));

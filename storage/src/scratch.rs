@@ -18,12 +18,12 @@ use std::sync::atomic::{AtomicU64, Ordering};
 
 /// The directory of a node's temporary files.
 #[derive(Debug)]
-pub struct Scratch {
+pub struct ScratchDirectory {
     directory: PathBuf,
     next: AtomicU64,
 }
 
-impl Scratch {
+impl ScratchDirectory {
     /// The directory that holds its files.
     #[must_use]
     pub fn directory(&self) -> &std::path::Path {
@@ -34,12 +34,12 @@ impl Scratch {
     ///
     /// # Errors
     /// An I/O error.
-    pub fn open(directory: PathBuf) -> Result<Scratch, Error> {
+    pub fn open(directory: PathBuf) -> Result<ScratchDirectory, Error> {
         if directory.exists() {
             let io = |error| Error::io(format!("clearing {}", directory.display()), error);
             fs::remove_dir_all(&directory).map_err(io)?;
         }
-        Ok(Scratch { directory, next: AtomicU64::new(0) })
+        Ok(ScratchDirectory { directory, next: AtomicU64::new(0) })
     }
 
     /// Creates a file for segments.
@@ -136,7 +136,7 @@ mod tests {
     #[test]
     fn a_spool_gives_its_chunks_back_in_order_and_leaves_no_file() {
         let place = tempfile::tempdir().unwrap();
-        let scratch = Scratch::open(place.path().join("scratch")).unwrap();
+        let scratch = ScratchDirectory::open(place.path().join("scratch")).unwrap();
         let chunks = [vec![1; 100_000], vec![], vec![2]];
         for mut spool in [scratch.spool().unwrap(), Spool::default()] {
             chunks.iter().for_each(|chunk| spool.write(chunk).unwrap());
@@ -152,7 +152,7 @@ mod tests {
         let place = tempfile::tempdir().unwrap();
         let directory = place.path().join("scratch");
         fs::create_dir_all(directory.join("0/left")).unwrap();
-        Scratch::open(directory.clone()).unwrap();
+        ScratchDirectory::open(directory.clone()).unwrap();
         assert!(!directory.exists());
     }
 }

@@ -8,20 +8,20 @@ use std::path::Path;
 
 /// The size of a file system, in bytes.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
-pub struct Space {
+pub struct DiskSpace {
     /// The total size.
     pub capacity: u64,
     /// The bytes that a process without privileges may still write.
     pub available: u64,
 }
 
-impl Space {
+impl DiskSpace {
     /// The size of the file system that holds `path`.
     ///
     /// # Errors
     /// Any error of `statvfs`.
     #[expect(unsafe_code, reason = "the standard library lacks this system call")]
-    pub fn of(path: &Path) -> io::Result<Space> {
+    pub fn of(path: &Path) -> io::Result<DiskSpace> {
         let path = CString::new(path.as_os_str().as_bytes())?;
         let mut facts = MaybeUninit::<libc::statvfs>::zeroed();
         // SAFETY: the path ends with NUL, and the call writes only the struct, for which zeroes are valid too.
@@ -31,6 +31,6 @@ impl Space {
         }
         // The widths of these fields differ between systems.
         let bytes = |blocks| u64::try_from(u128::from(blocks) * u128::from(facts.f_frsize)).unwrap_or(u64::MAX);
-        Ok(Space { capacity: bytes(facts.f_blocks), available: bytes(facts.f_bavail) })
+        Ok(DiskSpace { capacity: bytes(facts.f_blocks), available: bytes(facts.f_bavail) })
     }
 }

@@ -1,15 +1,15 @@
 //! Disk space for the rows that statements cannot keep in memory, under a quota.
 //!
 //! ```text
-//!   SpillArea   one for each node: files of its `Scratch`, or memory where there is no directory
+//!   SpillArea   one for each node: files of its `ScratchDirectory`, or memory where there is no directory
 //!   SpillFile   blocks are appended, and read in any order; dropping it returns its bytes to the quota
-//!    Extent      position and checksum of one block
+//!   SpillExtent position and checksum of one block
 //! ```
 //! Invariant: a file has no name, so a statement that is cancelled, fails or is killed leaves nothing behind.
 //! Invariant: spilling leaves the last [`DISK_RESERVE`] bytes of a disk to the log, whose failure would stop the node.
 
 use crate::Error;
-use crate::scratch::Scratch;
+use crate::scratch::ScratchDirectory;
 use parking_lot::Mutex;
 use std::fs::File;
 use std::io::{Read, Seek, SeekFrom, Write};
@@ -37,7 +37,7 @@ pub enum SpillError {
 /// The spilled rows of a node.
 #[derive(Debug)]
 pub struct SpillArea {
-    scratch: Option<Arc<Scratch>>,
+    scratch: Option<Arc<ScratchDirectory>>,
     quota: AtomicU64,
     used: AtomicU64,
     /// The seed of simulated faults, which counts up with each read and write.
@@ -47,7 +47,7 @@ pub struct SpillArea {
 impl SpillArea {
     /// An area of `quota` bytes in `scratch`, or without one in memory.
     #[must_use]
-    pub fn new(scratch: Option<Arc<Scratch>>, quota: u64) -> SpillArea {
+    pub fn new(scratch: Option<Arc<ScratchDirectory>>, quota: u64) -> SpillArea {
         SpillArea { scratch, quota: quota.into(), used: 0.into(), faults: None }
     }
 
@@ -94,7 +94,7 @@ impl SpillArea {
 
 /// A block of a [`SpillFile`].
 #[derive(Clone, Copy, Debug)]
-pub struct Extent {
+pub struct SpillExtent {
     offset: u64,
     length: usize,
     checksum: u32,
@@ -120,7 +120,7 @@ impl SpillFile {
     ///
     /// # Errors
     /// [`SpillError::Quota`]; [`Error::DiskFull`] and [`Error::Io`].
-    pub fn append(&self, block: &[u8]) -> Result<Extent, SpillError> {
+    pub fn append(&self, block: &[u8]) -> Result<SpillExtent, SpillError> {
         let mut contents = self.contents.lock();
         let (offset, length) = (contents.length, block.len() as u64);
         self.area.take(length)?;
@@ -142,14 +142,14 @@ impl SpillFile {
             contents.memory.resize(offset as usize, 0);
             contents.memory.extend_from_slice(block);
         }
-        Ok(Extent { offset, length: block.len(), checksum: crc32fast::hash(block) })
+        Ok(SpillExtent { offset, length: block.len(), checksum: crc32fast::hash(block) })
     }
 
     /// Reads a block.
     ///
     /// # Errors
     /// [`Error::Io`], [`Error::Damaged`].
-    pub fn read(&self, extent: Extent) -> Result<Vec<u8>, SpillError> {
+    pub fn read(&self, extent: SpillExtent) -> Result<Vec<u8>, SpillError> {
         let (mut contents, mut block) = (self.contents.lock(), vec![0; extent.length]);
         let read = match &mut contents.file {
             Some(file) => file.seek(SeekFrom::Start(extent.offset)).and_then(|_| file.read_exact(&mut block)),
@@ -190,7 +190,7 @@ mod tests {
     #[test]
     fn files_share_the_quota_and_return_it() {
         let place = tempfile::tempdir().unwrap();
-        let scratch = Arc::new(Scratch::open(place.path().join("scratch")).unwrap());
+        let scratch = Arc::new(ScratchDirectory::open(place.path().join("scratch")).unwrap());
         for scratch in [Some(scratch), None] {
             let area = Arc::new(SpillArea::new(scratch, 10));
             let (one, other) = (area.file(), area.file());

@@ -10,7 +10,7 @@
 //!   2         0.2.0 and later       LockGrants, Definitions
 //!   3         0.2.0 and later       Planner, Reductions, Jobs, LargeWrites
 //!   4         0.3.0 and later       TaggedDescriptors, NamedLocks, Passwords, Changes, Backups, BatchedReads,
-//!                                   ColumnScans, Statistics, Marks, Merges, Monitoring, Repair, Sleep
+//!                                   ColumnScans, Statistics, LogPositions, Merges, Monitoring, Repair, Sleep
 //!   5         0.4.0 and later       ResolvedNames, DerivedLinks, Reliance, ExactKeys, Bursts, DigestIndex,
 //!                                   Priorities, Demand, Visits, MemoryUse, ImagePosition, SchemaAdditions, Replication,
 //!                                   CheckedTopN
@@ -72,8 +72,8 @@ pub enum Feature {
     Repair,
     /// The records of the statistics of tables.
     Statistics,
-    /// Greetings and envelopes with the marks of logs, and the call that asks leaders which voters lag.
-    Marks,
+    /// Greetings and envelopes with log positions, and the call that asks leaders which voters lag.
+    LogPositions,
     /// Heartbeats between nodes, and the messages by which idle ranges stop their own.
     Sleep,
     /// The entries, requests and floors by which ranges merge, and pinned boundaries.
@@ -94,12 +94,12 @@ pub enum Feature {
     Priorities,
     /// The calls that ask a node which ranges its sessions use and how busy it is, and the preferred locality of leaders.
     Demand,
-    /// Reads that fetch their S or a promise for followers on the way; commits that leave their ID, or a lock, to the leader.
+    /// Reads that fetch their S or a closed timestamp for followers on the way; commits that leave their ID, or a lock, to the leader.
     Visits,
     /// Nodes tell each other where their memory is.
     MemoryUse,
-    /// A replica stores the position of an image before it replaces its data.
-    ImagePosition,
+    /// A replica stores the position of a snapshot before it replaces its data.
+    SnapshotPosition,
     /// Descriptors with range types and the other base types of 0.4.0, `gist` classes, exclusion constraints or storage
     /// options, and those of collations and aggregates.
     SchemaAdditions,
@@ -129,7 +129,7 @@ pub enum Feature {
     LoadReports,
     /// Reads by key whose misses say how far the keys behind them are absent too.
     Gaps,
-    /// Learners that stay as copies of much-read ranges, and the promises and refreshes that a node's readers share.
+    /// Learners that stay as copies of much-read ranges, and the closed timestamps and refreshes that a node's readers share.
     LocalCopies,
     /// Tables whose keys begin with another number than their OID, so that the partitions of a tenant lie together.
     StorageIds,
@@ -159,7 +159,7 @@ impl Feature {
             | Feature::ColumnScans
             | Feature::Repair
             | Feature::Statistics
-            | Feature::Marks
+            | Feature::LogPositions
             | Feature::Sleep
             | Feature::Merges
             | Feature::Monitoring => 4,
@@ -173,7 +173,7 @@ impl Feature {
             | Feature::Demand
             | Feature::Visits
             | Feature::MemoryUse
-            | Feature::ImagePosition
+            | Feature::SnapshotPosition
             | Feature::SchemaAdditions
             | Feature::Replication
             | Feature::CheckedTopN => 5,

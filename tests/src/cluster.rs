@@ -1,7 +1,7 @@
 //! Three nodes in this process, on memory that survives a node, over real QUIC.
 
 use quorate::node::{MemoryStorage, Network, Node, NodeOptions, Storage};
-use quorate_bench::target::{Connection, Embedded, Target};
+use quorate_bench::target::{Connection, EmbeddedTarget, Target};
 use std::sync::Arc;
 use std::time::Duration;
 
@@ -64,7 +64,7 @@ impl Cluster {
 
     /// The nodes that run, as a target of workloads.
     pub fn target(&self) -> Arc<dyn Target> {
-        Arc::new(Embedded::new(&self.nodes(), "cluster in process"))
+        Arc::new(EmbeddedTarget::new(&self.nodes(), "cluster in process"))
     }
 
     /// A session on node `at` (from 0).
@@ -75,7 +75,7 @@ impl Cluster {
         let Some(node) = self.places[at].node.clone() else {
             return Err(quorate_bench::target::TargetError::new("08006", "this node is down"));
         };
-        Embedded::new(&[node], "one node").connect(0).await
+        EmbeddedTarget::new(&[node], "one node").connect(0).await
     }
 
     /// Kills node `at`: what it had not synced is lost.

@@ -5,7 +5,7 @@
 
 #[cfg(test)]
 mod tests {
-    use crate::simulation::fault::Kind;
+    use crate::simulation::fault::FaultKind;
     use crate::simulation::mutations;
     use crate::workload;
     use std::fs;
@@ -42,7 +42,7 @@ mod tests {
             let (workloads, faults) = cells[2].split_once(": ").unwrap_or((&cells[2], ""));
             let known = |name: &str| name == "all" || workload::NAMES.contains(&name);
             assert!(workloads.split(", ").all(known), "{cells:?}");
-            assert!(faults.split(", ").all(|name| name.is_empty() || Kind::named(name).is_some()), "{cells:?}");
+            assert!(faults.split(", ").all(|name| name.is_empty() || FaultKind::named(name).is_some()), "{cells:?}");
         }
     }
 

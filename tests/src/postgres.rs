@@ -30,22 +30,22 @@ pub(crate) fn output(command: &mut Command) -> Result<String, String> {
 }
 
 /// A temporary data directory of PostgreSQL.
-pub struct Directory {
+pub struct PostgresDirectory {
     folder: TempDir,
     programs: PathBuf,
     /// The user that owns it if this process runs as root, which PostgreSQL refuses.
     user: Option<u32>,
 }
 
-impl Directory {
+impl PostgresDirectory {
     /// Makes one with the collation C and this character type.
     ///
     /// # Errors
     /// `initdb` fails.
-    pub fn create(programs: &Path, ctype: &str) -> Result<Directory, String> {
+    pub fn create(programs: &Path, ctype: &str) -> Result<PostgresDirectory, String> {
         let id = |user: &[&str]| output(Command::new("id").arg("-u").args(user)).ok()?.trim().parse::<u32>().ok();
         let user = if id(&[]) == Some(0) { id(&["postgres"]).or_else(|| id(&["nobody"])) } else { None };
-        let directory = Directory::empty(programs, user)?;
+        let directory = PostgresDirectory::empty(programs, user)?;
         let options = ["--username=postgres", "--auth=trust", "--no-locale", "--encoding=UTF8", "--no-sync"];
         output(directory.command("initdb").args(options).args(["--lc-ctype", ctype]))?;
         Ok(directory)
@@ -55,8 +55,8 @@ impl Directory {
     ///
     /// # Errors
     /// The files cannot be copied.
-    pub fn copy(&self) -> Result<Directory, String> {
-        let copy = Directory::empty(&self.programs, self.user)?;
+    pub fn copy(&self) -> Result<PostgresDirectory, String> {
+        let copy = PostgresDirectory::empty(&self.programs, self.user)?;
         output(Command::new("cp").arg("-Rp").arg(self.data()).arg(copy.data()))?;
         Ok(copy)
     }
@@ -76,19 +76,19 @@ impl Directory {
     ///
     /// # Errors
     /// The server does not start.
-    pub fn start(self, settings: &[&str]) -> Result<Postgres, String> {
+    pub fn start(self, settings: &[&str]) -> Result<PostgresServer, String> {
         let port = std::net::TcpListener::bind("127.0.0.1:0").and_then(|it| it.local_addr()).map_err(failed)?.port();
-        let postgres = Postgres { port, directory: self };
+        let postgres = PostgresServer { port, directory: self };
         let options = format!("-p {port} -h 127.0.0.1 -k '' -F -c autovacuum=off -c jit=off");
         let options = settings.iter().fold(options, |options, setting| format!("{options} -c {setting}"));
         output(postgres.directory.command("pg_ctl").args(["start", "--wait", "--log=log", "-o", &options]))?;
         Ok(postgres)
     }
 
-    fn empty(programs: &Path, user: Option<u32>) -> Result<Directory, String> {
+    fn empty(programs: &Path, user: Option<u32>) -> Result<PostgresDirectory, String> {
         let folder = tempfile::tempdir().map_err(failed)?;
         std::os::unix::fs::chown(folder.path(), user, None).map_err(failed)?;
-        Ok(Directory { folder, programs: programs.to_owned(), user })
+        Ok(PostgresDirectory { folder, programs: programs.to_owned(), user })
     }
 
     fn data(&self) -> PathBuf {
@@ -110,12 +110,12 @@ fn failed(error: impl std::fmt::Display) -> String {
 }
 
 /// A running PostgreSQL server. It stops when this is dropped.
-pub struct Postgres {
+pub struct PostgresServer {
     port: u16,
-    directory: Directory,
+    directory: PostgresDirectory,
 }
 
-impl Postgres {
+impl PostgresServer {
     pub fn port(&self) -> u16 {
         self.port
     }
@@ -126,7 +126,7 @@ impl Postgres {
     }
 }
 
-impl Drop for Postgres {
+impl Drop for PostgresServer {
     fn drop(&mut self) {
         if let Err(message) = output(self.directory.command("pg_ctl").args(["stop", "--mode=immediate"])) {
             eprintln!("{message}");

@@ -6,7 +6,7 @@ use std::time::Duration;
 
 /// The flags that choose seeds.
 #[derive(Clone, Debug, Default, clap::Args)]
-pub struct Seeds {
+pub struct SeedFlags {
     /// Seeds: one number, or A..B without B. Without it, twenty fixed ones; with --duration, fresh ones.
     #[arg(long, value_parser = range)]
     pub seeds: Option<Range<u64>>,
@@ -15,7 +15,7 @@ pub struct Seeds {
     pub duration: Option<Duration>,
 }
 
-impl Seeds {
+impl SeedFlags {
     /// The chosen seeds, or `usual` if neither flag is given. The time counts from this call.
     pub fn chosen(&self, usual: Range<u64>) -> impl Iterator<Item = u64> + Send + use<> {
         let clock = Runtime::real();
@@ -46,7 +46,8 @@ mod tests {
     use super::*;
 
     fn first_three(seeds: Option<&str>, time: Option<&str>) -> Vec<u64> {
-        let flags = Seeds { seeds: seeds.map(|it| range(it).unwrap()), duration: time.map(|it| duration(it).unwrap()) };
+        let flags =
+            SeedFlags { seeds: seeds.map(|it| range(it).unwrap()), duration: time.map(|it| duration(it).unwrap()) };
         flags.chosen(1..3).take(3).collect()
     }
 

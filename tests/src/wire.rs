@@ -17,7 +17,7 @@ use tokio_postgres::fallible_iterator::FallibleIterator;
 pub const FIRST_USER_OID: u32 = 10_000;
 
 /// Longest wait for a message. A COMMIT has no `statement_timeout`.
-const SILENCE: Duration = Duration::from_secs(120);
+const MESSAGE_TIMEOUT: Duration = Duration::from_secs(120);
 
 pub struct Socket {
     stream: TcpStream,
@@ -60,7 +60,7 @@ impl Socket {
                 return Ok(message);
             }
             self.input.reserve(8 << 10);
-            let Ok(read) = tokio::time::timeout(SILENCE, self.stream.read_buf(&mut self.input)).await else {
+            let Ok(read) = tokio::time::timeout(MESSAGE_TIMEOUT, self.stream.read_buf(&mut self.input)).await else {
                 // A late reply must not be taken for that of the next statement.
                 self.stream.shutdown().await?;
                 return Err(io::ErrorKind::TimedOut.into());

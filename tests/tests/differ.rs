@@ -7,17 +7,17 @@
 use async_trait::async_trait;
 use quorate::Database;
 use quorate_tests::differ::answer::Answer;
-use quorate_tests::differ::planning::{Planning, Statistics};
+use quorate_tests::differ::planning::{PlanningMode, StatisticsMode};
 use quorate_tests::differ::run::{Limits, Report};
 use quorate_tests::differ::scenario::coverage;
 use quorate_tests::differ::scenario::interleaving::{self, Story};
-use quorate_tests::differ::scenario::run::{Report as StoryReport, Run};
+use quorate_tests::differ::scenario::run::{Report as StoryReport, StoryRunner};
 use quorate_tests::differ::scenario::servers::{Addresses, Servers};
-use quorate_tests::differ::scene::Layout;
-use quorate_tests::differ::side::{Own, Side, WAYS};
-use quorate_tests::differ::stage::Stage;
-use quorate_tests::differ::tree::Text;
-use quorate_tests::postgres::{Directory, programs_or_skip};
+use quorate_tests::differ::scene::PhysicalLayout;
+use quorate_tests::differ::side::{ComparedDatabase, EmbeddedSession, WAYS};
+use quorate_tests::differ::stage::ComparedDatabases;
+use quorate_tests::differ::tree::StatementText;
+use quorate_tests::postgres::{PostgresDirectory, programs_or_skip};
 use std::ops::Range;
 
 #[tokio::test(flavor = "multi_thread")]
@@ -33,14 +33,14 @@ async fn every_way_gives_the_same_answer_with_further_seeds() {
 
 /// The seed also chooses the statistics and the rules of the optimizer. From seed 9 on, operators spill.
 async fn compare_ways(seeds: impl Iterator<Item = u64> + Clone) {
-    let mut stage = Stage::open(None).await.unwrap();
+    let mut stage = ComparedDatabases::open(None).await.unwrap();
     let mut report = Report::default();
     for seed in seeds.clone() {
         if seed >= 9 {
             stage.limit_memory("1kB").await.unwrap();
         }
-        let statistics = [Statistics::None, Statistics::Random, Statistics::True][seed as usize % 3];
-        stage.planning = Planning { statistics, rules_off: if seed % 4 == 3 { "random" } else { "" }.to_owned() };
+        let statistics = [StatisticsMode::None, StatisticsMode::Random, StatisticsMode::True][seed as usize % 3];
+        stage.planning = PlanningMode { statistics, rules_off: if seed % 4 == 3 { "random" } else { "" }.to_owned() };
         report.run(&mut stage, seed, Limits { statements: 50, shrinks: 5 }).await.unwrap();
     }
     let scripts: Vec<&str> = report.differences.values().map(|(_, script)| script.as_str()).collect();
@@ -61,8 +61,8 @@ async fn postgresql_gives_the_same_answer_with_further_seeds() {
 
 async fn compare_with_postgresql(seeds: Range<u64>) {
     let Some(programs) = programs_or_skip() else { return };
-    let postgres = Directory::create(&programs, "C.UTF-8").unwrap().start(&[]).unwrap();
-    let mut stage = Stage::open(Some(&postgres.address())).await.unwrap();
+    let postgres = PostgresDirectory::create(&programs, "C.UTF-8").unwrap().start(&[]).unwrap();
+    let mut stage = ComparedDatabases::open(Some(&postgres.address())).await.unwrap();
     let mut report = Report::default();
     for seed in seeds.clone() {
         report.run(&mut stage, seed, Limits { statements: 50, shrinks: 5 }).await.unwrap();
@@ -74,12 +74,12 @@ async fn compare_with_postgresql(seeds: Range<u64>) {
 
 /// A session with a planted error: it replaces one piece of SQL by another.
 struct Wrong {
-    inner: Own,
+    inner: EmbeddedSession,
     rule: (&'static str, &'static str),
 }
 
 #[async_trait]
-impl Side for Wrong {
+impl ComparedDatabase for Wrong {
     fn name(&self) -> &'static str {
         "wrong"
     }
@@ -92,12 +92,12 @@ impl Side for Wrong {
         false
     }
 
-    fn layout(&self) -> Layout {
+    fn layout(&self) -> PhysicalLayout {
         self.inner.layout()
     }
 
-    async fn run(&mut self, text: &Text) -> Answer {
-        self.inner.run(&Text { sql: text.sql.replace(self.rule.0, self.rule.1), ..text.clone() }).await
+    async fn run(&mut self, text: &StatementText) -> Answer {
+        self.inner.run(&StatementText { sql: text.sql.replace(self.rule.0, self.rule.1), ..text.clone() }).await
     }
 }
 
@@ -105,9 +105,9 @@ impl Side for Wrong {
 async fn a_wrong_rule_is_found_and_its_case_is_small() {
     let database = Database::in_memory().await.unwrap();
     for rule in [(" LEFT JOIN ", " JOIN "), (" DESC", "")] {
-        let right = Own::open(&database, WAYS[1]).await.unwrap();
-        let inner = Own::open(&database, WAYS[1]).await.unwrap();
-        let mut stage = Stage::of(vec![Box::new(right), Box::new(Wrong { inner, rule })]);
+        let right = EmbeddedSession::open(&database, WAYS[1]).await.unwrap();
+        let inner = EmbeddedSession::open(&database, WAYS[1]).await.unwrap();
+        let mut stage = ComparedDatabases::of(vec![Box::new(right), Box::new(Wrong { inner, rule })]);
         let mut report = Report::default();
         let is_small = |line: &str| line.contains(rule.0) && !line.starts_with("--") && line.len() < 300;
         let mut seed = 0;
@@ -151,8 +151,16 @@ async fn play_stories(seeds: Range<u64>, stream: bool) -> StoryReport {
     let addresses = Addresses { postgres: std::env::var("DIFFER_POSTGRES").ok(), ..Addresses::default() };
     let servers = Servers::open(&addresses).await.unwrap();
     let (grammar, report) = Default::default();
-    let mut run =
-        Run { servers: &servers, grammar, replays: 0, verbose: false, vectors: false, stream, rules_off: None, report };
+    let mut run = StoryRunner {
+        servers: &servers,
+        grammar,
+        replays: 0,
+        verbose: false,
+        vectors: false,
+        stream,
+        rules_off: None,
+        report,
+    };
     for seed in seeds {
         run.seed(seed).await.unwrap();
     }
@@ -184,7 +192,8 @@ async fn interleavings_differ_only_where_a_difference_is_planted() {
     }
     let addresses = Addresses { postgres: std::env::var("DIFFER_POSTGRES").ok(), nodes: 3, ..Addresses::default() };
     let servers = Servers::open(&addresses).await.unwrap();
-    let mut run = interleaving::Run { servers: &servers, replays: 0, verbose: false, report: Default::default() };
+    let mut run =
+        interleaving::InterleavingRunner { servers: &servers, replays: 0, verbose: false, report: Default::default() };
     let scripts =
         [("restart", RESTART), ("planted", PLANTED)].map(|(name, it)| (name.to_owned(), Story::of_script(it)));
     let seeds = (0..4).map(|seed| (format!("seed {seed}"), Story::of_seed(interleaving::RULES, seed)));

@@ -10,14 +10,14 @@
 use libtest_mimic::{Arguments, Trial};
 use quorate_sort::IndirectSort;
 use quorate_tests::golden;
-use quorate_tests::postgres::{self, Directory};
+use quorate_tests::postgres::{self, PostgresDirectory};
 use std::path::Path;
 use std::process::ExitCode;
 use std::sync::Arc;
 
 fn main() -> std::io::Result<ExitCode> {
     let update = std::env::var_os("UPDATE_GOLDEN").is_some();
-    let template = postgres::programs_or_skip().map(|programs| Directory::create(&programs, "C.UTF-8"));
+    let template = postgres::programs_or_skip().map(|programs| PostgresDirectory::create(&programs, "C.UTF-8"));
     let template = template.transpose().map_err(std::io::Error::other)?.map(Arc::new);
     let mut trials = Vec::new();
     for entry in std::fs::read_dir(Path::new(env!("CARGO_MANIFEST_DIR")).join("sql"))? {

@@ -1,6 +1,6 @@
 //! The rules of the house hold, and a file that breaks one is found.
 
-use quorate_tests::simulation::{Finder, Mutation, mutations};
+use quorate_tests::simulation::{BugDetector, Mutation, mutations};
 use quorate_tests::tidy::{crate_folders, findings, unfound};
 use std::path::{Path, PathBuf};
 
@@ -113,7 +113,7 @@ fn a_planted_bug_without_a_finder_is_refused() {
     let write = |file: &str, text: &str| std::fs::write(root.path().join(file), text).unwrap();
     write("txn/src/code.rs", r#"planted("a") || planted("b") || planted("c")"#);
     write("txn/src/tests.rs", r#"fn finds() { plant("a") }"#);
-    let bugs = ["a", "b", "d"].map(|name| Mutation { name, what: "", finder: Finder::Test("finds") });
+    let bugs = ["a", "b", "d"].map(|name| Mutation { name, what: "", finder: BugDetector::Test("finds") });
     let found = unfound(root.path(), &bugs).unwrap();
     assert_eq!(found.iter().map(|it| &it.message[..8]).collect::<Vec<_>>(), ["c is not", "b is pla", "d is ask"]);
 }

@@ -4,7 +4,7 @@ use bytes::Bytes;
 use futures::{SinkExt, StreamExt};
 use quorate::node::{Node, NodeOptions};
 use quorate::server::{Listener, ServerOptions};
-use quorate_tests::postgres::{Directory, programs_or_skip};
+use quorate_tests::postgres::{PostgresDirectory, programs_or_skip};
 use std::collections::BTreeMap;
 use std::pin::pin;
 use std::time::Duration;
@@ -89,7 +89,7 @@ async fn assert_refused(client: &Client, sql: &str) {
 #[tokio::test(flavor = "multi_thread")]
 async fn each_relation_and_setting_of_postgresql_exists_or_is_refused() {
     let Some(programs) = programs_or_skip() else { return };
-    let postgres = Directory::create(&programs, "C.UTF-8").unwrap().start(&[]).unwrap();
+    let postgres = PostgresDirectory::create(&programs, "C.UTF-8").unwrap().start(&[]).unwrap();
     let server = Server::start().await;
     let (theirs, ours) = (connect(postgres.port(), "postgres").await, server.connect("root").await);
 

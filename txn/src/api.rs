@@ -2,39 +2,39 @@
 //! the network or a function call. Expected protocol outcomes are replies, not errors.
 //!
 //! Every request may be lost, duplicated, delayed and reordered. A refused [`Request::CommitOne`],
-//! [`Request::CanCommit`] or [`Request::PrepareFast`] stays refused: its reason is permanent (a newer version, a promise
+//! [`Request::CanCommit`] or [`Request::PrepareFast`] stays refused: its reason is permanent (a newer version, a read timestamp
 //! under a confirmed leadership), or the attempt has been made ABORTED durably before the refusal is answered.
 //!
 //! Values travel as [`Blob`], so that a local call hands over the engine's own bytes.
 
 mod blob;
 mod changes;
+mod closed;
 mod locks;
 mod merge;
-mod promise;
 mod register;
 pub use blob::Blob;
 pub use changes::{ChangedVersion, ChangesResume, ReadChanges};
-pub use locks::{ClaimedLock, Extent, Holding, KeepLocks, LockClaim, LockClass, LockTerms, ReservedSpan};
+pub use closed::ClosedTimestamp;
+pub use locks::{ClaimedLock, HeldLocks, KeepLocks, LockClaim, LockClass, LockExtent, LockTerms, ReservedSpan};
 pub use merge::{MergeOffer, MergeProposal};
-pub use promise::RangePromise;
 pub use quorate_base::{LockMode, LockWait};
 pub use register::{Register, RegisterState};
 
-use crate::lock::{Grant, Own};
+use crate::lock::{GrantId, OwnAttempts};
 use crate::oracle::CommitIds;
 use crate::{Attempt, Ballot, ReadSpan, StartId, TxnId};
 use bincode::{Decode, Encode};
 use quorate_storage::keys::ARBITER_PREFIX;
-use quorate_storage::large_value::Reference;
+use quorate_storage::large_value::LargeValueRef;
 use quorate_storage::range::NewVersions;
-use quorate_storage::sorted::Block;
-use quorate_storage::store::Siblings;
+use quorate_storage::sorted::SortedBlock;
+use quorate_storage::store::SiblingTag;
 use quorate_storage::{NodeId, RangeDescriptor, RangeId, Span};
 use std::time::Duration;
 
 /// Maximum number of reads, and of gaps, in a [`Request::ReadWithGaps`].
-pub(crate) const MOST_GAPS: usize = 8;
+pub(crate) const MAX_GAPS: usize = 8;
 
 /// A request to one range.
 #[derive(Clone, Debug, PartialEq, Eq, Encode, Decode)]
@@ -79,7 +79,7 @@ pub enum Read {
 /// A request's body.
 #[derive(Clone, Debug, PartialEq, Eq, Encode, Decode)]
 pub enum Request {
-    /// Reads at `read_id`, promising that no write commits at or below it later. With `lock`, first locks the keys of gets
+    /// Reads at `read_id`, and records it so that no write commits at or below it later. With `lock`, first locks the keys of gets
     /// (also absent ones) and the rows that scans find, then reads the newest state: see [`Reply::Rows`].
     Read {
         meta: TxnMeta,
@@ -95,7 +95,7 @@ pub enum Request {
         /// The attempt whose locks and lock waits in this range are dropped.
         attempt: Attempt,
     },
-    /// Checks that no other transaction changed these spans in `(from, to]`, and if so promises them at `to`. A long
+    /// Checks that no other transaction changed these spans in `(from, to]`, and if so records them as read at `to`. A long
     /// check is answered in parts: see [`Reply::Unfinished`].
     Refresh {
         meta: TxnMeta,
@@ -110,12 +110,12 @@ pub enum Request {
         prepared: bool,
     },
     /// Commits a transaction that writes in this range only (path ONE).
-    CommitOne(Prepare),
+    CommitOne(PrepareRequest),
     /// First phase of three-phase commit.
-    CanCommit(Prepare),
+    CanCommit(PrepareRequest),
     /// The only phase of path FAST: votes for a commit at `prepare.commit_id`. Once all participants hold it, the attempt
     /// is committed.
-    PrepareFast(Prepare),
+    PrepareFast(PrepareRequest),
     /// Asks for a register and fences lower ballots; NONE becomes ABORTED.
     Inquire {
         /// The participant's record.
@@ -159,7 +159,7 @@ pub enum Request {
     /// A chunk of intents of a transaction too large for one proposal; the record is PENDING until CanCommit, which
     /// carries the last chunk and names all participants. Chunks of one attempt in one range share a `part_key` and
     /// hold disjoint keys; a chunk may be sent again.
-    Spill(Prepare),
+    Spill(PrepareRequest),
     /// Splits the range at `key` (inside it); the part from `key` on becomes range `right`.
     Split {
         /// First key of the new range.
@@ -193,7 +193,7 @@ pub enum Request {
         order: u32,
         /// The grant of the transaction's earlier locks in this range, if any. If they are lost, the reply is
         /// [`Reply::LocksLost`].
-        held: Option<Grant>,
+        held: Option<GrantId>,
     },
     /// Releases the locks taken by requests whose `order` is in `(after, up_to]`.
     UnlockSince {
@@ -204,34 +204,34 @@ pub enum Request {
         up_to: u32,
     },
     /// A [`Request::CommitOne`] that fails with [`Reply::LocksLost`] unless the transaction still holds these locks.
-    CommitOneHolding(Prepare, Holding),
+    CommitOneHolding(PrepareRequest, HeldLocks),
     /// A [`Request::PrepareFast`] that fails with [`Reply::LocksLost`] unless the transaction still holds these locks.
-    PrepareFastHolding(Prepare, Holding),
+    PrepareFastHolding(PrepareRequest, HeldLocks),
     /// Checks that the range of `key` still held these locks at some moment after the request was sent. Answered by
     /// [`Reply::Ok`] or [`Reply::LocksLost`].
     Holds {
         /// A key of the range.
         key: Vec<u8>,
         /// The locks.
-        holding: Holding,
+        holding: HeldLocks,
     },
     /// Scans the first part of a span as [`Request::Read`] does, runs a program over the pairs, and returns its output
     /// (see [`crate::reduce`]). Known since `Feature::Reductions`.
     Reduce {
         meta: TxnMeta,
         span: Span,
-        /// For [`crate::reduce::Reduce::begin`].
+        /// For [`crate::reduce::Reducer::begin`].
         program: Blob,
     },
     // From here on: known since `Feature::LargeWrites`.
     /// Like a [`Request::Spill`] without writes, but reserves a block of keys whose rows are sent after the vote. The
     /// blocks of an attempt do not overlap.
-    Reserve(Prepare, Block),
+    Reserve(PrepareRequest, SortedBlock),
     /// Rows for keys that a prepared attempt has reserved, always under the same ID. Answered by [`Reply::Ok`],
     /// [`Reply::WriteConflict`], [`Reply::TooMuch`], or the register if that is not PREPARED.
     Fill(RecordKey, NewVersions),
     // From here on: known since `Feature::Changes`.
-    /// One page of the versions between two IDs; promises as [`Request::Read`] does. Answered by [`Reply::Changes`].
+    /// One page of the versions between two IDs; recorded as [`Request::Read`] is. Answered by [`Reply::Changes`].
     Changes(ReadChanges),
     /// Asks how far up to `upto` the changes of these spans are decided. Answered by [`Reply::Frontier`].
     Frontier { spans: Vec<Span>, upto: TxnId },
@@ -254,14 +254,14 @@ pub enum Request {
         lock: (LockMode, LockWait),
         terms: LockTerms,
         order: u32,
-        held: Option<Grant>,
+        held: Option<GrantId>,
     },
     /// A [`Request::Reserve`] of a whole span. [`Reply::LockNotAvailable`] names a key in its way, and leaves the attempt alive.
     /// Known since `Feature::ReservedSpans`.
-    ReserveSpan(Prepare, ReservedSpan),
+    ReserveSpan(PrepareRequest, ReservedSpan),
     /// Large values of rows that were read at this ID, each with its row's key. [`Reply::Rows`] has the first of them, until it is
     /// full. Known since `Feature::LargeValues`.
-    LargeValues(TxnId, Vec<(Vec<u8>, Reference)>),
+    LargeValues(TxnId, Vec<(Vec<u8>, LargeValueRef)>),
     // From here on: known since `Feature::ReclaimedLocks`.
     /// Takes back locks that were lost with their leader, and checks them as [`Request::Holds`] does. Answered by
     /// [`Reply::Reclaimed`] or [`Reply::LocksLost`].
@@ -271,9 +271,9 @@ pub enum Request {
     /// A [`Request::Read`] without locks. Each of `gaps` begins at the key of a get; if that is absent, [`Reply::RowsWithGaps`] says how
     /// much of the span is empty. Known since `Feature::Gaps`.
     ReadWithGaps { meta: TxnMeta, reads: Vec<Read>, gaps: Vec<Span> },
-    /// Asks for a promise of the whole range at `meta.read_id`, for all transactions of the sender. Its replica has answered `reads`
-    /// since it last asked. Answered by [`Reply::Promised`] or [`Reply::Unpromised`]. Known since `Feature::LocalCopies`.
-    Promise { meta: TxnMeta, reads: u32 },
+    /// Asks the leader to close the timestamp `meta.read_id`, for all transactions of the sender. Its replica has answered `reads`
+    /// since it last asked. Answered by [`Reply::Closed`] or [`Reply::NotClosed`]. Known since `Feature::LocalCopies`.
+    CloseTimestamp { meta: TxnMeta, reads: u32 },
 }
 
 /// Names a participant record: the smallest key of the attempt in the range when it was prepared, and the attempt.
@@ -294,7 +294,7 @@ impl RecordKey {
 
 /// One participant's share of a commit, to be prepared or committed at once.
 #[derive(Clone, Debug, PartialEq, Eq, Encode, Decode)]
-pub struct Prepare {
+pub struct PrepareRequest {
     /// The transaction. Its `read_id` is S, at which all `reads` are valid unless they carry their own ID.
     pub meta: TxnMeta,
     /// The key of this participant's record.
@@ -324,12 +324,12 @@ pub struct Prepare {
     /// The key of the record that decides this attempt, if it is detached for a later statement (see [`crate::detached`]).
     pub detached: Option<Vec<u8>>,
     /// Groups the votes of all participants, if their ranges are on the same nodes. Set when the votes are requested.
-    pub siblings: Option<Siblings>,
+    pub siblings: Option<SiblingTag>,
 }
 
-impl Prepare {
+impl PrepareRequest {
     /// The attempts whose latches and intents do not block this prepare.
-    pub(crate) fn own(&self) -> Own {
+    pub(crate) fn own(&self) -> OwnAttempts {
         [self.meta.attempt, self.supersedes.unwrap_or(self.meta.attempt)]
     }
 
@@ -348,12 +348,12 @@ pub struct Write {
     /// The new value, `None` to delete.
     pub value: Option<Vec<u8>>,
     /// The condition that the key's newest version must still meet.
-    pub base: Base,
+    pub base: BaseVersion,
 }
 
 /// A write's assumption about the version that it replaces.
 #[derive(Clone, Copy, Debug, PartialEq, Eq, Encode, Decode)]
-pub enum Base {
+pub enum BaseVersion {
     /// Nothing newer than this ID (the S at which the row was read or found absent, or its lock's ID).
     NotAfter(TxnId),
     /// Exactly this version, which was read speculatively, before it was applied.
@@ -364,26 +364,26 @@ pub enum Base {
     Unshared(TxnId),
 }
 
-impl Base {
+impl BaseVersion {
     /// The greatest version ID that this base accepts.
     pub(crate) fn limit(self) -> u64 {
         match self {
-            Base::NotAfter(id) | Base::Is(id) | Base::Unshared(id) => id.0,
-            Base::Any => u64::MAX,
+            BaseVersion::NotAfter(id) | BaseVersion::Is(id) | BaseVersion::Unshared(id) => id.0,
+            BaseVersion::Any => u64::MAX,
         }
     }
 
     /// The base that accepts all IDs up to `limit`.
-    pub(crate) fn up_to(limit: u64) -> Base {
-        if limit == u64::MAX { Base::Any } else { Base::NotAfter(TxnId(limit)) }
+    pub(crate) fn up_to(limit: u64) -> BaseVersion {
+        if limit == u64::MAX { BaseVersion::Any } else { BaseVersion::NotAfter(TxnId(limit)) }
     }
 
     /// Whether a write may replace the version `newest`.
     pub fn accepts(self, newest: TxnId) -> bool {
         match self {
-            Base::NotAfter(read) | Base::Unshared(read) => newest <= read,
-            Base::Is(read) => newest == read,
-            Base::Any => true,
+            BaseVersion::NotAfter(read) | BaseVersion::Unshared(read) => newest <= read,
+            BaseVersion::Is(read) => newest == read,
+            BaseVersion::Any => true,
         }
     }
 }
@@ -426,9 +426,9 @@ pub enum Reply {
         /// The newer version's ID.
         newest: TxnId,
     },
-    /// The commit ID is at or below a promise made to a reader: retry with a higher one.
+    /// The commit ID is at or below a read timestamp: retry with a higher one.
     NeedHigherId {
-        /// The new commit ID must exceed this, the greatest promise found.
+        /// The new commit ID must exceed this, the greatest read timestamp found.
         above: TxnId,
     },
     /// The commit replaces more data than one entry may. Nothing was done, but a duplicate of the request could still
@@ -493,7 +493,7 @@ pub enum Reply {
         /// As in [`Reply::Rows`].
         speculated: Option<TxnId>,
         /// The grant that identifies the transaction's locks in this range; `None` if nothing was locked.
-        grant: Option<Grant>,
+        grant: Option<GrantId>,
     },
     /// The range does not know the transaction's grant. Its locks are lost, unless a [`Request::Reclaim`] succeeds.
     LocksLost,
@@ -518,20 +518,20 @@ pub enum Reply {
     Busy,
     /// A [`Reply::Locked`] for rows whose former holder may have committed at `after`, which is above S and above `newest`.
     /// Known since `Feature::LockRules`.
-    LockedAfter { results: Vec<ReadResult>, newest: Option<TxnId>, grant: Option<Grant>, after: TxnId },
+    LockedAfter { results: Vec<ReadResult>, newest: Option<TxnId>, grant: Option<GrantId>, after: TxnId },
     /// Answer to a [`Request::Reclaim`]: the new grant of the locks. Known since `Feature::ReclaimedLocks`.
-    Reclaimed(Grant),
-    /// Answer to a [`Request::ReadWithGaps`]. Each gap begins at an absent key, and is promised like the reads; it may be empty.
+    Reclaimed(GrantId),
+    /// Answer to a [`Request::ReadWithGaps`]. Each gap begins at an absent key, and is recorded like the reads; it may be empty.
     RowsWithGaps { results: Vec<ReadResult>, gaps: Vec<Span> },
-    /// Answer to a [`Request::Promise`].
-    Promised(RangePromise),
-    /// Answer to a [`Request::Promise`]: read at the leader, and do not ask again for this long.
-    Unpromised(Duration),
+    /// Answer to a [`Request::CloseTimestamp`].
+    Closed(ClosedTimestamp),
+    /// Answer to a [`Request::CloseTimestamp`]: read at the leader, and do not ask again for this long.
+    NotClosed(Duration),
 }
 
 impl Request {
     /// The writes and reads that it brings to be committed or prepared.
-    pub(crate) fn prepare(&self) -> Option<&Prepare> {
+    pub(crate) fn prepare(&self) -> Option<&PrepareRequest> {
         match self {
             Request::CommitOne(prepare)
             | Request::CommitOneHolding(prepare, _)

@@ -3,10 +3,10 @@
 //! A post is sent once, to the nodes that are connected. The sender learns whether all have answered, but must stay
 //! correct if some have not.
 
-use crate::inspect::Open;
-use crate::service::{MOST_BYTES, kind};
+use crate::inspect::OpenTransactions;
+use crate::service::{MAX_BYTES, kind};
 use crate::timing::SERVICE_CALL;
-use crate::transaction::{Client, Gate, Gates};
+use crate::transaction::{Client, ClosedGates, Gate};
 use crate::{Attempt, TxnId};
 use bincode::{Decode, Encode};
 use bytes::Bytes;
@@ -18,47 +18,49 @@ use std::sync::{Arc, OnceLock};
 
 /// A message to all nodes, answered by a list of attempts. Known since `Feature::NamedLocks`.
 #[derive(Clone, Debug, PartialEq, Eq, Encode, Decode)]
-pub(crate) enum Post {
+pub(crate) enum BroadcastMessage {
     /// Marks a gate as closed, and asks for the transactions that have already passed it.
     Close(Gate),
     /// The catalog has changed at this ID.
     Catalog(TxnId),
-    /// Bytes for the node's [`Listener`].
+    /// Bytes for the node's [`BroadcastListener`].
     Broadcast(Vec<u8>),
     /// As `Close`, for transactions at READ COMMITTED alone. Known since `Feature::Reliance`.
     Change(Gate),
 }
 
 /// Receives the broadcasts that [`Client::tell_all`] sends. It must not block.
-pub trait Listener: Send + Sync {
+pub trait BroadcastListener: Send + Sync {
     /// Handles a broadcast, which may be late or a duplicate.
     fn hear(&self, broadcast: &[u8]);
 }
 
 /// The receiver of posts on a node.
-pub(crate) struct Bulletin {
-    pub gates: Gates,
+pub(crate) struct BroadcastReceiver {
+    pub gates: ClosedGates,
     catalog: AtomicU64,
-    listener: OnceLock<Arc<dyn Listener>>,
+    listener: OnceLock<Arc<dyn BroadcastListener>>,
 }
 
-impl std::fmt::Debug for Bulletin {
+impl std::fmt::Debug for BroadcastReceiver {
     fn fmt(&self, f: &mut std::fmt::Formatter<'_>) -> std::fmt::Result {
         f.debug_struct("Bulletin").field("gates", &self.gates).field("catalog", &self.catalog).finish_non_exhaustive()
     }
 }
 
-impl Bulletin {
-    pub fn new(open: Arc<Open>) -> Bulletin {
-        Bulletin { gates: Gates::new(open), catalog: AtomicU64::new(0), listener: OnceLock::new() }
+impl BroadcastReceiver {
+    pub fn new(open: Arc<OpenTransactions>) -> BroadcastReceiver {
+        BroadcastReceiver { gates: ClosedGates::new(open), catalog: AtomicU64::new(0), listener: OnceLock::new() }
     }
 
-    pub fn read(&self, post: &Post) -> Vec<Attempt> {
+    pub fn read(&self, post: &BroadcastMessage) -> Vec<Attempt> {
         match post {
-            Post::Close(gate) => return self.gates.close(*gate),
-            Post::Change(gate) => return self.gates.close_for_change(*gate),
-            Post::Catalog(id) => drop(self.catalog.fetch_max(id.0, Ordering::Relaxed)),
-            Post::Broadcast(broadcast) => self.listener.get().into_iter().for_each(|listener| listener.hear(broadcast)),
+            BroadcastMessage::Close(gate) => return self.gates.close(*gate),
+            BroadcastMessage::Change(gate) => return self.gates.close_for_change(*gate),
+            BroadcastMessage::Catalog(id) => drop(self.catalog.fetch_max(id.0, Ordering::Relaxed)),
+            BroadcastMessage::Broadcast(broadcast) => {
+                self.listener.get().into_iter().for_each(|listener| listener.hear(broadcast))
+            }
         }
         Vec::new()
     }
@@ -66,7 +68,7 @@ impl Bulletin {
 
 impl Client {
     /// Sends a post. Returns the attempts that the nodes named, and whether every node answered.
-    pub(crate) async fn post(&self, post: &Post) -> (Vec<Attempt>, bool) {
+    pub(crate) async fn post(&self, post: &BroadcastMessage) -> (Vec<Attempt>, bool) {
         let mut attempts = self.server().bulletin.read(post);
         let Some(transport) = self.router().transport() else { return (attempts, true) };
         let (payload, known) = (Bytes::from(codec::encode(post)), self.version().has(Feature::NamedLocks));
@@ -74,7 +76,7 @@ impl Client {
             let message = (connected && known).then(|| Message { kind: kind::POST, payload: payload.clone() });
             async move {
                 let answer = transport.call(peer, message?, SERVICE_CALL).await.ok()?;
-                codec::decode::<Vec<Attempt>>(&answer, MOST_BYTES).ok()
+                codec::decode::<Vec<Attempt>>(&answer, MAX_BYTES).ok()
             }
         });
         let answers = join_all(calls).await;
@@ -86,7 +88,7 @@ impl Client {
     /// Notifies the reachable nodes of a catalog change that open transactions must notice.
     #[crate::boxed]
     pub async fn post_catalog(&self, changed_at: TxnId) {
-        self.post(&Post::Catalog(changed_at)).await;
+        self.post(&BroadcastMessage::Catalog(changed_at)).await;
     }
 
     /// The newest catalog change that this node received through [`Client::post_catalog`].
@@ -97,7 +99,7 @@ impl Client {
     /// Delivers a broadcast to the listeners of all reachable nodes, and waits until they have it.
     #[crate::boxed]
     pub async fn tell_all(&self, broadcast: Vec<u8>) {
-        self.post(&Post::Broadcast(broadcast)).await;
+        self.post(&BroadcastMessage::Broadcast(broadcast)).await;
     }
 
     /// Whether a broadcast could reach another node.
@@ -106,7 +108,7 @@ impl Client {
     }
 
     /// Sets the listener of this node. Later calls have no effect.
-    pub fn listen(&self, listener: Arc<dyn Listener>) {
+    pub fn listen(&self, listener: Arc<dyn BroadcastListener>) {
         self.server().bulletin.listener.get_or_init(|| listener);
     }
 }

@@ -2,13 +2,13 @@
 //!
 //! A transaction that read a row's tax rate does not conflict with one that changed the row's balance. So a read may
 //! list the columns that it used, and stays valid while these are unchanged. The map does not know the layout of
-//! values, so it asks [`Compare`].
+//! values, so it asks [`ValueComparator`].
 //!
-//! Invariant: a read with columns promises its keys like any other read: afterwards no transaction writes them at or
+//! Invariant: a read with columns records its keys like any other read: afterwards no transaction writes them at or
 //! below the commit ID, whatever the column.
 
-use crate::api::{Extent, LockMode};
-use crate::{Compare, TxnId};
+use crate::api::{LockExtent, LockMode};
+use crate::{TxnId, ValueComparator};
 use bincode::{Decode, Encode};
 use quorate_storage::Span;
 use quorate_storage::mutation::planted;
@@ -16,7 +16,7 @@ use std::sync::Arc;
 
 /// The numbers of the columns that a read used, ascending. `None` for all; empty if it relied only on the key's
 /// existence.
-pub type Columns = Option<Arc<[u32]>>;
+pub type UsedColumns = Option<Arc<[u32]>>;
 
 /// A pseudo-column (real ones start at 1): the meaning of a catalog definition to the transactions that have used it.
 pub const DEFINITION: u32 = 0;
@@ -26,7 +26,7 @@ pub const LOCKED: u32 = 1;
 /// As [`LOCKED`], for a transaction that has written rows.
 pub const WRITTEN: u32 = 2;
 
-/// Begins a list whose rest is a filter for [`Compare::passes`]: only a new version that passes it makes the read invalid. Known
+/// Begins a list whose rest is a filter for [`ValueComparator::passes`]: only a new version that passes it makes the read invalid. Known
 /// since `Feature::LockRules`, like the next two.
 pub(crate) const FILTER: u32 = u32::MAX;
 /// The list of [`ImpliedLock::Parent`].
@@ -35,11 +35,11 @@ const PARENT: u32 = u32::MAX - 1;
 const GUARD: u32 = u32::MAX - 2;
 
 /// A list may end with some of its columns again, with this bit set. The read depends on them, but needs none of their large values.
-/// To [`Compare`], these are columns that no row has.
+/// To [`ValueComparator`], these are columns that no row has.
 pub const CARRIED: u32 = 1 << 31;
 
 /// Whether a read of `columns` needs the large values of a column.
-pub fn needs_column(columns: &Columns, column: u32) -> bool {
+pub fn needs_column(columns: &UsedColumns, column: u32) -> bool {
     columns.as_deref().is_none_or(|used| used.contains(&column) && !used.contains(&(column | CARRIED)))
 }
 
@@ -50,18 +50,18 @@ pub enum ImpliedLock {
     /// On the row that a foreign key refers to.
     Parent,
     /// On a key that is never written, and stands for the index entries that begin with it.
-    Guard(Extent),
+    Guard(LockExtent),
 }
 
 impl ImpliedLock {
-    pub(crate) fn mode_and_extent(self) -> (LockMode, Extent) {
+    pub(crate) fn mode_and_extent(self) -> (LockMode, LockExtent) {
         match self {
-            ImpliedLock::Parent => (LockMode::KeyShare, Extent::WHOLE),
+            ImpliedLock::Parent => (LockMode::KeyShare, LockExtent::WHOLE),
             ImpliedLock::Guard(extent) => (LockMode::NoKeyUpdate, extent),
         }
     }
 
-    pub(crate) fn to_columns(self) -> Columns {
+    pub(crate) fn to_columns(self) -> UsedColumns {
         Some(match self {
             ImpliedLock::Parent => [PARENT].into(),
             ImpliedLock::Guard(extent) => [GUARD].into_iter().chain(extent.to_words()).collect(),
@@ -71,14 +71,19 @@ impl ImpliedLock {
     pub(crate) fn of(columns: &[u32]) -> Option<ImpliedLock> {
         match columns {
             [PARENT] => Some(ImpliedLock::Parent),
-            [GUARD, extent @ ..] => Some(ImpliedLock::Guard(Extent::from_words(extent))),
+            [GUARD, extent @ ..] => Some(ImpliedLock::Guard(LockExtent::from_words(extent))),
             _ => None,
         }
     }
 }
 
 /// Whether a read of `columns` stays valid although a key has got a new version. `None` is an absent key.
-pub(crate) fn survives(compare: &dyn Compare, columns: &[u32], before: Option<&[u8]>, after: Option<&[u8]>) -> bool {
+pub(crate) fn survives(
+    compare: &dyn ValueComparator,
+    columns: &[u32],
+    before: Option<&[u8]>,
+    after: Option<&[u8]>,
+) -> bool {
     match (columns, before, after) {
         ([FILTER, filter @ ..], _, after) => {
             after.is_none_or(|after| !compare.passes(after, filter)) || planted("filter-passes-nothing")
@@ -96,7 +101,7 @@ pub struct ReadSpan {
     /// The keys read. The absence of other keys in the span counts as read too.
     pub span: Span,
     /// The columns of the values that were used.
-    pub columns: Columns,
+    pub columns: UsedColumns,
     /// The ID of the read, if it differs from the S of the request: an earlier statement's S, at READ COMMITTED.
     pub since: Option<TxnId>,
 }
@@ -125,9 +130,9 @@ impl From<Span> for ReadSpan {
 }
 
 /// For opaque values, which are compared as a whole.
-pub(crate) struct Whole;
+pub(crate) struct OpaqueComparator;
 
-impl Compare for Whole {
+impl ValueComparator for OpaqueComparator {
     fn same(&self, one: &[u8], other: &[u8], _: &[u32]) -> bool {
         one == other
     }

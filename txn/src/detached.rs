@@ -20,7 +20,7 @@
 //! acknowledged the commit.
 //! Invariant: PreCommit is proposed for a detached attempt only at the C of a record in `Committing`.
 
-use crate::commit::Value;
+use crate::commit::ProposedValue;
 use crate::{Attempt, Gate, TxnId};
 use bincode::{Decode, Encode};
 use quorate_storage::{Error, codec};
@@ -30,7 +30,7 @@ const NO_GATES: [u8; 8] = [0; 8];
 
 /// The progress of a detached attempt.
 #[derive(Clone, Copy, Debug, PartialEq, Eq, Encode, Decode)]
-pub enum Stage {
+pub enum DetachedStage {
     /// Its participants are being asked for their votes.
     Preparing,
     /// It can be committed at this ID, whatever happens.
@@ -41,11 +41,11 @@ pub enum Stage {
 
 /// The record of a detached transaction. It does not contain the transaction's name, which is in its key.
 #[derive(Clone, Debug, PartialEq, Eq, Encode, Decode)]
-pub struct Detached {
+pub struct DetachedRecord {
     /// The attempt.
     pub attempt: Attempt,
     /// The attempt's progress.
-    pub stage: Stage,
+    pub stage: DetachedStage,
     /// Part keys of all participants; none if nothing was written.
     pub participants: Vec<Vec<u8>>,
     /// Part keys of the acceptors.
@@ -58,15 +58,15 @@ pub struct Detached {
 
 /// The instruction that a record gives about an attempt.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
-pub enum Verdict {
+pub enum DetachedVerdict {
     /// No outcome yet: a client has still to decide.
     Wait,
     /// The record will either become `Prepared` or be deleted; only a transaction on the record can settle which.
     Open,
-    Is(Value),
+    Is(ProposedValue),
 }
 
-impl Detached {
+impl DetachedRecord {
     /// Serializes the record.
     pub fn encode(&self) -> Vec<u8> {
         let mut bytes = codec::encode(self);
@@ -80,18 +80,18 @@ impl Detached {
     ///
     /// # Errors
     /// The bytes are not a valid record.
-    pub fn decode(bytes: &[u8]) -> Result<Detached, Error> {
+    pub fn decode(bytes: &[u8]) -> Result<DetachedRecord, Error> {
         codec::decode(bytes).or_else(|_| codec::decode(&[bytes, &NO_GATES].concat()))
     }
 }
 
 /// Interprets the record stored under an attempt's name for that attempt.
-pub fn verdict(record: Option<&Detached>, attempt: Attempt) -> Verdict {
+pub fn verdict(record: Option<&DetachedRecord>, attempt: Attempt) -> DetachedVerdict {
     match record.filter(|detached| detached.attempt == attempt).map(|detached| detached.stage) {
-        None => Verdict::Is(Value::Abort),
-        Some(Stage::Preparing) => Verdict::Open,
-        Some(Stage::Prepared(_)) => Verdict::Wait,
-        Some(Stage::Committing(commit_id)) => Verdict::Is(Value::Commit(commit_id)),
+        None => DetachedVerdict::Is(ProposedValue::Abort),
+        Some(DetachedStage::Preparing) => DetachedVerdict::Open,
+        Some(DetachedStage::Prepared(_)) => DetachedVerdict::Wait,
+        Some(DetachedStage::Committing(commit_id)) => DetachedVerdict::Is(ProposedValue::Commit(commit_id)),
     }
 }
 
@@ -102,7 +102,7 @@ mod tests {
     #[test]
     fn the_record_says_what_becomes_of_its_own_attempt_and_that_others_are_aborted() {
         let attempt = |counter| Attempt { gateway: 1, incarnation: 2, counter, birth: TxnId(1) };
-        let detached = |stage| Detached {
+        let detached = |stage| DetachedRecord {
             attempt: attempt(7),
             stage,
             participants: vec![vec![1], vec![2]],
@@ -110,16 +110,20 @@ mod tests {
             about: b"who".to_vec(),
             gates: Vec::new(),
         };
-        let prepared = detached(Stage::Prepared(TxnId(9)));
+        let prepared = detached(DetachedStage::Prepared(TxnId(9)));
         assert!(prepared.encode().ends_with(b"who"), "as earlier releases wrote it");
-        for record in [&prepared, &Detached { gates: vec![Gate { object: 1, level: 2 }], ..prepared.clone() }] {
-            assert_eq!(&Detached::decode(&record.encode()).unwrap(), record);
+        for record in [&prepared, &DetachedRecord { gates: vec![Gate { object: 1, level: 2 }], ..prepared.clone() }] {
+            assert_eq!(&DetachedRecord::decode(&record.encode()).unwrap(), record);
         }
-        assert_eq!(verdict(Some(&prepared), attempt(7)), Verdict::Wait);
-        assert_eq!(verdict(Some(&detached(Stage::Preparing)), attempt(7)), Verdict::Open);
-        let committing = detached(Stage::Committing(TxnId(9)));
-        assert_eq!(verdict(Some(&committing), attempt(7)), Verdict::Is(Value::Commit(TxnId(9))));
-        assert_eq!(verdict(Some(&committing), attempt(8)), Verdict::Is(Value::Abort), "the name was given anew");
-        assert_eq!(verdict(None, attempt(7)), Verdict::Is(Value::Abort));
+        assert_eq!(verdict(Some(&prepared), attempt(7)), DetachedVerdict::Wait);
+        assert_eq!(verdict(Some(&detached(DetachedStage::Preparing)), attempt(7)), DetachedVerdict::Open);
+        let committing = detached(DetachedStage::Committing(TxnId(9)));
+        assert_eq!(verdict(Some(&committing), attempt(7)), DetachedVerdict::Is(ProposedValue::Commit(TxnId(9))));
+        assert_eq!(
+            verdict(Some(&committing), attempt(8)),
+            DetachedVerdict::Is(ProposedValue::Abort),
+            "the name was given anew"
+        );
+        assert_eq!(verdict(None, attempt(7)), DetachedVerdict::Is(ProposedValue::Abort));
     }
 }

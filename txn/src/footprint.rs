@@ -12,15 +12,15 @@ use quorate_storage::{NodeId, Span};
 use std::collections::BTreeMap;
 
 /// The most transactions in a sample, and the most spans and keys of all of them.
-const MOST: (usize, usize) = (2_048, 16_384);
+const SAMPLE_LIMITS: (usize, usize) = (2_048, 16_384);
 /// The most reads that are kept of one transaction, and the most written keys beside the last.
-const KEPT: (usize, usize) = (64, 32);
+const TRANSACTION_LIMITS: (usize, usize) = (64, 32);
 /// Bytes of a key that are kept.
 const KEY_BYTES: usize = 128;
 
 /// The use that one transaction has made of a range.
 #[derive(Clone, Debug, Default, PartialEq, Eq)]
-pub struct Footprint {
+pub struct RangeFootprint {
     /// The node of its session.
     pub gateway: NodeId,
     /// The number of its requests, and of the reads in a copy that it has reported.
@@ -33,7 +33,7 @@ pub struct Footprint {
     pub commits_alone: bool,
 }
 
-impl Footprint {
+impl RangeFootprint {
     /// The extent of its writes.
     pub fn written(&self) -> Option<Span> {
         Some(Span::new(self.writes.first()?.clone(), Span::point(self.writes.last()?).end))
@@ -46,12 +46,12 @@ impl Footprint {
     fn add(&mut self, request: &Request) {
         self.requests += 1 + copy_reads(request);
         if let Some(prepare) = request.prepare() {
-            let spaced = prepare.writes.iter().step_by(prepare.writes.len().div_ceil(KEPT.1).max(1));
+            let spaced = prepare.writes.iter().step_by(prepare.writes.len().div_ceil(TRANSACTION_LIMITS.1).max(1));
             let keys = spaced.chain(prepare.writes.last()).map(|write| shortened(piece::neighbour(&write.key)));
             self.writes = keys.map(<[u8]>::to_vec).collect();
             self.writes.dedup();
             self.commits_alone = matches!(request, Request::CommitOne(_) | Request::CommitOneHolding(..));
-        } else if self.reads.len() < KEPT.0 {
+        } else if self.reads.len() < TRANSACTION_LIMITS.0 {
             self.reads.extend(extent(request));
         }
     }
@@ -59,10 +59,10 @@ impl Footprint {
 
 /// A sample that is being taken.
 #[derive(Debug, Default)]
-pub(crate) struct Sampler {
+pub(crate) struct FootprintSampler {
     /// One transaction in 2 to the power of this is sampled.
     rarity: u32,
-    footprints: BTreeMap<StartId, Footprint>,
+    footprints: BTreeMap<StartId, RangeFootprint>,
     /// The sum of their sizes.
     size: usize,
 }
@@ -72,7 +72,7 @@ fn is_chosen(StartId { first, .. }: StartId, rarity: u32) -> bool {
     mixed.leading_zeros() >= rarity
 }
 
-impl Sampler {
+impl FootprintSampler {
     pub(crate) fn note(&mut self, meta: &TxnMeta, request: &Request) {
         if !is_chosen(meta.start, self.rarity) {
             return;
@@ -82,10 +82,10 @@ impl Sampler {
         self.size -= footprint.size();
         footprint.add(request);
         self.size += footprint.size();
-        if self.footprints.len() >= MOST.0 || self.size >= MOST.1 {
+        if self.footprints.len() >= SAMPLE_LIMITS.0 || self.size >= SAMPLE_LIMITS.1 {
             self.rarity += 1;
             self.footprints.retain(|start, _| is_chosen(*start, self.rarity));
-            self.size = self.footprints.values().map(Footprint::size).sum();
+            self.size = self.footprints.values().map(RangeFootprint::size).sum();
         }
     }
 
@@ -94,7 +94,7 @@ impl Sampler {
     }
 
     /// The transactions, oldest first.
-    pub(crate) fn finish(self) -> Vec<Footprint> {
+    pub(crate) fn finish(self) -> Vec<RangeFootprint> {
         self.footprints.into_values().collect()
     }
 }
@@ -133,8 +133,8 @@ mod tests {
     use crate::{Attempt, TxnId};
 
     /// The sample of so many transactions, each of which reads so many keys in separate requests.
-    fn sample(transactions: u64, reads: u64) -> Vec<Footprint> {
-        let mut sampler = Sampler::default();
+    fn sample(transactions: u64, reads: u64) -> Vec<RangeFootprint> {
+        let mut sampler = FootprintSampler::default();
         for counter in 0..transactions {
             let attempt = Attempt { counter, gateway: 1, ..Attempt::default() };
             let meta = TxnMeta { attempt, start: StartId { read_id: TxnId(1), first: attempt }, read_id: TxnId(1) };
@@ -149,9 +149,9 @@ mod tests {
     #[test]
     fn a_sample_stays_small_and_its_transactions_whole() {
         assert_eq!(sample(100, 3).len(), 100);
-        assert!((MOST.0 / 3..MOST.0).contains(&sample(20_000, 1).len()));
+        assert!((SAMPLE_LIMITS.0 / 3..SAMPLE_LIMITS.0).contains(&sample(20_000, 1).len()));
         let long = sample(1_000, 100);
-        assert!((MOST.1 / 3..MOST.1).contains(&long.iter().map(Footprint::size).sum::<usize>()));
-        assert!(long.iter().all(|it| (it.requests, it.reads.len()) == (100, KEPT.0)));
+        assert!((SAMPLE_LIMITS.1 / 3..SAMPLE_LIMITS.1).contains(&long.iter().map(RangeFootprint::size).sum::<usize>()));
+        assert!(long.iter().all(|it| (it.requests, it.reads.len()) == (100, TRANSACTION_LIMITS.0)));
     }
 }

@@ -6,15 +6,15 @@
 use crate::api::{Read, Request};
 
 /// One request in 2 to the power of this is sampled.
-const RARITY: u32 = 6;
+const SAMPLING_SHIFT: u32 = 6;
 /// Maximum number of keys in a sample.
-const MOST_KEYS: usize = 4096;
+const MAX_KEYS: usize = 4096;
 /// Bytes of a key that are kept.
 const KEY_BYTES: usize = 48;
 
 /// The prefix of a key that a sampled request accessed.
 #[derive(Clone, Debug, PartialEq, Eq, PartialOrd, Ord)]
-pub struct Touch {
+pub struct SampledAccess {
     pub key: Vec<u8>,
     pub is_write: bool,
 }
@@ -23,7 +23,7 @@ pub struct Touch {
 #[derive(Debug, Default)]
 pub struct HeatSample {
     /// In the order of their requests.
-    pub touches: Vec<Touch>,
+    pub touches: Vec<SampledAccess>,
     /// How often the sample was halved.
     halvings: u32,
     offered: u64,
@@ -32,16 +32,16 @@ pub struct HeatSample {
 impl HeatSample {
     /// The number of requests that each key stands for.
     pub fn weight(&self) -> u64 {
-        1 << (RARITY + self.halvings)
+        1 << (SAMPLING_SHIFT + self.halvings)
     }
 
-    pub(crate) fn add(&mut self, touch: Touch) {
+    pub(crate) fn add(&mut self, touch: SampledAccess) {
         self.offered += 1;
         if !self.offered.is_multiple_of(1 << self.halvings) {
             return;
         }
         self.touches.push(touch);
-        if self.touches.len() == MOST_KEYS {
+        if self.touches.len() == MAX_KEYS {
             self.touches = std::mem::take(&mut self.touches).into_iter().step_by(2).collect();
             self.halvings += 1;
         }
@@ -55,11 +55,11 @@ fn mixed(serial: u64) -> u64 {
 
 /// Whether a range's request number `serial` is sampled.
 pub(crate) fn is_sampled(serial: u64) -> bool {
-    mixed(serial) >> (u64::BITS - RARITY) == 0
+    mixed(serial) >> (u64::BITS - SAMPLING_SHIFT) == 0
 }
 
 /// The key to record for a range's request number `serial`, if that request is sampled.
-pub(crate) fn sampled(serial: u64, request: &Request) -> Option<Touch> {
+pub(crate) fn sampled(serial: u64, request: &Request) -> Option<SampledAccess> {
     if !is_sampled(serial) {
         return None;
     }
@@ -79,7 +79,7 @@ pub(crate) fn sampled(serial: u64, request: &Request) -> Option<Touch> {
         }
     };
     let key = crate::mvcc::piece::neighbour(key);
-    Some(Touch { key: key[..key.len().min(KEY_BYTES)].to_vec(), is_write })
+    Some(SampledAccess { key: key[..key.len().min(KEY_BYTES)].to_vec(), is_write })
 }
 
 #[cfg(test)]
@@ -89,8 +89,8 @@ mod tests {
     #[test]
     fn a_thinned_sample_keeps_its_weight() {
         let mut sample = HeatSample::default();
-        (0..100_000).for_each(|_| sample.add(Touch { key: vec![1], is_write: false }));
-        assert!(sample.touches.len() < MOST_KEYS);
+        (0..100_000).for_each(|_| sample.add(SampledAccess { key: vec![1], is_write: false }));
+        assert!(sample.touches.len() < MAX_KEYS);
         assert!((sample.touches.len() as u64 * sample.weight()).abs_diff(6_400_000) <= sample.weight());
     }
 }

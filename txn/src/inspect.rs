@@ -7,7 +7,7 @@ use crate::api::{LockMode, RecordKey, RegisterState};
 use crate::jobs::{Job, JobStatus};
 pub use crate::redact::shown_statement;
 use crate::trace::CommitPath;
-use crate::transaction::{Gate, Isolation, Passed};
+use crate::transaction::{Gate, Isolation, PassedGates};
 use crate::{Attempt, TxnId};
 use bincode::{Decode, Encode};
 use parking_lot::Mutex;
@@ -21,7 +21,7 @@ use std::sync::atomic::{AtomicU64, Ordering};
 use std::time::Duration;
 
 /// Maximum number of locks, undecided transactions and waits that a node reports.
-pub(crate) const MOST: usize = 10_000;
+pub(crate) const MAX_REPORTED: usize = 10_000;
 
 /// One node's report.
 #[derive(Clone, Debug, Default, PartialEq, Eq, Encode, Decode)]
@@ -29,18 +29,18 @@ pub struct Inspection {
     /// The ranges that it leads.
     pub leads: Vec<RangeId>,
     /// Locks of the ranges that it leads, and their waiters.
-    pub locks: Vec<Locked>,
+    pub locks: Vec<LockEntry>,
     /// Undecided transactions with intents in those ranges.
     pub in_doubt: Vec<InDoubt>,
     /// The current statements of its gateway's open transactions.
-    pub sessions: Vec<Work>,
+    pub sessions: Vec<CurrentStatement>,
     /// Commits of its gateway since it started, by commit path and the reason for that path.
     pub commits: Vec<(String, Option<String>, u64)>,
 }
 
 /// A granted lock, or a request that waits for one.
 #[derive(Clone, Debug, PartialEq, Eq, Encode, Decode)]
-pub struct Locked {
+pub struct LockEntry {
     /// The range.
     pub range: RangeId,
     /// The key.
@@ -73,7 +73,7 @@ pub struct InDoubt {
 
 /// The current statement of an open transaction.
 #[derive(Clone, Debug, PartialEq, Eq, Encode, Decode)]
-pub struct Work {
+pub struct CurrentStatement {
     /// The transaction's current attempt.
     pub attempt: Attempt,
     /// The number of its session.
@@ -86,7 +86,7 @@ pub struct Work {
 #[derive(Clone, Debug, Default, PartialEq, Eq, Encode, Decode)]
 pub struct Contention {
     /// The locks of the ranges that it leads.
-    pub locks: Vec<Locked>,
+    pub locks: Vec<LockEntry>,
     /// Pairs of a waiter and an attempt that holds its lock or precedes it in the queue.
     pub waits: Vec<(Attempt, Attempt)>,
     /// The attempts of its gateway, each with its session.
@@ -97,15 +97,15 @@ pub struct Contention {
 
 /// The transactions of a gateway that have begun and not ended.
 #[derive(Debug)]
-pub(crate) struct Open {
+pub(crate) struct OpenTransactions {
     runtime: Runtime,
     /// Held for one change or lookup.
     transactions: Mutex<Slab<Working>>,
 }
 
-/// The place of a transaction in [`Open`], until it ends.
+/// The place of a transaction in [`OpenTransactions`], until it ends.
 #[derive(Clone, Copy, Debug)]
-pub(crate) struct Listed(usize);
+pub(crate) struct OpenTransactionEntry(usize);
 
 #[derive(Clone, Debug)]
 struct Working {
@@ -116,7 +116,7 @@ struct Working {
     locker: Option<Attempt>,
     /// Session and statement, if the transaction has reported them.
     at: Option<Arc<Job>>,
-    passed: Passed,
+    passed: PassedGates,
     isolation: Isolation,
 }
 
@@ -127,47 +127,51 @@ impl Working {
     }
 }
 
-impl Open {
+impl OpenTransactions {
     /// An empty list.
-    pub fn new(runtime: Runtime) -> Open {
-        Open { runtime, transactions: Mutex::default() }
+    pub fn new(runtime: Runtime) -> OpenTransactions {
+        OpenTransactions { runtime, transactions: Mutex::default() }
     }
 
     /// Registers a transaction under its first attempt.
-    pub fn begins(&self, first: Attempt, isolation: Isolation) -> Listed {
+    pub fn begins(&self, first: Attempt, isolation: Isolation) -> OpenTransactionEntry {
         let age = (first.birth, first.counter);
-        let working = Working { age, attempt: first, locker: None, at: None, passed: Passed::new(), isolation };
-        Listed(self.transactions.lock().insert(working))
+        let working = Working { age, attempt: first, locker: None, at: None, passed: PassedGates::new(), isolation };
+        OpenTransactionEntry(self.transactions.lock().insert(working))
     }
 
     /// Records that the transaction continues as `attempt`, with the locks of `locker`.
-    pub fn goes_on(&self, listed: Listed, attempt: Attempt, locker: Option<Attempt>) {
+    pub fn goes_on(&self, listed: OpenTransactionEntry, attempt: Attempt, locker: Option<Attempt>) {
         if let Some(working) = self.transactions.lock().get_mut(listed.0) {
             (working.attempt, working.locker) = (attempt, locker);
         }
     }
 
     /// Records the statement that the transaction runs for its session.
-    pub fn works_on(&self, listed: Listed, job: Arc<Job>) {
+    pub fn works_on(&self, listed: OpenTransactionEntry, job: Arc<Job>) {
         if let Some(working) = self.transactions.lock().get_mut(listed.0) {
             working.at = Some(job);
         }
     }
 
     /// Lets `pass` add to the gates that the transaction has passed.
-    pub fn passes<T>(&self, listed: Listed, pass: impl FnOnce(&mut Passed) -> Option<T>) -> Option<T> {
+    pub fn passes<T>(
+        &self,
+        listed: OpenTransactionEntry,
+        pass: impl FnOnce(&mut PassedGates) -> Option<T>,
+    ) -> Option<T> {
         pass(&mut self.transactions.lock().get_mut(listed.0)?.passed)
     }
 
     /// The attempts of the transactions whose gates and isolation are `wanted`.
-    pub fn passed(&self, wanted: impl Fn(&Passed, Isolation) -> bool) -> Vec<Attempt> {
+    pub fn passed(&self, wanted: impl Fn(&PassedGates, Isolation) -> bool) -> Vec<Attempt> {
         let all = self.transactions.lock();
         let found = all.iter().filter(|(_, working)| wanted(&working.passed, working.isolation));
         found.map(|(_, working)| working.attempt).collect()
     }
 
     /// Unregisters a transaction that has ended. Its place goes to another.
-    pub fn ended(&self, listed: Listed) {
+    pub fn ended(&self, listed: OpenTransactionEntry) {
         self.transactions.lock().try_remove(listed.0);
     }
 
@@ -181,17 +185,20 @@ impl Open {
     }
 
     /// The current statements of the transactions that have reported one.
-    pub fn list(&self) -> Vec<Work> {
+    pub fn list(&self) -> Vec<CurrentStatement> {
         let all = self.transactions.lock();
-        let named = oldest_first(&all).filter_map(|working| Some((working, working.at.as_ref()?))).take(MOST);
-        let work =
-            |attempt, job: &Job| Work { attempt, session: job.session, statement: shown_statement(&job.statement()) };
+        let named = oldest_first(&all).filter_map(|working| Some((working, working.at.as_ref()?))).take(MAX_REPORTED);
+        let work = |attempt, job: &Job| CurrentStatement {
+            attempt,
+            session: job.session,
+            statement: shown_statement(&job.statement()),
+        };
         named.flat_map(|(working, job)| working.attempts().map(move |attempt| work(attempt, job))).collect()
     }
 
     /// Adds the attempts and the gates of the transactions that have named their session.
     pub fn add_sessions(&self, all: &mut Contention) {
-        for working in oldest_first(&self.transactions.lock()).take(MOST) {
+        for working in oldest_first(&self.transactions.lock()).take(MAX_REPORTED) {
             let Some(job) = &working.at else { continue };
             all.sessions.extend(working.attempts().map(|attempt| (attempt, job.session)));
             all.gates.extend(working.passed.iter().map(|gate| (job.session, *gate)));
@@ -203,7 +210,7 @@ impl Open {
         let jobs: Vec<Arc<Job>> =
             oldest_first(&self.transactions.lock()).filter_map(|working| working.at.clone()).collect();
         let now = self.runtime.now();
-        jobs.iter().filter_map(|job| job.status(now)).take(MOST).collect()
+        jobs.iter().filter_map(|job| job.status(now)).take(MAX_REPORTED).collect()
     }
 }
 
@@ -215,7 +222,7 @@ fn oldest_first(all: &Slab<Working>) -> impl Iterator<Item = &Working> {
 
 /// Counts the commits of a gateway.
 #[derive(Debug, Default)]
-pub(crate) struct Commits {
+pub(crate) struct CommitCounters {
     /// Counts by commit path and reason. Locked for one addition.
     counts: Mutex<BTreeMap<(&'static str, Option<&'static str>), u64>>,
     /// The commits that wrote nothing. They are the most frequent, and take no lock.
@@ -224,7 +231,7 @@ pub(crate) struct Commits {
     ranges: AtomicU64,
 }
 
-impl Commits {
+impl CommitCounters {
     /// Counts one commit.
     pub fn count(&self, path: CommitPath) {
         if path == CommitPath::ReadOnly {

@@ -1,10 +1,10 @@
 //! The progress of a gateway's statements.
 //!
 //! A session registers a [`Job`] with its transaction, and restarts it for each statement. The job is listed while the
-//! transaction is open and a [`Running`] of it exists. Its counters are only for display.
+//! transaction is open and a [`JobListing`] of it exists. Its counters are only for display.
 
 use crate::inspect::shown_statement;
-use crate::transaction::Progress;
+use crate::transaction::CommitProgress;
 use bincode::{Decode, Encode};
 use parking_lot::Mutex;
 use quorate_net::runtime::Instant;
@@ -30,24 +30,24 @@ pub struct Job {
 struct Current {
     statement: Arc<str>,
     began: Instant,
-    commit: Option<Arc<Progress>>,
-    stage: Option<Stage>,
+    commit: Option<Arc<CommitProgress>>,
+    stage: Option<JobStage>,
 }
 
 /// A part of a job whose size is known.
 #[derive(Clone, Copy, Debug, PartialEq, Eq, Encode, Decode)]
-pub struct Stage {
+pub struct JobStage {
     /// The unit of the two counts.
-    pub unit: Unit,
+    pub unit: StageUnit,
     /// The number of units finished.
     pub done: u64,
     /// The number of units in all.
     pub total: u64,
 }
 
-/// The unit that a [`Stage`] counts.
+/// The unit that a [`JobStage`] counts.
 #[derive(Clone, Copy, Debug, PartialEq, Eq, Encode, Decode)]
-pub enum Unit {
+pub enum StageUnit {
     /// Ranges of a scan.
     Ranges,
     /// Writes of a large commit, or those that a vector index files.
@@ -72,7 +72,7 @@ pub struct JobStatus {
     /// Rows that it has written.
     pub rows_written: u64,
     /// The current stage, if its size is known.
-    pub stage: Option<Stage>,
+    pub stage: Option<JobStage>,
 }
 
 impl Job {
@@ -83,7 +83,7 @@ impl Job {
         Arc::new(Job { session, user, running, rows_read, rows_written, current })
     }
 
-    /// Whether a [`Running`] of it exists, as for a portal whose rows are not all fetched.
+    /// Whether a [`JobListing`] of it exists, as for a portal whose rows are not all fetched.
     pub fn is_running(&self) -> bool {
         self.running.load(Relaxed) > 0
     }
@@ -101,13 +101,13 @@ impl Job {
     }
 
     /// Lists the job until the result is dropped.
-    pub fn run(self: &Arc<Self>) -> Running {
+    pub fn run(self: &Arc<Self>) -> JobListing {
         self.running.fetch_add(1, Relaxed);
-        Running(Arc::clone(self))
+        JobListing(Arc::clone(self))
     }
 
     /// Like `run`, for the commit of the job's transaction.
-    pub fn commit(self: &Arc<Self>, progress: Arc<Progress>) -> Running {
+    pub fn commit(self: &Arc<Self>, progress: Arc<CommitProgress>) -> JobListing {
         self.current.lock().commit.get_or_insert(progress);
         self.run()
     }
@@ -124,12 +124,12 @@ impl Job {
 
     /// Notes how many ranges of how many a scan has finished; `None` when the scan is over.
     pub fn scans(&self, ranges: Option<(u64, u64)>) {
-        self.current.lock().stage = ranges.map(|(done, total)| Stage { unit: Unit::Ranges, done, total });
+        self.current.lock().stage = ranges.map(|(done, total)| JobStage { unit: StageUnit::Ranges, done, total });
     }
 
     /// Notes how many of its writes the job has filed in a vector index; `None` when that is over.
     pub fn files(&self, writes: Option<(u64, u64)>) {
-        self.current.lock().stage = writes.map(|(done, total)| Stage { unit: Unit::Writes, done, total });
+        self.current.lock().stage = writes.map(|(done, total)| JobStage { unit: StageUnit::Writes, done, total });
     }
 
     /// The rows that were written so far.
@@ -149,7 +149,9 @@ impl Job {
             rows_read: self.rows_read.load(Relaxed),
             rows_written: self.rows_written.load(Relaxed),
             stage: match commit {
-                Some(commit) => commit.committed().map(|(done, total)| Stage { unit: Unit::Writes, done, total }),
+                Some(commit) => {
+                    commit.committed().map(|(done, total)| JobStage { unit: StageUnit::Writes, done, total })
+                }
                 None => stage,
             },
         })
@@ -158,9 +160,9 @@ impl Job {
 
 /// Keeps a job listed.
 #[derive(Debug)]
-pub struct Running(Arc<Job>);
+pub struct JobListing(Arc<Job>);
 
-impl Deref for Running {
+impl Deref for JobListing {
     type Target = Job;
 
     fn deref(&self) -> &Job {
@@ -168,13 +170,13 @@ impl Deref for Running {
     }
 }
 
-impl Clone for Running {
-    fn clone(&self) -> Running {
+impl Clone for JobListing {
+    fn clone(&self) -> JobListing {
         self.0.run()
     }
 }
 
-impl Drop for Running {
+impl Drop for JobListing {
     fn drop(&mut self) {
         self.0.running.fetch_sub(1, Relaxed);
     }

@@ -9,12 +9,12 @@
 //!
 //! A transaction reads at `S`, the largest ID that the oracle had handed out when it began, and its writes carry `C`,
 //! allocated at commit. `C` is the global transaction ID and the version; no clock takes part in the order. Writes are
-//! buffered at the gateway. The participant of a range is its leaseholder: it answers reads from its engine, promises
+//! buffered at the gateway. The participant of a range is its leaseholder: it answers reads from its engine, guarantees
 //! what it has answered, and turns commits into Raft entries made of guards and a write batch.
 //!
-//! Invariant: no write commits at an ID at or below one that was promised to a reader of the same key.
+//! Invariant: no write commits at an ID at or below one at which another transaction has read the same key.
 //! Invariant: a timer may start recovery; it never decides an outcome.
-//! Invariant: latches and read caches are lost with the leader, which is safe; a transaction commits only if no rival
+//! Invariant: latches and timestamp caches are lost with the leader, which is safe; a transaction commits only if no rival
 //! has had one of its locks meanwhile.
 //! Invariant: a detached attempt is ended by the decision in its record, and by nothing else.
 //! Invariant: nothing in here knows SQL.
@@ -51,19 +51,21 @@ mod usage;
 /// For large async functions that other crates await: an unboxed future is compiled again in each of them, with all that it awaits.
 use quorate_derive::boxed;
 
-pub use api::{Extent, KeepLocks, LockMode, LockWait};
-pub use bulletin::Listener;
-pub use columns::{CARRIED, Columns, DEFINITION, ImpliedLock, LOCKED, ReadSpan, WRITTEN, needs_column};
+pub use api::{KeepLocks, LockExtent, LockMode, LockWait};
+pub use bulletin::BroadcastListener;
+pub use columns::{CARRIED, DEFINITION, ImpliedLock, LOCKED, ReadSpan, UsedColumns, WRITTEN, needs_column};
 pub use error::{Error, RetryReason};
 pub use ids::{Attempt, Ballot, StartId, TxnId};
-pub use quorate_base::Compare;
+pub use quorate_base::ValueComparator;
 pub use token::{CommitToken, TokenError, TxnStatus};
-pub use trace::{CommitPath, CommitTrace, Reason};
-pub use transaction::{Barrier, Claim, Gate, Keeper, Reliance, Relied, Scope, Sharing};
+pub use trace::{CommitPath, CommitTrace, FallbackReason};
 pub use transaction::{
-    Client, CommitProtocol, Committed, Detach, Finish, First, Isolation, Mark, Page, Progress, Reader, Scan, Setup,
-    Snapshot, Transaction, TxnOptions, WriteBatch,
+    Barrier, CatalogDependency, CatalogUse, Gate, LockScope, LockSharing, NamedLockRequest, SessionLocks,
 };
-pub use usage::{Traffic, Usage};
+pub use transaction::{
+    Client, ClientSetup, CommitProgress, CommitProtocol, Committed, DetachOutcome, FinishOutcome, FirstOperation,
+    Isolation, Page, Scan, SnapshotReader, StatementSnapshot, Transaction, TxnOptions, WriteBatch, WriteMark,
+};
+pub use usage::{MainUser, RangeTraffic};
 
 use quorate_base::{error, ids};

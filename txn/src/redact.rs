@@ -4,11 +4,11 @@
 //! grammar.
 
 /// Maximum number of characters shown of a statement.
-const MOST_CHARS: usize = 1_000;
+const MAX_CHARS: usize = 1_000;
 
 /// The part of a statement that other sessions may see.
 pub fn shown_statement(text: &str) -> String {
-    let end = text.char_indices().nth(MOST_CHARS).map_or(text.len(), |(at, _)| at);
+    let end = text.char_indices().nth(MAX_CHARS).map_or(text.len(), |(at, _)| at);
     without_password(&text[..end]).to_owned()
 }
 

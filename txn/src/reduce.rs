@@ -4,16 +4,16 @@
 //!   gateway       span ─► one task per part, a few at a time ─► pieces, in key order        transaction/reduce.rs
 //!   leaseholder   pairs, lent by the engine ─► Reduction ─► the output of one piece        participant/reduce.rs
 //! ```
-//! Programs and outputs are bytes that only the owner of the values understands: the map asks [`Reduce`]. A reduction has no
+//! Programs and outputs are bytes that only the owner of the values understands: the map asks [`Reducer`]. A reduction has no
 //! errors of its own. It declines, and the gateway reads the rest of the span by a plain scan, which finds the error if there
 //! is one.
 //!
-//! Invariant: a piece promises, and enters the read set, exactly as a plain scan of its span does.
+//! Invariant: a piece enters the timestamp cache, and the read set, exactly as a plain scan of its span does.
 
-use quorate_storage::large_value::Envelope;
+use quorate_storage::large_value::LargeRow;
 
 /// Runs programs over values that the map does not understand.
-pub trait Reduce: Send + Sync {
+pub trait Reducer: Send + Sync {
     /// Starts a reduction; `None` declines the program, which may be arbitrary bytes.
     fn begin(&self, program: &[u8]) -> Option<Box<dyn Reduction>>;
 }
@@ -24,7 +24,7 @@ pub trait Reduction: Send {
     fn needs(&self, column: u32) -> bool;
 
     /// Whether a row is certain to be dropped, whatever its large values are; `None` declines the piece.
-    fn rejects(&mut self, key: &[u8], row: Envelope<'_>) -> Option<bool>;
+    fn rejects(&mut self, key: &[u8], row: LargeRow<'_>) -> Option<bool>;
 
     /// Takes the next pair in key order; `None` declines the piece.
     fn add(&mut self, key: &[u8], value: &[u8]) -> Option<()>;

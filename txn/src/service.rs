@@ -10,10 +10,10 @@
 //! ```
 //! Invariant: asking again is harmless; no request of a service depends on being delivered once.
 
-use crate::admission::Wait;
+use crate::admission::WaitReason;
 use crate::error::{Error, Result};
-use crate::router::NEAR;
-use crate::tasks::Tasks;
+use crate::router::NEAR_ROUND_TRIP;
+use crate::tasks::TaskGroup;
 use crate::timing::{SERVICE_CALL, UNAVAILABLE_AFTER};
 use bincode::{Decode, Encode};
 use bytes::Bytes;
@@ -38,9 +38,9 @@ pub mod kind {
     pub const INSPECT: u16 = 0x0205;
     /// Asks for a list of [`crate::jobs::JobStatus`]. Known since `Feature::Jobs`.
     pub const JOBS: u16 = 0x0210;
-    /// The leader of r2 asks whether a replica is still in its term: a [`crate::oracle::Witness`]; answered by a `bool`.
+    /// The leader of r2 asks whether a replica is still in its term: a [`crate::oracle::TermWitness`]; answered by a `bool`.
     pub const TERM: u16 = 0x0206;
-    /// A node reports its lock waits: a [`crate::deadlock::Report`].
+    /// A node reports its lock waits: a [`crate::deadlock::WaitReport`].
     pub const WAITS: u16 = 0x0207;
     /// Several encoded [`crate::api::RangeRequest`]s; answered by their replies, in order. After a refusal, the unfinished ones
     /// are answered with [`crate::api::Reply::NotReady`].
@@ -51,18 +51,18 @@ pub mod kind {
     pub const MARKS: u16 = 0x0220;
     /// Asks a node to make its replica durable if that has reached a generation; answered by a `bool`. Known since `Feature::Merges`.
     pub const FLUSH: u16 = 0x0228;
-    /// A [`crate::router::Visit`]; answered by a [`crate::router::Visited`]. Known since `Feature::Visits`.
+    /// A [`crate::router::PiggybackedRead`]; answered by a [`crate::router::PiggybackedReply`]. Known since `Feature::Visits`.
     pub const VISIT: u16 = 0x0230;
 }
 
 /// Largest payload of a request or a reply that is decoded.
-pub const MOST_BYTES: usize = 16 << 20;
+pub const MAX_BYTES: usize = 16 << 20;
 /// Pauses of a request that is looking for a leader.
 pub const REQUEST_BACKOFF: Backoff = Backoff::new(Duration::from_millis(2), Duration::from_millis(250));
 
 /// A node's answer to a request for a service.
 #[derive(Clone, Debug, PartialEq, Eq, Encode, Decode)]
-pub enum Answer<T> {
+pub enum ServiceAnswer<T> {
     /// The node leads, and this is the answer.
     Done(T),
     /// The node does not lead; it names the leader if it knows one.
@@ -72,7 +72,7 @@ pub enum Answer<T> {
 }
 
 /// A service that the leader of one fixed range provides.
-pub trait Service: Send + Sync + 'static {
+pub trait RangeService: Send + Sync + 'static {
     /// The range.
     const RANGE: RangeId;
     /// Kind of the messages that carry requests.
@@ -83,21 +83,21 @@ pub trait Service: Send + Sync + 'static {
     type Reply: Encode + Decode<()> + Send;
 
     /// Answers a request on this node.
-    fn serve(&self, request: &Self::Request) -> impl Future<Output = Answer<Self::Reply>> + Send;
+    fn serve(&self, request: &Self::Request) -> impl Future<Output = ServiceAnswer<Self::Reply>> + Send;
 }
 
 /// Asks a service, wherever its leader is.
 #[derive(Debug)]
-pub struct Caller<S> {
+pub struct ServiceCaller<S> {
     node: NodeId,
     service: Arc<S>,
-    peers: Peers,
+    peers: PeerAccess,
     hint: AtomicU64,
 }
 
 /// The components needed to reach other nodes.
 #[derive(Clone)]
-pub(crate) struct Peers {
+pub(crate) struct PeerAccess {
     /// This node's replicas.
     pub store: StoreHandle,
     /// The transport to other nodes; a node without a cluster has none.
@@ -105,25 +105,29 @@ pub(crate) struct Peers {
     /// Time and randomness.
     pub runtime: Runtime,
     /// The node's background tasks.
-    pub tasks: Tasks,
+    pub tasks: TaskGroup,
 }
 
-impl std::fmt::Debug for Peers {
+impl std::fmt::Debug for PeerAccess {
     fn fmt(&self, f: &mut std::fmt::Formatter<'_>) -> std::fmt::Result {
         f.debug_struct("Peers").field("networked", &self.transport.is_some()).finish_non_exhaustive()
     }
 }
 
-impl Peers {
+impl PeerAccess {
     /// Whether this node was closed or its store failed, so that retries are pointless.
     pub fn is_over(&self) -> bool {
         self.tasks.is_closed() || self.store.failure().is_some()
     }
 
     /// The kind of a wait for the answer of a node.
-    pub fn wait_for(&self, node: NodeId) -> Wait {
+    pub fn wait_for(&self, node: NodeId) -> WaitReason {
         let round_trip = self.transport.as_ref().and_then(|transport| transport.shortest_round_trip(PeerId(node.0)));
-        if round_trip.is_some_and(|round_trip| round_trip <= NEAR) { Wait::Work } else { Wait::Idle }
+        if round_trip.is_some_and(|round_trip| round_trip <= NEAR_ROUND_TRIP) {
+            WaitReason::Work
+        } else {
+            WaitReason::Idle
+        }
     }
 
     /// The connected peer at index `try_number`, modulo their number.
@@ -140,10 +144,10 @@ enum Target {
     Unknown,
 }
 
-impl<S: Service> Caller<S> {
+impl<S: RangeService> ServiceCaller<S> {
     /// Creates a caller; `service` answers when this node leads.
-    pub(crate) fn new(node: NodeId, service: Arc<S>, peers: Peers) -> Caller<S> {
-        Caller { node, service, peers, hint: AtomicU64::new(0) }
+    pub(crate) fn new(node: NodeId, service: Arc<S>, peers: PeerAccess) -> ServiceCaller<S> {
+        ServiceCaller { node, service, peers, hint: AtomicU64::new(0) }
     }
 
     /// The service of this node.
@@ -162,7 +166,7 @@ impl<S: Service> Caller<S> {
     }
 
     /// The node's background tasks.
-    pub(crate) fn tasks(&self) -> &Tasks {
+    pub(crate) fn tasks(&self) -> &TaskGroup {
         &self.peers.tasks
     }
 
@@ -180,22 +184,22 @@ impl<S: Service> Caller<S> {
                 Target::Here => self.service.serve(request).await,
                 Target::Node(node) => {
                     let answer = self.call(node, request).await?;
-                    if matches!(answer, Answer::Done(_)) && self.hint.load(Ordering::Relaxed) != node.0 {
+                    if matches!(answer, ServiceAnswer::Done(_)) && self.hint.load(Ordering::Relaxed) != node.0 {
                         self.hint.store(node.0, Ordering::Relaxed);
                     }
                     answer
                 }
-                Target::Unknown => Answer::NotReady,
+                Target::Unknown => ServiceAnswer::NotReady,
             };
             tries += 1;
             match answer {
-                Answer::Done(reply) => return Ok(reply),
-                Answer::NotLeader(Some(leader)) if leader != self.node && tries % 4 != 0 => {
+                ServiceAnswer::Done(reply) => return Ok(reply),
+                ServiceAnswer::NotLeader(Some(leader)) if leader != self.node && tries % 4 != 0 => {
                     self.hint.store(leader.0, Ordering::Relaxed);
                     continue;
                 }
-                Answer::NotLeader(_) => self.hint.store(0, Ordering::Relaxed),
-                Answer::NotReady => {}
+                ServiceAnswer::NotLeader(_) => self.hint.store(0, Ordering::Relaxed),
+                ServiceAnswer::NotReady => {}
             }
             if runtime.now() - start > UNAVAILABLE_AFTER || self.peers.is_over() {
                 return Err(Error::Unavailable(Some(S::RANGE)));
@@ -214,8 +218,8 @@ impl<S: Service> Caller<S> {
     }
 
     /// The kind of a wait for the service's answer.
-    pub(crate) fn wait_for_leader(&self) -> Wait {
-        self.led_elsewhere().map_or(Wait::Work, |leader| self.peers.wait_for(leader))
+    pub(crate) fn wait_for_leader(&self) -> WaitReason {
+        self.led_elsewhere().map_or(WaitReason::Work, |leader| self.peers.wait_for(leader))
     }
 
     fn target(&self, tries: usize) -> Target {
@@ -230,23 +234,23 @@ impl<S: Service> Caller<S> {
         }
     }
 
-    async fn call(&self, node: NodeId, request: &S::Request) -> Result<Answer<S::Reply>> {
+    async fn call(&self, node: NodeId, request: &S::Request) -> Result<ServiceAnswer<S::Reply>> {
         let Some(transport) = &self.peers.transport else {
-            return Ok(Answer::NotReady);
+            return Ok(ServiceAnswer::NotReady);
         };
         let message = Message { kind: S::KIND, payload: Bytes::from(codec::encode(request)) };
         match transport.call(PeerId(node.0), message, SERVICE_CALL).await {
             // The node did not take the request: it is still starting, say.
-            Ok(bytes) if bytes.is_empty() => Ok(Answer::NotLeader(None)),
-            Ok(bytes) => codec::decode(&bytes, MOST_BYTES)
+            Ok(bytes) if bytes.is_empty() => Ok(ServiceAnswer::NotLeader(None)),
+            Ok(bytes) => codec::decode(&bytes, MAX_BYTES)
                 .map_err(|error| Error::Stopped(format!("the answer of {node} cannot be read: {error}"))),
-            Err(_) => Ok(Answer::NotLeader(None)),
+            Err(_) => Ok(ServiceAnswer::NotLeader(None)),
         }
     }
 }
 
 /// Answers an encoded request to a service of this node; `None` if the bytes are not one.
-pub async fn serve_encoded<S: Service>(service: &S, payload: &[u8]) -> Option<Bytes> {
-    let request: S::Request = codec::decode(payload, MOST_BYTES).ok()?;
+pub async fn serve_encoded<S: RangeService>(service: &S, payload: &[u8]) -> Option<Bytes> {
+    let request: S::Request = codec::decode(payload, MAX_BYTES).ok()?;
     Some(Bytes::from(codec::encode(&service.serve(&request).await)))
 }

@@ -1,6 +1,6 @@
 //! Background tasks: sending outcomes, releasing locks, batching for the oracle.
 //!
-//! Invariant: after [`Tasks::close`] has returned, no task started here is left, so nothing holds the store any more.
+//! Invariant: after [`TaskGroup::close`] has returned, no task started here is left, so nothing holds the store any more.
 
 use quorate_net::Runtime;
 use std::future::Future;
@@ -10,7 +10,7 @@ use tokio_util::task::TaskTracker;
 
 /// Spawns tasks that end with the node. Closing one clone closes all.
 #[derive(Clone, Debug)]
-pub struct Tasks {
+pub struct TaskGroup {
     runtime: Runtime,
     /// It wakes the tasks in a fixed order, which a `watch` channel would not.
     closed: CancellationToken,
@@ -19,16 +19,16 @@ pub struct Tasks {
     running: TaskTracker,
 }
 
-impl Tasks {
+impl TaskGroup {
     /// Time and randomness.
     pub fn runtime(&self) -> &Runtime {
         &self.runtime
     }
 
     /// An empty set of tasks.
-    pub fn new(runtime: Runtime) -> Tasks {
+    pub fn new(runtime: Runtime) -> TaskGroup {
         let closed = CancellationToken::new();
-        Tasks { runtime, _owner: Arc::new(closed.clone().drop_guard()), closed, running: TaskTracker::new() }
+        TaskGroup { runtime, _owner: Arc::new(closed.clone().drop_guard()), closed, running: TaskTracker::new() }
     }
 
     /// Runs `work` until it ends or the tasks are closed.
@@ -62,7 +62,7 @@ mod tests {
 
     #[tokio::test]
     async fn close_ends_what_waits_for_ever() {
-        let tasks = Tasks::new(Runtime::seeded(1));
+        let tasks = TaskGroup::new(Runtime::seeded(1));
         let held = Arc::new(());
         let (first, second) = (held.clone(), held.clone());
         tasks.spawn(async move {

@@ -9,17 +9,17 @@ use std::time::Duration;
 
 /// One tick of the Raft groups of a store.
 pub const RAFT_TICK: Duration = Duration::from_millis(100);
-/// A follower without a leader campaigns after a random time between this and [`LONGEST_ELECTION`].
-const SHORTEST_ELECTION: Duration = RAFT_TICK.saturating_mul(StoreSettings::ELECTION_TICKS as u32);
-const LONGEST_ELECTION: Duration = SHORTEST_ELECTION.saturating_mul(2);
+/// A follower without a leader campaigns after a random time between this and [`MAX_ELECTION`].
+const MIN_ELECTION: Duration = RAFT_TICK.saturating_mul(StoreSettings::ELECTION_TICKS as u32);
+const MAX_ELECTION: Duration = MIN_ELECTION.saturating_mul(2);
 /// How long a leader waits for its chosen successor before it serves again.
 pub const LEADER_TRANSFER: Duration = Duration::from_millis(1500);
 /// How long after a change or loss of its leader a range is not relied on for a commit in one round.
 pub const UNSTABLE_FOR: Duration = Duration::from_secs(2);
 
 const _: () = {
-    assert!(shorter(SHORTEST_ELECTION, LEADER_TRANSFER), "Raft must give up a transfer before the participant does");
-    assert!(fits(1, LONGEST_ELECTION, UNSTABLE_FOR), "a range must not count as stable during its election");
+    assert!(shorter(MIN_ELECTION, LEADER_TRANSFER), "Raft must give up a transfer before the participant does");
+    assert!(fits(1, MAX_ELECTION, UNSTABLE_FOR), "a range must not count as stable during its election");
 };
 
 /// How long a range may be without a leader before requests fail.
@@ -34,10 +34,10 @@ pub const LEADER_CHECK: Duration = Duration::from_millis(500);
 pub const SPLIT_WAIT: Duration = Duration::from_secs(3);
 
 const _: () = {
-    assert!(fits(3, LONGEST_ELECTION, UNAVAILABLE_AFTER), "a request must outlast elections with split votes");
+    assert!(fits(3, MAX_ELECTION, UNAVAILABLE_AFTER), "a request must outlast elections with split votes");
     assert!(fits(2, SERVICE_CALL, UNAVAILABLE_AFTER), "a lost call must leave time for another");
     assert!(fits(2, RANGE_CALL, UNAVAILABLE_AFTER), "a lost call must leave time for another");
-    assert!(shorter(LEADER_CHECK, SHORTEST_ELECTION), "finding a new leader must take less time than electing it");
+    assert!(shorter(LEADER_CHECK, MIN_ELECTION), "finding a new leader must take less time than electing it");
     assert!(shorter(SPLIT_WAIT, RANGE_CALL), "a split must answer before its caller sends it again");
 };
 
@@ -68,7 +68,7 @@ pub const RECOVERY_ROUND: Duration = Duration::from_secs(2);
 
 const _: () = {
     assert!(shorter(VOTE_TIMEOUT, PREPARED_SILENCE), "a coordinator must give up before its participants recover");
-    assert!(fits(2, LONGEST_ELECTION, ELECTION_WAIT), "votes must outlast an election with a split vote");
+    assert!(fits(2, MAX_ELECTION, ELECTION_WAIT), "votes must outlast an election with a split vote");
     assert!(shorter(RANGE_CALL, VOTE_TIMEOUT.saturating_add(ELECTION_WAIT)), "a lost vote must be sent again");
     assert!(fits(2, BATCH_CALL, WIDE_VOTE_TIMEOUT), "a lost call must leave time for single ones");
     assert!(fits(2, GATEWAY_HEARTBEAT, PREPARED_SILENCE), "a wide attempt must be announced before it is due");
@@ -95,7 +95,7 @@ pub const WAITS_EXPIRE: Duration = Duration::from_secs(1);
 const _: () = {
     assert!(fits(4, GATEWAY_HEARTBEAT, GATEWAY_SILENCE), "locks must survive a few lost heartbeats");
     assert!(shorter(GATEWAY_SILENCE, PENDING_SILENCE), "a dead gateway must be noticed before its chunks are due");
-    assert!(fits(4, LONGEST_ELECTION.saturating_add(HOLDER_CHECK), HOLDER_SILENCE), "a lock must outlast elections");
+    assert!(fits(4, MAX_ELECTION.saturating_add(HOLDER_CHECK), HOLDER_SILENCE), "a lock must outlast elections");
     assert!(fits(4, WAITS_REPORT, WAITS_EXPIRE), "a wait must stay in the graph over a few lost reports");
 };
 

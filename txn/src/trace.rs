@@ -10,7 +10,7 @@
 //! Invariant: nothing reads it to decide anything.
 
 use crate::api::{RegisterState, Reply};
-use crate::router::{Answer, Delivery, Suspicion};
+use crate::router::{Delivery, SendOutcome, Suspicion};
 use crate::{Attempt, TxnId};
 use parking_lot::Mutex;
 use quorate_net::Runtime;
@@ -38,7 +38,7 @@ pub enum CommitPath {
         /// Ranges written.
         participants: usize,
         /// Why one round would not do.
-        reason: Reason,
+        reason: FallbackReason,
     },
 }
 
@@ -65,7 +65,7 @@ impl CommitPath {
 
 /// Why a transaction was committed by three-phase commit.
 #[derive(Clone, Copy, Debug, PartialEq, Eq, Hash)]
-pub enum Reason {
+pub enum FallbackReason {
     /// It writes too much, or in too many ranges, for one round; or a commit of its size was too slow for it.
     Size,
     /// One of its ranges may soon be out of reach.
@@ -80,16 +80,16 @@ pub enum Reason {
     Requested,
 }
 
-impl Reason {
+impl FallbackReason {
     /// In a word, for counting.
     pub fn word(self) -> &'static str {
         match self {
-            Reason::Size => "size",
-            Reason::Suspicious(..) => "suspicion",
-            Reason::Pushed => "pushed",
-            Reason::Moved => "moved",
-            Reason::Catalog => "catalog",
-            Reason::Requested => "requested",
+            FallbackReason::Size => "size",
+            FallbackReason::Suspicious(..) => "suspicion",
+            FallbackReason::Pushed => "pushed",
+            FallbackReason::Moved => "moved",
+            FallbackReason::Catalog => "catalog",
+            FallbackReason::Requested => "requested",
         }
     }
 }
@@ -98,7 +98,7 @@ impl Reason {
 #[derive(Clone, Debug, Default, PartialEq, Eq)]
 pub struct CommitTrace {
     /// The steps, in the order in which they ended.
-    pub steps: Vec<Step>,
+    pub steps: Vec<TraceStep>,
     /// Sequential Raft rounds before the answer. Concurrent rounds in several ranges count once.
     pub rounds: u32,
     /// Messages to other nodes and their answers before the answer, without those of Raft itself and of the oracle.
@@ -109,18 +109,18 @@ pub struct CommitTrace {
 
 /// One step of a commit.
 #[derive(Clone, Debug, PartialEq, Eq)]
-pub struct Step {
+pub struct TraceStep {
     /// When it began, since COMMIT.
     pub at: Duration,
     /// How long it took.
     pub took: Duration,
     /// The kind of step, with its details.
-    pub event: Event,
+    pub event: TraceEvent,
 }
 
 /// The kinds of steps.
 #[derive(Clone, Debug, PartialEq, Eq)]
-pub enum Event {
+pub enum TraceEvent {
     /// An attempt began.
     Attempt {
         /// The new attempt.
@@ -140,13 +140,13 @@ pub enum Event {
     /// A participant answered.
     Answered {
         /// The request that it answered.
-        phase: Phase,
+        phase: RequestPhase,
         /// Its range.
         range: RangeId,
         /// Its record's key.
         part_key: Vec<u8>,
         /// The participant's answer.
-        said: Said,
+        said: ParticipantAnswer,
         /// Raft index of the entry that the request wrote; 0 if nothing was written.
         index: u64,
     },
@@ -159,7 +159,7 @@ pub enum Event {
 
 /// The kinds of requests to a participant.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
-pub enum Phase {
+pub enum RequestPhase {
     /// Commit in this range alone.
     CommitOne,
     /// Vote for a commit at an ID.
@@ -179,26 +179,26 @@ pub enum Phase {
 
 /// A participant's answer.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
-pub enum Said {
+pub enum ParticipantAnswer {
     /// The new state of its register.
     Register(RegisterState),
     /// A refusal, with its reason.
     Refused(&'static str),
 }
 
-impl fmt::Display for Reason {
+impl fmt::Display for FallbackReason {
     fn fmt(&self, f: &mut fmt::Formatter<'_>) -> fmt::Result {
         match self {
-            Reason::Size => write!(f, "it writes more than fits into one round"),
-            Reason::Suspicious(range, Suspicion::LeaderChanged) => {
+            FallbackReason::Size => write!(f, "it writes more than fits into one round"),
+            FallbackReason::Suspicious(range, Suspicion::LeaderChanged) => {
                 write!(f, "the leader of {range} was lost or changed a moment ago")
             }
-            Reason::Suspicious(range, Suspicion::UnderReplicated) => write!(f, "{range} has no voter to spare"),
-            Reason::Suspicious(range, Suspicion::Far) => write!(f, "the leader of {range} is far away"),
-            Reason::Pushed => write!(f, "its commit ID was refused again and again"),
-            Reason::Moved => write!(f, "a range was split or moved meanwhile"),
-            Reason::Catalog => write!(f, "it changes the catalog"),
-            Reason::Requested => write!(f, "the session asked for it"),
+            FallbackReason::Suspicious(range, Suspicion::UnderReplicated) => write!(f, "{range} has no voter to spare"),
+            FallbackReason::Suspicious(range, Suspicion::Far) => write!(f, "the leader of {range} is far away"),
+            FallbackReason::Pushed => write!(f, "its commit ID was refused again and again"),
+            FallbackReason::Moved => write!(f, "a range was split or moved meanwhile"),
+            FallbackReason::Catalog => write!(f, "it changes the catalog"),
+            FallbackReason::Requested => write!(f, "the session asked for it"),
         }
     }
 }
@@ -240,17 +240,17 @@ const MAX_BLOCK_STEPS: usize = 8192;
 
 /// Records steps. Clones share one trace.
 #[derive(Clone, Debug)]
-pub(crate) struct Recorder {
+pub(crate) struct StepRecorder {
     runtime: Runtime,
     began: Instant,
     /// Held for one step.
     trace: Arc<Mutex<CommitTrace>>,
 }
 
-impl Recorder {
+impl StepRecorder {
     /// Starts a trace now.
-    pub fn new(runtime: &Runtime) -> Recorder {
-        Recorder { runtime: runtime.clone(), began: runtime.now(), trace: Arc::default() }
+    pub fn new(runtime: &Runtime) -> StepRecorder {
+        StepRecorder { runtime: runtime.clone(), began: runtime.now(), trace: Arc::default() }
     }
 
     /// Time since the trace began.
@@ -259,17 +259,18 @@ impl Recorder {
     }
 
     /// Records a step that began at `at` and has just ended.
-    pub fn note(&self, at: Duration, event: Event) {
+    pub fn note(&self, at: Duration, event: TraceEvent) {
         let took = self.now().saturating_sub(at);
-        self.trace.lock().steps.push(Step { at, took, event });
+        self.trace.lock().steps.push(TraceStep { at, took, event });
     }
 
     /// Records a participant's answer, or its absence.
-    pub fn answered(&self, at: Duration, phase: Phase, part: (RangeId, &[u8]), delivery: &Delivery) {
+    pub fn answered(&self, at: Duration, phase: RequestPhase, part: (RangeId, &[u8]), delivery: &Delivery) {
         let (said, index) = said(&delivery.answer);
-        let event = Event::Answered { phase, range: part.0, part_key: part.1.to_vec(), said, index };
+        let event = TraceEvent::Answered { phase, range: part.0, part_key: part.1.to_vec(), said, index };
         self.trace.lock().messages += 2 * delivery.calls;
-        let is_block = matches!((phase, said), (Phase::Reserve | Phase::Fill, Said::Register(_)));
+        let is_block =
+            matches!((phase, said), (RequestPhase::Reserve | RequestPhase::Fill, ParticipantAnswer::Register(_)));
         if !is_block || self.trace.lock().steps.len() < MAX_BLOCK_STEPS {
             self.note(at, event);
         }
@@ -287,21 +288,21 @@ impl Recorder {
     }
 }
 
-fn said(answer: &Answer) -> (Said, u64) {
+fn said(answer: &SendOutcome) -> (ParticipantAnswer, u64) {
     match answer {
-        Answer::Moved => (Said::Refused("the range was split or moved"), 0),
-        Answer::Unavailable => (Said::Refused("no answer"), 0),
-        Answer::Reply(reply) => match reply {
-            Reply::Register(register) => (Said::Register(register.state), register.index),
-            Reply::Committed { index, .. } => (Said::Register(RegisterState::Committed), *index),
+        SendOutcome::Moved => (ParticipantAnswer::Refused("the range was split or moved"), 0),
+        SendOutcome::Unavailable => (ParticipantAnswer::Refused("no answer"), 0),
+        SendOutcome::Reply(reply) => match reply {
+            Reply::Register(register) => (ParticipantAnswer::Register(register.state), register.index),
+            Reply::Committed { index, .. } => (ParticipantAnswer::Register(RegisterState::Committed), *index),
             // `Ok` answers a Fill, which only a prepared attempt sends.
-            Reply::Ok => (Said::Register(RegisterState::Prepared), 0),
-            Reply::Aborted => (Said::Register(RegisterState::Aborted), 0),
-            Reply::ReadInvalid { .. } => (Said::Refused("something read has changed"), 0),
-            Reply::WriteConflict { .. } => (Said::Refused("a row to be written has changed"), 0),
-            Reply::TooMuch => (Said::Refused("it replaces too much for one entry"), 0),
-            Reply::NeedHigherId { .. } => (Said::Refused("the commit ID is too low"), 0),
-            _ => (Said::Refused("failed"), 0),
+            Reply::Ok => (ParticipantAnswer::Register(RegisterState::Prepared), 0),
+            Reply::Aborted => (ParticipantAnswer::Register(RegisterState::Aborted), 0),
+            Reply::ReadInvalid { .. } => (ParticipantAnswer::Refused("something read has changed"), 0),
+            Reply::WriteConflict { .. } => (ParticipantAnswer::Refused("a row to be written has changed"), 0),
+            Reply::TooMuch => (ParticipantAnswer::Refused("it replaces too much for one entry"), 0),
+            Reply::NeedHigherId { .. } => (ParticipantAnswer::Refused("the commit ID is too low"), 0),
+            _ => (ParticipantAnswer::Refused("failed"), 0),
         },
     }
 }

@@ -1,23 +1,23 @@
-//! Counts the requests of a range by the node that sends them: exactly since the node last looked ([`Traffic`]), and by votes for
-//! the whole leadership ([`Usage`]), which also show the caller of a range that is seldom used.
+//! Counts the requests of a range by the node that sends them: exactly since the node last looked ([`RangeTraffic`]), and by votes for
+//! the whole leadership ([`MainUser`]), which also show the caller of a range that is seldom used.
 //!
 //! A request from the current candidate adds a vote; one from another node takes three away, and with none left that
 //! node becomes the candidate. So votes accumulate only if more than three of four requests come from one node, and a
 //! range that two nodes use equally favours neither. (A weighted form of the majority vote of Boyer and Moore, 1981.)
 
 use crate::api::{Request, TxnMeta};
-use crate::footprint::Sampler;
+use crate::footprint::FootprintSampler;
 use quorate_storage::NodeId;
 use std::collections::BTreeMap;
 
 /// The cap on votes: more would add no information, and a node that comes later has to overcome them.
-const MOST_VOTES: u32 = 4096;
+const MAX_VOTES: u32 = 4096;
 /// The votes that a request from another node takes away.
-const AGAINST: u32 = 3;
+const VOTES_AGAINST: u32 = 3;
 
 /// The node that most requests to a range come from.
 #[derive(Clone, Copy, Debug, Default, PartialEq, Eq)]
-pub struct Usage {
+pub struct MainUser {
     /// The node that most requests came from.
     pub node: NodeId,
     /// The confidence in `node`; zero before any request.
@@ -26,14 +26,14 @@ pub struct Usage {
     pub requests: u64,
 }
 
-impl Usage {
+impl MainUser {
     /// Counts a request, and returns its number.
     pub(crate) fn count(&mut self, from: NodeId) -> u64 {
         self.requests += 1;
         if self.node == from {
-            self.votes = MOST_VOTES.min(self.votes + 1);
-        } else if self.votes >= AGAINST {
-            self.votes -= AGAINST;
+            self.votes = MAX_VOTES.min(self.votes + 1);
+        } else if self.votes >= VOTES_AGAINST {
+            self.votes -= VOTES_AGAINST;
         } else {
             (self.node, self.votes) = (from, 1);
         }
@@ -43,7 +43,7 @@ impl Usage {
 
 /// The work of a range's leader in some span of time.
 #[derive(Clone, Debug, Default, PartialEq, Eq)]
-pub struct Traffic {
+pub struct RangeTraffic {
     /// The number of requests of each node.
     pub requests: BTreeMap<NodeId, u64>,
     /// Those of them that a node has answered in its own replica, and only reported.
@@ -56,13 +56,13 @@ pub struct Traffic {
 
 /// All that a leader records of its use.
 #[derive(Debug, Default)]
-pub(crate) struct Meter {
-    pub usage: Usage,
-    pub traffic: Traffic,
-    pub sampler: Option<Box<Sampler>>,
+pub(crate) struct UsageMeter {
+    pub usage: MainUser,
+    pub traffic: RangeTraffic,
+    pub sampler: Option<Box<FootprintSampler>>,
 }
 
-impl Meter {
+impl UsageMeter {
     /// Counts a request, and returns its number.
     pub fn record(&mut self, meta: &TxnMeta, request: &Request) -> u64 {
         if let Some(prepare) = request.prepare().filter(|prepare| !prepare.writes.is_empty()) {
@@ -77,7 +77,7 @@ impl Meter {
         self.count(meta, copy_reads(request))
     }
 
-    /// Like [`Meter::record`], for a read whose request is built only for a sample.
+    /// Like [`UsageMeter::record`], for a read whose request is built only for a sample.
     pub fn record_read(&mut self, meta: &TxnMeta, request: impl FnOnce() -> Request) -> u64 {
         if self.sampler.is_some() { self.record(meta, &request()) } else { self.count(meta, 0) }
     }
@@ -92,15 +92,15 @@ impl Meter {
 
 /// The reads in its node's own replica that a request reports.
 pub(crate) fn copy_reads(request: &Request) -> u64 {
-    if let Request::Promise { reads, .. } = request { (*reads).into() } else { 0 }
+    if let Request::CloseTimestamp { reads, .. } = request { (*reads).into() } else { 0 }
 }
 
 #[cfg(test)]
 mod tests {
     use super::*;
 
-    fn after(requests: impl IntoIterator<Item = u64>) -> Usage {
-        let mut usage = Usage::default();
+    fn after(requests: impl IntoIterator<Item = u64>) -> MainUser {
+        let mut usage = MainUser::default();
         for node in requests {
             usage.count(NodeId(node));
         }
@@ -110,8 +110,8 @@ mod tests {
     #[test]
     fn votes_gather_only_for_a_clear_majority() {
         let of_ten = |others: u64| (0..10_000).map(move |n| if n % 10 < others { 2 } else { 1 });
-        assert_eq!(after(of_ten(0)), Usage { node: NodeId(1), votes: MOST_VOTES, requests: 10_000 });
-        assert!(after(of_ten(1)).votes > MOST_VOTES - 10);
+        assert_eq!(after(of_ten(0)), MainUser { node: NodeId(1), votes: MAX_VOTES, requests: 10_000 });
+        assert!(after(of_ten(1)).votes > MAX_VOTES - 10);
         assert!(after(of_ten(4)).votes < 20, "six of ten");
         assert!(after((0..9000).map(|n| n / 30 % 3)).votes <= 30, "three nodes in turn");
         let moved = after(of_ten(0).chain(std::iter::repeat_n(3, 2400)));

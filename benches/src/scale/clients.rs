@@ -1,8 +1,8 @@
 //! The clients of all nodes, which run in the background until they are stopped or dropped.
 
-use super::Setup;
+use super::WorkloadSetup;
 use crate::target::{Target, TargetError};
-use crate::tpcc::random::{Constants, Random};
+use crate::tpcc::random::{NurandConstants, TerminalRandom};
 use std::sync::Arc;
 use std::sync::atomic::{AtomicU64, Ordering::Relaxed};
 use std::time::Duration;
@@ -20,13 +20,15 @@ pub struct Clients {
 impl Clients {
     /// Starts the clients of `setup`, each of which pauses for this long between its transactions. The pause is regular, so that
     /// a few transactions give rates as steady as those of many.
-    pub fn start(target: &Arc<dyn Target>, setup: Setup, pause: Duration) -> Clients {
+    pub fn start(target: &Arc<dyn Target>, setup: WorkloadSetup, pause: Duration) -> Clients {
         let mut clients =
             Clients { tasks: JoinSet::new(), committed: Arc::default(), pause: watch::Sender::new(Some(pause)) };
         for number in 0..setup.nodes * setup.clients {
             let (target, committed, mut pause) = (target.clone(), clients.committed.clone(), clients.pause.subscribe());
-            let (node, mut random) =
-                (number % setup.nodes, Random::new(setup.seed << 32 | number as u64, Constants::load(setup.seed)));
+            let (node, mut random) = (
+                number % setup.nodes,
+                TerminalRandom::new(setup.seed << 32 | number as u64, NurandConstants::load(setup.seed)),
+            );
             clients.tasks.spawn(async move {
                 let mut connection = target.connect(node).await?;
                 let mut share = random.unit();

@@ -16,7 +16,7 @@ pub const COUNTS: &[(&str, &str)] = &[
     ("fsyncs", "fsyncs"),
 ];
 /// A busy node may miss the second for which `quorate.work` waits, so the meter asks this often.
-const TRIES: usize = 10;
+const MAX_TRIES: usize = 10;
 const UNDEFINED_TABLE: &str = "42P01";
 
 /// Reads the CPU seconds of each node without asking it.
@@ -24,7 +24,7 @@ pub type CpuClocks = Box<dyn Fn() -> Option<Vec<f64>> + Send + Sync>;
 
 /// The work of a cluster within some time.
 #[derive(Clone, Debug)]
-pub struct Work {
+pub struct ClusterWork {
     seconds: f64,
     transactions: f64,
     /// By node.
@@ -36,7 +36,7 @@ pub struct Work {
 /// The work for each transaction of the whole cluster, beyond that of the idle cluster.
 #[derive(Clone, Debug)]
 #[non_exhaustive]
-pub struct Cost {
+pub struct TransactionCost {
     /// The CPU seconds of each node.
     pub cpu_seconds: Vec<f64>,
     /// In the order of [`COUNTS`]; empty for a release that lacks them.
@@ -45,7 +45,7 @@ pub struct Cost {
     pub rate: f64,
 }
 
-impl Cost {
+impl TransactionCost {
     /// The CPU seconds of the busiest node.
     pub fn busiest(&self) -> f64 {
         self.cpu_seconds.iter().copied().fold(0.0, f64::max)
@@ -58,39 +58,44 @@ impl Cost {
 }
 
 /// Measures the nodes of one cluster.
-pub struct Meter {
+pub struct ClusterMeter {
     connection: Box<dyn Connection>,
     nodes: usize,
     clocks: Option<CpuClocks>,
     began: Instant,
 }
 
-impl Meter {
+impl ClusterMeter {
     /// With `clocks`, it also measures a release that lacks `quorate.work`.
-    pub fn new(connection: Box<dyn Connection>, nodes: usize, clocks: Option<CpuClocks>) -> Meter {
-        Meter { connection, nodes, clocks, began: Instant::now() }
+    pub fn new(connection: Box<dyn Connection>, nodes: usize, clocks: Option<CpuClocks>) -> ClusterMeter {
+        ClusterMeter { connection, nodes, clocks, began: Instant::now() }
     }
 
     /// The work of a cluster that has no clients for this time. The quieter half counts, since a new cluster may still be busy.
     ///
     /// # Errors
     /// Those of the target; a node does not answer, or restarts.
-    pub async fn idle(&mut self, time: Duration) -> Result<Work, TargetError> {
+    pub async fn idle(&mut self, time: Duration) -> Result<ClusterWork, TargetError> {
         let none = AtomicU64::new(0);
         let before = self.totals(&none).await?;
         sleep(time / 2).await;
         let between = self.totals(&none).await?;
         sleep(time / 2).await;
         let (first, second) = (between.since(&before)?, self.totals(&none).await?.since(&between)?);
-        let cpu = |work: &Work| work.cpu_seconds.iter().sum::<f64>();
+        let cpu = |work: &ClusterWork| work.cpu_seconds.iter().sum::<f64>();
         Ok(if cpu(&first) < cpu(&second) { first } else { second })
     }
 
     /// The cost of the transactions that are `committed` within `time`, or until there is one.
     ///
     /// # Errors
-    /// As [`Meter::idle`].
-    pub async fn cost(&mut self, time: Duration, committed: &AtomicU64, idle: &Work) -> Result<Cost, TargetError> {
+    /// As [`ClusterMeter::idle`].
+    pub async fn cost(
+        &mut self,
+        time: Duration,
+        committed: &AtomicU64,
+        idle: &ClusterWork,
+    ) -> Result<TransactionCost, TargetError> {
         let before = self.totals(committed).await?;
         sleep(time).await;
         while committed.load(Relaxed) as f64 <= before.transactions {
@@ -99,21 +104,21 @@ impl Meter {
         let used = self.totals(committed).await?.since(&before)?;
         let each =
             |(all, at_rest): (&f64, &f64)| (all - at_rest * used.seconds / idle.seconds).max(0.0) / used.transactions;
-        Ok(Cost {
+        Ok(TransactionCost {
             cpu_seconds: used.cpu_seconds.iter().zip(&idle.cpu_seconds).map(each).collect(),
             counts: used.counts.iter().zip(&idle.counts).map(each).collect(),
             rate: used.transactions / used.seconds,
         })
     }
 
-    async fn totals(&mut self, committed: &AtomicU64) -> Result<Work, TargetError> {
+    async fn totals(&mut self, committed: &AtomicU64) -> Result<ClusterWork, TargetError> {
         let rows = self.rows().await?;
         let cpu_seconds = match &self.clocks {
             Some(clocks) => clocks(),
             None => rows.iter().map(|row| row.first().filter(|cpu| **cpu != Cell::Null).map(Cell::float)).collect(),
         };
         let sum = |column: usize| rows.iter().filter_map(|row| row.get(column)).map(Cell::float).sum();
-        Ok(Work {
+        Ok(ClusterWork {
             seconds: self.began.elapsed().as_secs_f64(),
             transactions: committed.load(Relaxed) as f64,
             cpu_seconds: cpu_seconds.ok_or_else(|| failed("the CPU time of a node is unknown; only Linux tells it"))?,
@@ -126,7 +131,7 @@ impl Meter {
         let columns = Vec::from_iter(COUNTS.iter().map(|(column, _)| *column)).join(", ");
         let sql = format!("SELECT cpu_seconds, {columns} FROM quorate.work ORDER BY node_id");
         let mut answered = 0;
-        for _ in 0..TRIES {
+        for _ in 0..MAX_TRIES {
             match self.connection.query(&sql).await {
                 Ok(rows) if rows.len() == self.nodes => return Ok(rows),
                 Ok(rows) => answered = rows.len(),
@@ -139,13 +144,13 @@ impl Meter {
     }
 }
 
-impl Work {
-    fn since(&self, before: &Work) -> Result<Work, TargetError> {
+impl ClusterWork {
+    fn since(&self, before: &ClusterWork) -> Result<ClusterWork, TargetError> {
         let growth = |now: &[f64], then: &[f64]| {
             let each = now.iter().zip(then).map(|(now, then)| (now >= then).then_some(now - then));
             each.collect::<Option<Vec<f64>>>().ok_or_else(|| failed("a node has restarted while it was measured"))
         };
-        Ok(Work {
+        Ok(ClusterWork {
             seconds: self.seconds - before.seconds,
             transactions: self.transactions - before.transactions,
             cpu_seconds: growth(&self.cpu_seconds, &before.cpu_seconds)?,

@@ -15,6 +15,6 @@ mod placement;
 mod workload;
 
 pub use clients::Clients;
-pub use meter::{COUNTS, Cost, CpuClocks, Meter, Work};
-pub use placement::Placement;
-pub use workload::{Setup, Workload};
+pub use meter::{COUNTS, ClusterMeter, ClusterWork, CpuClocks, TransactionCost};
+pub use placement::RangePlacement;
+pub use workload::{ScaleWorkload, WorkloadSetup};

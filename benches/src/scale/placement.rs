@@ -10,10 +10,10 @@ use tokio::time::{Instant, sleep};
 const RANGES: &str = "SELECT range_id, format('r%s from %s: leader %s, voters %s, learners %s, copies %s', \
     range_id, start_key, lease_holder, replicas, learners, to_jsonb(r) -> 'copies') FROM quorate.ranges AS r";
 /// The time between two looks.
-const PERIOD: Duration = Duration::from_secs(1);
+const POLL_INTERVAL: Duration = Duration::from_secs(1);
 
 /// The ranges of a cluster, and their changes since the first look.
-pub struct Placement {
+pub struct RangePlacement {
     connection: Box<dyn Connection>,
     ranges: BTreeMap<i64, String>,
     /// The changes that the last look has found.
@@ -23,14 +23,14 @@ pub struct Placement {
     moves: usize,
 }
 
-impl Placement {
+impl RangePlacement {
     /// Takes the first look.
     ///
     /// # Errors
     /// Those of the target.
-    pub async fn watch(mut connection: Box<dyn Connection>) -> Result<Placement, TargetError> {
+    pub async fn watch(mut connection: Box<dyn Connection>) -> Result<RangePlacement, TargetError> {
         let (ranges, now) = (ranges(connection.as_mut()).await?, Instant::now());
-        Ok(Placement { connection, ranges, news: Vec::new(), began: now, changed: now, moves: 0 })
+        Ok(RangePlacement { connection, ranges, news: Vec::new(), began: now, changed: now, moves: 0 })
     }
 
     /// Returns the number of ranges that have come, gone, or changed a replica or their leader since the last look.
@@ -58,10 +58,10 @@ impl Placement {
         &mut self,
         calm: Duration,
         limit: Duration,
-        mut tell: impl FnMut(&Placement),
+        mut tell: impl FnMut(&RangePlacement),
     ) -> Result<Option<Duration>, TargetError> {
         while self.changed.elapsed() < calm {
-            sleep(PERIOD).await;
+            sleep(POLL_INTERVAL).await;
             self.look().await?;
             tell(self);
             if self.changed - self.began > limit {
@@ -82,7 +82,7 @@ impl Placement {
     }
 }
 
-impl fmt::Display for Placement {
+impl fmt::Display for RangePlacement {
     fn fmt(&self, f: &mut fmt::Formatter<'_>) -> fmt::Result {
         let [all, calm] = [self.began, self.changed].map(|since| since.elapsed().as_secs());
         write!(f, "{} ranges; {} moves in {all} s, none in the last {calm} s", self.ranges.len(), self.moves)

@@ -1,10 +1,10 @@
 //! The tables and the transactions whose capacity is measured.
 
-use super::Placement;
+use super::RangePlacement;
 use crate::target::{Cell, Connection, Isolation, Param, Statement, Target, TargetError};
-use crate::tpcc::random::Random;
-use crate::tpcc::transactions::{Input, Line, Run, other};
-use crate::tpcc::{self, Layout, Options, Progress, Size};
+use crate::tpcc::random::TerminalRandom;
+use crate::tpcc::transactions::{OrderLine, TransactionAttempt, TransactionInput, other};
+use crate::tpcc::{self, Cardinalities, LoadProgress, Options, SchemaLayout};
 use std::collections::BTreeSet;
 use std::sync::Arc;
 use std::sync::atomic::Ordering::Relaxed;
@@ -13,33 +13,33 @@ use std::time::Duration;
 static READ: Statement = Statement { id: 0, sql: "SELECT note FROM sale WHERE id = $1" };
 static UPDATE: Statement = Statement { id: 1, sql: "UPDATE sale SET amount = amount + 1 WHERE id = $1" };
 /// The rows of `sale` at full size, and those that one statement loads.
-const SALES: (i64, i64) = (4_000_000, 20_000);
+const SALE_ROWS: (i64, i64) = (4_000_000, 20_000);
 const ORDER_LINES: usize = 10;
 /// The size in MiB above which a cluster of more than three nodes splits a range.
 const RANGE_SIZE: i64 = 64;
 /// The time without a split after which loaded tables count as cut, and the longest wait for that.
-const CUTTING: (Duration, Duration) = (Duration::from_secs(8), Duration::from_secs(60));
+const SPLIT_QUIET_TIME: (Duration, Duration) = (Duration::from_secs(8), Duration::from_secs(60));
 
 /// One kind of transaction.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
 #[non_exhaustive]
-pub enum Workload {
+pub enum ScaleWorkload {
     /// Any row of one table, by its key.
     Reads,
     /// Any row of that table, by its key.
     Updates,
     /// TPC-C's new order with ten lines. Each node has the clients of one warehouse.
-    Orders(Layout),
+    Orders(SchemaLayout),
 }
 
-impl Workload {
+impl ScaleWorkload {
     /// The name in reports.
     pub fn name(self) -> &'static str {
         match self {
-            Workload::Reads => "reads by key",
-            Workload::Updates => "updates by key",
-            Workload::Orders(Layout::Plain) => "new orders, plain",
-            Workload::Orders(Layout::Partitioned) => "new orders, partitioned",
+            ScaleWorkload::Reads => "reads by key",
+            ScaleWorkload::Updates => "updates by key",
+            ScaleWorkload::Orders(SchemaLayout::Plain) => "new orders, plain",
+            ScaleWorkload::Orders(SchemaLayout::Partitioned) => "new orders, partitioned",
         }
     }
 }
@@ -47,8 +47,8 @@ impl Workload {
 /// A workload on a cluster.
 #[derive(Clone, Copy, Debug)]
 #[non_exhaustive]
-pub struct Setup {
-    pub workload: Workload,
+pub struct WorkloadSetup {
+    pub workload: ScaleWorkload,
     pub nodes: usize,
     /// The clients on each node.
     pub clients: usize,
@@ -63,17 +63,17 @@ pub struct Setup {
     pub seed: u64,
 }
 
-impl Setup {
+impl WorkloadSetup {
     /// The workload on tables that are `shrink` times smaller than TPC-C's, or than four million rows.
-    pub fn new(workload: Workload, nodes: usize, shrink: u32) -> Setup {
+    pub fn new(workload: ScaleWorkload, nodes: usize, shrink: u32) -> WorkloadSetup {
         let shrunk = |rows: i64, least: i64| (rows / i64::from(shrink.max(1))).max(least);
-        Setup {
+        WorkloadSetup {
             workload,
             nodes,
-            clients: if matches!(workload, Workload::Orders(_)) { 4 } else { 16 },
-            rows: shrunk(SALES.0, 1),
-            items: shrunk(Size::SPECIFIED.items, ORDER_LINES as i64),
-            customers: shrunk(Size::SPECIFIED.customers, 1),
+            clients: if matches!(workload, ScaleWorkload::Orders(_)) { 4 } else { 16 },
+            rows: shrunk(SALE_ROWS.0, 1),
+            items: shrunk(Cardinalities::SPECIFIED.items, ORDER_LINES as i64),
+            customers: shrunk(Cardinalities::SPECIFIED.customers, 1),
             remote_stock: 1,
             seed: 1,
         }
@@ -83,12 +83,12 @@ impl Setup {
     ///
     /// # Errors
     /// Those of the target.
-    pub async fn load(&self, target: &Arc<dyn Target>, progress: Arc<Progress>) -> Result<(), TargetError> {
-        let Workload::Orders(layout) = self.workload else {
+    pub async fn load(&self, target: &Arc<dyn Target>, progress: Arc<LoadProgress>) -> Result<(), TargetError> {
+        let ScaleWorkload::Orders(layout) = self.workload else {
             return self.load_sales(target.connect(0).await?.as_mut(), &progress).await;
         };
         let options = Options { warehouses: self.nodes as i64, seed: self.seed, ..Options::default() };
-        let size = Size { items: self.items, customers: self.customers };
+        let size = Cardinalities { items: self.items, customers: self.customers };
         tpcc::load_sized(target.clone(), &options, layout, size, progress).await?;
         tpcc::analyze(target.as_ref()).await
     }
@@ -99,23 +99,26 @@ impl Setup {
     /// # Errors
     /// Those of the target.
     pub async fn cut_as_if_full(&self, target: &dyn Target) -> Result<(), TargetError> {
-        let size = (RANGE_SIZE * self.items / Size::SPECIFIED.items).max(1);
-        if self.workload != Workload::Orders(Layout::Plain) || self.nodes <= 3 || size >= RANGE_SIZE {
+        let size = (RANGE_SIZE * self.items / Cardinalities::SPECIFIED.items).max(1);
+        if self.workload != ScaleWorkload::Orders(SchemaLayout::Plain) || self.nodes <= 3 || size >= RANGE_SIZE {
             return Ok(());
         }
         let set = |size: &str| format!("SELECT quorate.set_cluster_setting('range_size', '{size}')");
         let mut connection = target.connect(0).await?;
         connection.batch(&set(&format!("{size}MB"))).await?;
-        Placement::watch(target.connect(0).await?).await?.rest(CUTTING.0, CUTTING.1, |_| ()).await?;
+        RangePlacement::watch(target.connect(0).await?)
+            .await?
+            .rest(SPLIT_QUIET_TIME.0, SPLIT_QUIET_TIME.1, |_| ())
+            .await?;
         // The load does not shrink with the tables: its new rows and versions would split such ranges for ever.
         connection.batch(&set("auto")).await
     }
 
-    async fn load_sales(&self, connection: &mut dyn Connection, progress: &Progress) -> Result<(), TargetError> {
+    async fn load_sales(&self, connection: &mut dyn Connection, progress: &LoadProgress) -> Result<(), TargetError> {
         progress.total.store(self.rows as u64, Relaxed);
         connection.batch("CREATE TABLE sale (id int PRIMARY KEY, shop int, amount int, note text)").await?;
-        for first in (1..=self.rows).step_by(SALES.1 as usize) {
-            let last = self.rows.min(first + SALES.1 - 1);
+        for first in (1..=self.rows).step_by(SALE_ROWS.1 as usize) {
+            let last = self.rows.min(first + SALE_ROWS.1 - 1);
             let rows = format!("SELECT n, n % 10000, 0, repeat('x', 40) FROM generate_series({first}, {last}) n");
             connection.batch(&format!("INSERT INTO sale {rows}")).await?;
             progress.done.store(last as u64, Relaxed);
@@ -129,9 +132,9 @@ impl Setup {
     /// Those of the target; XX000 if they do not.
     pub async fn check(&self, target: &dyn Target, committed: u64) -> Result<(), TargetError> {
         let sql = match self.workload {
-            Workload::Reads => return Ok(()),
-            Workload::Updates => "SELECT sum(amount) FROM sale".to_owned(),
-            Workload::Orders(_) => format!("SELECT sum(d_next_o_id - {}) FROM district", self.customers + 1),
+            ScaleWorkload::Reads => return Ok(()),
+            ScaleWorkload::Updates => "SELECT sum(amount) FROM sale".to_owned(),
+            ScaleWorkload::Orders(_) => format!("SELECT sum(d_next_o_id - {}) FROM district", self.customers + 1),
         };
         let found = target.connect(0).await?.query(&sql).await?.iter().flatten().next().map_or(0, Cell::int);
         if found == committed.cast_signed() {
@@ -145,14 +148,16 @@ impl Setup {
         &self,
         connection: &mut dyn Connection,
         node: usize,
-        random: &mut Random,
+        random: &mut TerminalRandom,
     ) -> Result<bool, TargetError> {
         let done = match self.workload {
-            Workload::Reads => connection.run(&READ, &[Param::Int(random.uniform(1, self.rows))]).await.map(drop),
-            Workload::Updates => connection.run(&UPDATE, &[Param::Int(random.uniform(1, self.rows))]).await.map(drop),
-            Workload::Orders(_) => {
+            ScaleWorkload::Reads => connection.run(&READ, &[Param::Int(random.uniform(1, self.rows))]).await.map(drop),
+            ScaleWorkload::Updates => {
+                connection.run(&UPDATE, &[Param::Int(random.uniform(1, self.rows))]).await.map(drop)
+            }
+            ScaleWorkload::Orders(_) => {
                 let order = self.order(node as i64 + 1, random);
-                Run { connection: &mut *connection, isolation: Isolation::Serializable, now: 0 }
+                TransactionAttempt { connection: &mut *connection, isolation: Isolation::Serializable, now: 0 }
                     .run(&order)
                     .await
                     .map(drop)
@@ -165,7 +170,7 @@ impl Setup {
     }
 
     /// An order whose lines are sorted by item: in small tables, orders would otherwise deadlock.
-    fn order(&self, w: i64, random: &mut Random) -> Input {
+    fn order(&self, w: i64, random: &mut TerminalRandom) -> TransactionInput {
         let mut items = BTreeSet::new();
         while items.len() < ORDER_LINES.min(self.items as usize) {
             items.insert(random.uniform(1, self.items));
@@ -173,8 +178,8 @@ impl Setup {
         let (d, c) = (random.uniform(1, 10), random.uniform(1, self.customers));
         let line = |item| {
             let is_remote = self.nodes > 1 && random.percent(self.remote_stock.into());
-            Line { item, supplier: if is_remote { other(w, self.nodes as i64, random) } else { w }, quantity: 5 }
+            OrderLine { item, supplier: if is_remote { other(w, self.nodes as i64, random) } else { w }, quantity: 5 }
         };
-        Input::NewOrder { w, d, c, lines: items.into_iter().map(line).collect(), rollback: false }
+        TransactionInput::NewOrder { w, d, c, lines: items.into_iter().map(line).collect(), rollback: false }
     }
 }

@@ -11,20 +11,20 @@ use std::sync::Arc;
 
 /// Nodes of one cluster inside this process; connections take turns.
 #[derive(Clone)]
-pub struct Embedded {
+pub struct EmbeddedTarget {
     gateways: Vec<Arc<Gateway>>,
     description: String,
 }
 
-impl Embedded {
+impl EmbeddedTarget {
     /// Sessions on these nodes.
-    pub fn new(nodes: &[Node], description: impl Into<String>) -> Embedded {
-        Embedded { gateways: nodes.iter().map(Node::gateway).collect(), description: description.into() }
+    pub fn new(nodes: &[Node], description: impl Into<String>) -> EmbeddedTarget {
+        EmbeddedTarget { gateways: nodes.iter().map(Node::gateway).collect(), description: description.into() }
     }
 }
 
 #[async_trait::async_trait]
-impl Target for Embedded {
+impl Target for EmbeddedTarget {
     async fn connect(&self, index: usize) -> Result<Box<dyn Connection>, TargetError> {
         self.connect_to(index, &StartupParams::default().database).await
     }

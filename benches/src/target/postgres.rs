@@ -8,7 +8,7 @@ use tokio_postgres::{Client, NoTls, SimpleQueryMessage};
 
 /// How statements are sent.
 #[derive(Debug, Clone, Copy, PartialEq, Eq, Default)]
-pub enum Protocol {
+pub enum QueryProtocol {
     /// Text with literals inlined, one simple Query each.
     Simple,
     /// Parsed again for every execution.
@@ -18,14 +18,14 @@ pub enum Protocol {
     Prepared,
 }
 
-impl std::str::FromStr for Protocol {
+impl std::str::FromStr for QueryProtocol {
     type Err = String;
 
-    fn from_str(text: &str) -> Result<Protocol, String> {
+    fn from_str(text: &str) -> Result<QueryProtocol, String> {
         match text {
-            "simple" => Ok(Protocol::Simple),
-            "extended" => Ok(Protocol::Extended),
-            "prepared" => Ok(Protocol::Prepared),
+            "simple" => Ok(QueryProtocol::Simple),
+            "extended" => Ok(QueryProtocol::Extended),
+            "prepared" => Ok(QueryProtocol::Prepared),
             _ => Err(format!("\"{text}\" is no protocol: simple, extended or prepared")),
         }
     }
@@ -33,14 +33,14 @@ impl std::str::FromStr for Protocol {
 
 /// One or more servers of one database.
 #[derive(Debug, Clone)]
-pub struct Postgres {
+pub struct PostgresTarget {
     /// `postgres://user@host:port/database`; connections take turns.
     pub urls: Vec<String>,
     /// How statements are sent.
-    pub protocol: Protocol,
+    pub protocol: QueryProtocol,
 }
 
-impl Postgres {
+impl PostgresTarget {
     /// Connects to `database`, or else to that of the URL.
     async fn open(&self, index: usize, database: Option<&str>) -> Result<Box<dyn Connection>, TargetError> {
         let mut config: tokio_postgres::Config = self.urls[index % self.urls.len()].parse().map_err(error)?;
@@ -53,7 +53,7 @@ impl Postgres {
 }
 
 #[async_trait::async_trait]
-impl Target for Postgres {
+impl Target for PostgresTarget {
     async fn connect(&self, index: usize) -> Result<Box<dyn Connection>, TargetError> {
         self.open(index, None).await
     }
@@ -73,36 +73,36 @@ impl Target for Postgres {
 }
 
 /// A connection that is ready for the startup message, and the login to send over it.
-pub struct Dialled {
+pub struct DialedConnection {
     /// The connection, possibly inside TLS.
-    pub stream: Box<dyn Stream>,
+    pub stream: Box<dyn ByteStream>,
     pub user: String,
     pub database: String,
     pub password: Option<Vec<u8>>,
 }
 
 /// Bytes in both directions.
-pub trait Stream: AsyncRead + AsyncWrite + Send + Unpin {}
+pub trait ByteStream: AsyncRead + AsyncWrite + Send + Unpin {}
 
-impl<T: AsyncRead + AsyncWrite + Send + Unpin> Stream for T {}
+impl<T: AsyncRead + AsyncWrite + Send + Unpin> ByteStream for T {}
 
-/// Opens the connections of a [`Secured`] target.
+/// Opens the connections of a [`TlsTarget`] target.
 #[async_trait::async_trait]
-pub trait Dial: Send + Sync {
+pub trait TargetDialer: Send + Sync {
     /// Connection number `index`.
-    async fn dial(&self, index: usize) -> Result<Dialled, TargetError>;
+    async fn dial(&self, index: usize) -> Result<DialedConnection, TargetError>;
 }
 
-/// A target like [`Postgres`], over connections that the caller encrypts by its own rules for certificates.
-pub struct Secured {
-    pub servers: Postgres,
-    pub dial: Box<dyn Dial>,
+/// A target like [`PostgresTarget`], over connections that the caller encrypts by its own rules for certificates.
+pub struct TlsTarget {
+    pub servers: PostgresTarget,
+    pub dial: Box<dyn TargetDialer>,
 }
 
-impl Secured {
+impl TlsTarget {
     /// Connects to the `other` database, or else to that of the login.
     async fn open(&self, index: usize, other: Option<&str>) -> Result<Box<dyn Connection>, TargetError> {
-        let Dialled { stream, user, database, password } = self.dial.dial(index).await?;
+        let DialedConnection { stream, user, database, password } = self.dial.dial(index).await?;
         let mut config = tokio_postgres::Config::new();
         config.user(user).dbname(other.unwrap_or(&database)).ssl_mode(tokio_postgres::config::SslMode::Disable);
         if let Some(password) = password {
@@ -114,7 +114,7 @@ impl Secured {
 }
 
 #[async_trait::async_trait]
-impl Target for Secured {
+impl Target for TlsTarget {
     async fn connect(&self, index: usize) -> Result<Box<dyn Connection>, TargetError> {
         self.open(index, None).await
     }
@@ -140,7 +140,7 @@ fn without_secrets(url: &str) -> String {
 
 struct Wire {
     client: Client,
-    protocol: Protocol,
+    protocol: QueryProtocol,
     prepared: Vec<Option<tokio_postgres::Statement>>,
     text: String,
     driver: tokio::task::JoinHandle<()>,
@@ -150,7 +150,7 @@ impl Wire {
     fn start(
         client: Client,
         connection: impl Future<Output = Result<(), tokio_postgres::Error>> + Send + 'static,
-        protocol: Protocol,
+        protocol: QueryProtocol,
     ) -> Box<dyn Connection> {
         let driver = tokio::spawn(async move {
             if let Err(error) = connection.await {
@@ -171,17 +171,17 @@ impl Drop for Wire {
 impl Connection for Wire {
     async fn run(&mut self, statement: &'static Statement, params: &[Param]) -> Result<Vec<Row>, TargetError> {
         match self.protocol {
-            Protocol::Simple => {
+            QueryProtocol::Simple => {
                 self.text.clear();
                 inline(statement.sql, params, &mut self.text);
                 simple(&self.client, &self.text).await
             }
-            Protocol::Extended => {
+            QueryProtocol::Extended => {
                 let typed: Vec<(&(dyn ToSql + Sync), Type)> =
                     params.iter().map(|param| (param as &(dyn ToSql + Sync), natural_type(param))).collect();
                 rows(self.client.query_typed(statement.sql, &typed).await.map_err(error)?)
             }
-            Protocol::Prepared => {
+            QueryProtocol::Prepared => {
                 let prepared = self.prepare(statement).await?;
                 let params: Vec<&(dyn ToSql + Sync)> = params.iter().map(|p| p as &(dyn ToSql + Sync)).collect();
                 rows(self.client.query(&prepared, &params).await.map_err(error)?)

@@ -4,7 +4,7 @@ use crate::target::{Target, TargetError};
 
 /// One condition and the result of its check.
 #[derive(Debug, Clone)]
-pub struct Condition {
+pub struct ConsistencyCondition {
     /// Clause, `3.3.2.1` to `3.3.2.12`.
     pub clause: &'static str,
     /// The rule that must hold.
@@ -109,7 +109,7 @@ const CONDITIONS: [(&str, &str, &str); 12] = [
 
 /// The work done since the load, according to the database itself.
 #[derive(Debug, Clone, Copy)]
-pub struct Counted {
+pub struct TransactionCounts {
     /// New orders: growth of `d_next_o_id` over all districts.
     pub new_orders: i64,
     /// Deliveries: orders that left `new_order`.
@@ -117,14 +117,14 @@ pub struct Counted {
 }
 
 /// Checks every condition at one snapshot, and counts the work that is in the database.
-pub async fn check(target: &dyn Target) -> Result<(Vec<Condition>, Counted), TargetError> {
+pub async fn check(target: &dyn Target) -> Result<(Vec<ConsistencyCondition>, TransactionCounts), TargetError> {
     let mut connection = target.connect(0).await?;
     connection.batch("BEGIN ISOLATION LEVEL REPEATABLE READ").await?;
     let mut found = Vec::new();
     for (clause, rule, sql) in CONDITIONS {
         let rows = connection.query(sql).await?;
         let violations = rows.first().and_then(|row| row.first()).map_or(-1, crate::target::Cell::int);
-        found.push(Condition { clause, rule, violations });
+        found.push(ConsistencyCondition { clause, rule, violations });
     }
     let counts = connection
         .query(
@@ -134,5 +134,5 @@ pub async fn check(target: &dyn Target) -> Result<(Vec<Condition>, Counted), Tar
         .await?;
     connection.batch("COMMIT").await?;
     let row = counts.first().ok_or_else(|| TargetError::new("02000", "no counts"))?;
-    Ok((found, Counted { new_orders: row[0].int(), deliveries: row[1].int() }))
+    Ok((found, TransactionCounts { new_orders: row[0].int(), deliveries: row[1].int() }))
 }

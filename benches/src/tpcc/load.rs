@@ -1,7 +1,7 @@
 //! The initial database (clause 4.3.3): multi-row inserts, warehouses in parallel.
 
-use super::random::{Constants, Random, last_name};
-use super::{Layout, Options, schema};
+use super::random::{NurandConstants, TerminalRandom, last_name};
+use super::{Options, SchemaLayout, schema};
 use crate::target::{Connection, Target, TargetError};
 use std::fmt::Write as _;
 use std::sync::Arc;
@@ -12,14 +12,14 @@ const STATEMENT_BYTES: usize = 192 << 10;
 
 /// The numbers of rows that the specification fixes. With others, only new orders can run.
 #[derive(Debug, Clone, Copy)]
-pub struct Size {
+pub struct Cardinalities {
     pub items: i64,
     /// The customers of a district, each of which has one order.
     pub customers: i64,
 }
 
-impl Size {
-    pub const SPECIFIED: Size = Size { items: 100_000, customers: 3_000 };
+impl Cardinalities {
+    pub const SPECIFIED: Cardinalities = Cardinalities { items: 100_000, customers: 3_000 };
 
     /// The orders of a district that have been delivered.
     fn delivered(self) -> i64 {
@@ -35,12 +35,12 @@ impl Size {
 
 /// Rows loaded so far, for progress displays.
 #[derive(Debug, Default)]
-pub struct Progress {
+pub struct LoadProgress {
     pub(crate) done: AtomicU64,
     pub(crate) total: AtomicU64,
 }
 
-impl Progress {
+impl LoadProgress {
     /// Rows loaded, and rows to load.
     pub fn rows(&self) -> (u64, u64) {
         (self.done.load(Ordering::Relaxed), self.total.load(Ordering::Relaxed))
@@ -48,31 +48,31 @@ impl Progress {
 }
 
 /// Makes the tables and fills them; `options.load_threads` connections at once.
-pub async fn load(target: Arc<dyn Target>, options: &Options, progress: Arc<Progress>) -> Result<(), TargetError> {
-    load_as(target, options, Layout::Plain, progress).await
+pub async fn load(target: Arc<dyn Target>, options: &Options, progress: Arc<LoadProgress>) -> Result<(), TargetError> {
+    load_as(target, options, SchemaLayout::Plain, progress).await
 }
 
 /// Like [`load`], in either layout.
 pub async fn load_as(
     target: Arc<dyn Target>,
     options: &Options,
-    layout: Layout,
-    progress: Arc<Progress>,
+    layout: SchemaLayout,
+    progress: Arc<LoadProgress>,
 ) -> Result<(), TargetError> {
-    load_sized(target, options, layout, Size::SPECIFIED, progress).await
+    load_sized(target, options, layout, Cardinalities::SPECIFIED, progress).await
 }
 
 pub async fn load_sized(
     target: Arc<dyn Target>,
     options: &Options,
-    layout: Layout,
-    size: Size,
-    progress: Arc<Progress>,
+    layout: SchemaLayout,
+    size: Cardinalities,
+    progress: Arc<LoadProgress>,
 ) -> Result<(), TargetError> {
     progress.total.store(size.rows(options.warehouses) as u64, Ordering::Relaxed);
     let mut first = target.connect(0).await?;
     schema::create(first.as_mut(), layout, options.warehouses).await?;
-    let constants = Constants::load(options.seed);
+    let constants = NurandConstants::load(options.seed);
     let jobs = Arc::new(parts(options.warehouses));
     let next = Arc::new(AtomicU64::new(0));
     let mut workers = tokio::task::JoinSet::new();
@@ -82,7 +82,7 @@ pub async fn load_sized(
         workers.spawn(async move {
             let mut connection = target.connect(worker).await?;
             while let Some(part) = jobs.get(next.fetch_add(1, Ordering::Relaxed) as usize) {
-                let random = Random::new(seed ^ part.seed(), constants);
+                let random = TerminalRandom::new(seed ^ part.seed(), constants);
                 let (connection, text) = (connection.as_mut(), String::new());
                 Loader { connection, random, size, progress: &progress, text, rows: 0 }.part(*part).await?;
             }
@@ -134,9 +134,9 @@ fn parts(warehouses: i64) -> Vec<Part> {
 
 struct Loader<'a> {
     connection: &'a mut dyn Connection,
-    random: Random,
-    size: Size,
-    progress: &'a Progress,
+    random: TerminalRandom,
+    size: Cardinalities,
+    progress: &'a LoadProgress,
     text: String,
     rows: u64,
 }

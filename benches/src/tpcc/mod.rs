@@ -19,20 +19,20 @@ mod schema;
 mod statements;
 pub(crate) mod transactions;
 
-pub use check::{Condition, Counted, check};
-pub use load::{Progress, analyze, load, load_as};
-pub(crate) use load::{Size, load_sized};
+pub use check::{ConsistencyCondition, TransactionCounts, check};
+pub(crate) use load::{Cardinalities, load_sized};
+pub use load::{LoadProgress, analyze, load, load_as};
 pub use report::{Report, TypeReport};
-pub use run::{Live, LiveType, Results, run, run_procedures};
-pub use schema::{Layout, TABLES};
-pub use transactions::Kind;
+pub use run::{LiveCounters, LiveType, RunResults, run, run_procedures};
+pub use schema::{SchemaLayout, TABLES};
+pub use transactions::TransactionKind;
 
 use crate::target::Isolation;
 use std::time::Duration;
 
 /// Keying and think times.
 #[derive(Debug, Clone, Copy, PartialEq, Default)]
-pub enum Pace {
+pub enum TerminalPacing {
     /// Closed loop.
     #[default]
     None,
@@ -53,7 +53,7 @@ pub struct Options {
     pub ramp: Duration,
     /// Isolation level of every transaction.
     pub isolation: Isolation,
-    pub pace: Pace,
+    pub pace: TerminalPacing,
     /// The seed, which repeats inputs but not interleavings.
     pub seed: u64,
     /// Connections that load.
@@ -72,7 +72,7 @@ impl Default for Options {
             duration: Duration::from_secs(20),
             ramp: Duration::from_secs(2),
             isolation: Isolation::Serializable,
-            pace: Pace::None,
+            pace: TerminalPacing::None,
             seed: 1,
             load_threads: 4,
             foreign_keys: false,

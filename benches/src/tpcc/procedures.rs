@@ -1,7 +1,7 @@
 //! The five transactions as stored procedures: each is one CALL, which is its own transaction.
 
 use super::statements as sql;
-use super::transactions::{Customer, Done, Input, Line, UNUSED_ITEM};
+use super::transactions::{CustomerSelector, OrderLine, TransactionInput, TransactionOutcome, UNUSED_ITEM};
 use crate::target::Param::{self, Int, Null, Text, Time};
 use crate::target::{Connection, Decimal, TargetError};
 
@@ -14,44 +14,52 @@ pub async fn create(connection: &mut dyn Connection) -> Result<(), TargetError> 
 }
 
 /// Runs `input` once; `now` is in microseconds since 2000-01-01.
-pub async fn call(connection: &mut dyn Connection, input: &Input, now: i64) -> Result<Done, TargetError> {
+pub async fn call(
+    connection: &mut dyn Connection,
+    input: &TransactionInput,
+    now: i64,
+) -> Result<TransactionOutcome, TargetError> {
     let (statement, params) = match input {
-        Input::NewOrder { w, d, c, lines, rollback } => {
+        TransactionInput::NewOrder { w, d, c, lines, rollback } => {
             let mut lines = lines.clone();
             if let Some(last) = lines.last_mut().filter(|_| *rollback) {
                 last.item = UNUSED_ITEM;
             }
-            let array = |of: fn(&Line) -> i64| {
+            let array = |of: fn(&OrderLine) -> i64| {
                 Text(format!("{{{}}}", lines.iter().map(|line| of(line).to_string()).collect::<Vec<_>>().join(",")))
             };
             let (items, suppliers, quantities) =
                 (array(|it| it.item), array(|it| it.supplier), array(|it| it.quantity));
             (&sql::CALL_NEW_ORDER, vec![Int(*w), Int(*d), Int(*c), items, suppliers, quantities, Time(now)])
         }
-        Input::Payment { w, d, c_w, c_d, customer, cents } => {
+        TransactionInput::Payment { w, d, c_w, c_d, customer, cents } => {
             let ([id, name], amount) = (named(customer), Param::Decimal(Decimal::cents(*cents)));
             (&sql::CALL_PAYMENT, vec![Int(*w), Int(*d), Int(*c_w), Int(*c_d), id, name, amount, Time(now)])
         }
-        Input::OrderStatus { w, d, customer } => {
+        TransactionInput::OrderStatus { w, d, customer } => {
             (&sql::CALL_ORDER_STATUS, [[Int(*w), Int(*d)], named(customer)].concat())
         }
-        Input::Delivery { w, carrier } => (&sql::CALL_DELIVERY, vec![Int(*w), Int(*carrier), Time(now)]),
-        Input::StockLevel { w, d, threshold } => (&sql::CALL_STOCK_LEVEL, vec![Int(*w), Int(*d), Int(*threshold)]),
+        TransactionInput::Delivery { w, carrier } => (&sql::CALL_DELIVERY, vec![Int(*w), Int(*carrier), Time(now)]),
+        TransactionInput::StockLevel { w, d, threshold } => {
+            (&sql::CALL_STOCK_LEVEL, vec![Int(*w), Int(*d), Int(*threshold)])
+        }
     };
     match (connection.run(statement, &params).await, input) {
-        (Ok(rows), Input::Delivery { .. }) => {
-            Ok(Done::Committed { delivered: rows.first().map_or(0, |row| row[0].int() as u32) })
+        (Ok(rows), TransactionInput::Delivery { .. }) => {
+            Ok(TransactionOutcome::Committed { delivered: rows.first().map_or(0, |row| row[0].int() as u32) })
         }
-        (Ok(_), _) => Ok(Done::Committed { delivered: 0 }),
-        (Err(error), Input::NewOrder { rollback: true, .. }) if error.sqlstate == RAISED => Ok(Done::RolledBack),
+        (Ok(_), _) => Ok(TransactionOutcome::Committed { delivered: 0 }),
+        (Err(error), TransactionInput::NewOrder { rollback: true, .. }) if error.sqlstate == RAISED => {
+            Ok(TransactionOutcome::RolledBack)
+        }
         (Err(error), _) => Err(error),
     }
 }
 
 /// The number and the last name of a customer, of which one is NULL.
-fn named(customer: &Customer) -> [Param; 2] {
+fn named(customer: &CustomerSelector) -> [Param; 2] {
     match customer {
-        Customer::Id(id) => [Int(*id), Null],
-        Customer::Name(name) => [Null, Text(name.clone())],
+        CustomerSelector::Id(id) => [Int(*id), Null],
+        CustomerSelector::Name(name) => [Null, Text(name.clone())],
     }
 }

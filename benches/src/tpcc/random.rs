@@ -5,7 +5,7 @@ use rand::{RngExt, SeedableRng};
 
 /// The constant C of each NURand, drawn once for a load and once for a run (clause 2.1.6.1).
 #[derive(Debug, Clone, Copy)]
-pub struct Constants {
+pub struct NurandConstants {
     /// For last names, A = 255.
     pub last_name: i64,
     /// For customer ids, A = 1023.
@@ -14,11 +14,11 @@ pub struct Constants {
     pub item: i64,
 }
 
-impl Constants {
+impl NurandConstants {
     /// The constants of the load with this seed.
-    pub fn load(seed: u64) -> Constants {
+    pub fn load(seed: u64) -> NurandConstants {
         let mut rng = StdRng::seed_from_u64(seed ^ 0x10ad);
-        Constants {
+        NurandConstants {
             last_name: rng.random_range(0..=255),
             customer: rng.random_range(0..=1023),
             item: rng.random_range(0..=8191),
@@ -26,7 +26,7 @@ impl Constants {
     }
 
     /// The constants of a run: the last-name one differs from the load's by 65..=119, but not by 96 or 112.
-    pub fn run(load: Constants, seed: u64) -> Constants {
+    pub fn run(load: NurandConstants, seed: u64) -> NurandConstants {
         let mut rng = StdRng::seed_from_u64(seed ^ 0x0bea);
         let delta = loop {
             let delta = rng.random_range(65..=119);
@@ -36,7 +36,7 @@ impl Constants {
         };
         // Both constants lie in 0..=255, so exactly one of the two directions may leave the interval.
         let last_name = if load.last_name + delta <= 255 { load.last_name + delta } else { load.last_name - delta };
-        Constants {
+        NurandConstants {
             last_name: if last_name < 0 { load.last_name + delta } else { last_name },
             customer: rng.random_range(0..=1023),
             item: rng.random_range(0..=8191),
@@ -46,15 +46,15 @@ impl Constants {
 
 /// A terminal's generator.
 #[derive(Debug)]
-pub struct Random {
+pub struct TerminalRandom {
     rng: StdRng,
-    constants: Constants,
+    constants: NurandConstants,
 }
 
-impl Random {
+impl TerminalRandom {
     /// The generator of one terminal or loader.
-    pub fn new(seed: u64, constants: Constants) -> Random {
-        Random { rng: StdRng::seed_from_u64(seed), constants }
+    pub fn new(seed: u64, constants: NurandConstants) -> TerminalRandom {
+        TerminalRandom { rng: StdRng::seed_from_u64(seed), constants }
     }
 
     /// Uniform in `low..=high`.
@@ -149,12 +149,12 @@ mod tests {
     #[test]
     fn values_stay_in_their_intervals() {
         for seed in 0..50 {
-            let load = Constants::load(seed);
-            let run = Constants::run(load, seed);
+            let load = NurandConstants::load(seed);
+            let run = NurandConstants::run(load, seed);
             let delta = (run.last_name - load.last_name).abs();
             assert!((65..=119).contains(&delta) && delta != 96 && delta != 112, "seed {seed}: {delta}");
             assert!((0..=255).contains(&run.last_name));
-            let mut random = Random::new(seed, run);
+            let mut random = TerminalRandom::new(seed, run);
             assert!(
                 (0..2000).all(|_| (1..=3000).contains(&random.customer()) && (1..=100_000).contains(&random.item()))
             );

@@ -1,9 +1,9 @@
 //! The report of a run: text for people, JSON for tools.
 
-use super::check::{Condition, Counted};
-use super::run::Results;
-use super::transactions::Kind;
-use super::{Options, Pace};
+use super::check::{ConsistencyCondition, TransactionCounts};
+use super::run::RunResults;
+use super::transactions::TransactionKind;
+use super::{Options, TerminalPacing};
 use serde::Serialize;
 use std::collections::BTreeMap;
 use std::fmt;
@@ -80,8 +80,8 @@ impl Report {
     pub fn new(
         target: String,
         options: &Options,
-        results: &Results,
-        checked: Option<(&[Condition], Counted)>,
+        results: &RunResults,
+        checked: Option<(&[ConsistencyCondition], TransactionCounts)>,
     ) -> Report {
         let mut report = Report {
             schema: 1,
@@ -90,8 +90,8 @@ impl Report {
             clients: options.clients,
             isolation: options.isolation.sql().to_lowercase(),
             pace: match options.pace {
-                Pace::None => "none".to_owned(),
-                Pace::Factor(factor) => factor.to_string(),
+                TerminalPacing::None => "none".to_owned(),
+                TerminalPacing::Factor(factor) => factor.to_string(),
             },
             seconds: results.seconds,
             nopm: results.new_orders_per_minute(),
@@ -120,18 +120,23 @@ impl Report {
     }
 
     fn judge_latency(&mut self) {
-        for (kind, of) in Kind::ALL.into_iter().zip(&self.types) {
+        for (kind, of) in TransactionKind::ALL.into_iter().zip(&self.types) {
             if of.p90 > kind.limit_seconds() * 1000.0 {
                 self.failures.push(format!("{}: p90 {:.0} ms is above {} s", of.name, of.p90, kind.limit_seconds()));
             }
         }
     }
 
-    fn judge_consistency(&mut self, conditions: &[Condition], counted: Counted, results: &Results) {
+    fn judge_consistency(
+        &mut self,
+        conditions: &[ConsistencyCondition],
+        counted: TransactionCounts,
+        results: &RunResults,
+    ) {
         for condition in conditions {
             self.conditions.push((condition.clause.to_owned(), condition.violations));
             if condition.violations != 0 {
-                let Condition { clause, rule, violations } = condition;
+                let ConsistencyCondition { clause, rule, violations } = condition;
                 self.failures.push(format!("{clause} ({rule}): {violations} violations"));
             }
         }
@@ -150,9 +155,9 @@ impl Report {
     }
 }
 
-fn types(results: &Results) -> Vec<TypeReport> {
+fn types(results: &RunResults) -> Vec<TypeReport> {
     let total: u64 = results.types.iter().map(|of| of.committed + of.rolled_back).sum();
-    Kind::ALL
+    TransactionKind::ALL
         .into_iter()
         .zip(&results.types)
         .map(|(kind, of)| {

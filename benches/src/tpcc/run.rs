@@ -1,8 +1,8 @@
 //! The terminals: each draws, runs and retries transactions until time is up.
 
-use super::random::{Constants, Random};
-use super::transactions::{Done, Input, Kind, Run};
-use super::{Options, Pace, procedures};
+use super::random::{NurandConstants, TerminalRandom};
+use super::transactions::{TransactionAttempt, TransactionInput, TransactionKind, TransactionOutcome};
+use super::{Options, TerminalPacing, procedures};
 use crate::target::{Connection, Target, TargetError};
 use hdrhistogram::Histogram;
 use std::collections::BTreeMap;
@@ -30,8 +30,8 @@ pub struct TypeResults {
 
 /// The results of a run.
 #[derive(Debug, Clone)]
-pub struct Results {
-    /// By type, in the order of [`Kind::ALL`].
+pub struct RunResults {
+    /// By type, in the order of [`TransactionKind::ALL`].
     pub types: Vec<TypeResults>,
     /// Retried failures by SQLSTATE.
     pub retried: BTreeMap<String, u64>,
@@ -49,7 +49,7 @@ pub struct Results {
 
 /// Counters of a run in progress, for a display.
 #[derive(Debug, Default)]
-pub struct Live {
+pub struct LiveCounters {
     types: [LiveType; 5],
     stop: AtomicBool,
 }
@@ -67,8 +67,8 @@ pub struct LiveType {
     pub latency: AtomicU64,
 }
 
-impl Live {
-    /// Counters by type, in the order of [`Kind::ALL`].
+impl LiveCounters {
+    /// Counters by type, in the order of [`TransactionKind::ALL`].
     pub fn types(&self) -> &[LiveType; 5] {
         &self.types
     }
@@ -87,10 +87,10 @@ impl TypeResults {
     }
 }
 
-impl Results {
-    fn new() -> Result<Results, TargetError> {
-        Ok(Results {
-            types: (0..Kind::ALL.len()).map(|_| TypeResults::new()).collect::<Result<_, _>>()?,
+impl RunResults {
+    fn new() -> Result<RunResults, TargetError> {
+        Ok(RunResults {
+            types: (0..TransactionKind::ALL.len()).map(|_| TypeResults::new()).collect::<Result<_, _>>()?,
             retried: BTreeMap::new(),
             ambiguous: 0,
             seconds: 0.0,
@@ -100,7 +100,7 @@ impl Results {
         })
     }
 
-    fn merge(&mut self, other: Results) {
+    fn merge(&mut self, other: RunResults) {
         for (mine, theirs) in self.types.iter_mut().zip(other.types) {
             // Same bounds on both sides, so that adding cannot fail.
             mine.latency.add(&theirs.latency).unwrap_or_default();
@@ -140,8 +140,8 @@ pub async fn run(
     target: Arc<dyn Target>,
     options: &Options,
     wall: u64,
-    live: Arc<Live>,
-) -> Result<Results, TargetError> {
+    live: Arc<LiveCounters>,
+) -> Result<RunResults, TargetError> {
     run_terminals(target, options, wall, live, false).await
 }
 
@@ -150,8 +150,8 @@ pub async fn run_procedures(
     target: Arc<dyn Target>,
     options: &Options,
     wall: u64,
-    live: Arc<Live>,
-) -> Result<Results, TargetError> {
+    live: Arc<LiveCounters>,
+) -> Result<RunResults, TargetError> {
     procedures::create(target.connect(0).await?.as_mut()).await?;
     run_terminals(target, options, wall, live, true).await
 }
@@ -160,20 +160,20 @@ async fn run_terminals(
     target: Arc<dyn Target>,
     options: &Options,
     wall: u64,
-    live: Arc<Live>,
+    live: Arc<LiveCounters>,
     calls: bool,
-) -> Result<Results, TargetError> {
+) -> Result<RunResults, TargetError> {
     let start = Instant::now();
     let measure = start + options.ramp;
     let end = measure + options.duration;
-    let constants = Constants::run(Constants::load(options.seed), options.seed);
+    let constants = NurandConstants::run(NurandConstants::load(options.seed), options.seed);
     let mut terminals = tokio::task::JoinSet::new();
     let owns_warehouses = target.nodes().is_some_and(|nodes| nodes as i64 <= options.warehouses);
     for number in 0..options.clients.max(1) {
         let home = number % options.warehouses as usize;
         let index = if owns_warehouses { home } else { number };
         let (target, live, options) = (target.clone(), live.clone(), options.clone());
-        let random = Random::new(options.seed.wrapping_mul(1_000_003).wrapping_add(number as u64), constants);
+        let random = TerminalRandom::new(options.seed.wrapping_mul(1_000_003).wrapping_add(number as u64), constants);
         terminals.spawn(async move {
             let connection = connect(target.as_ref(), index, &options, calls).await?;
             let terminal = Terminal {
@@ -183,7 +183,7 @@ async fn run_terminals(
                 connection,
                 options: &options,
                 random,
-                results: Results::new()?,
+                results: RunResults::new()?,
                 live: &live,
                 deck: Vec::new(),
                 calls,
@@ -194,7 +194,7 @@ async fn run_terminals(
             terminal.until(end).await
         });
     }
-    let mut results = Results::new()?;
+    let mut results = RunResults::new()?;
     while let Some(done) = terminals.join_next().await {
         results.merge(done.map_err(|error| TargetError::new("XX000", error.to_string()))??);
     }
@@ -225,10 +225,10 @@ struct Terminal<'a> {
     index: usize,
     connection: Box<dyn Connection>,
     options: &'a Options,
-    random: Random,
-    results: Results,
-    live: &'a Live,
-    deck: Vec<Kind>,
+    random: TerminalRandom,
+    results: RunResults,
+    live: &'a LiveCounters,
+    deck: Vec<TransactionKind>,
     /// Whether the terminal calls stored procedures.
     calls: bool,
     wall_base: i64,
@@ -244,12 +244,12 @@ async fn pause(time: Duration) {
 }
 
 impl Terminal<'_> {
-    async fn until(mut self, end: Instant) -> Result<Results, TargetError> {
+    async fn until(mut self, end: Instant) -> Result<RunResults, TargetError> {
         while Instant::now() < end && !self.live.stop.load(Ordering::Relaxed) {
             let kind = self.next_kind();
             let (keying, think) = self.pace(kind);
             pause(keying).await;
-            let input = Input::draw(kind, self.home, self.options.warehouses, &mut self.random);
+            let input = TransactionInput::draw(kind, self.home, self.options.warehouses, &mut self.random);
             self.execute(kind, &input).await?;
             pause(think).await;
         }
@@ -258,18 +258,18 @@ impl Terminal<'_> {
 
     /// The next card of a shuffled deck: 10 new-order, 10 payment, 1 of each other kind (clause 5.2.4.2), which gives
     /// 43.5/43.5/4.3/4.3/4.3 %.
-    fn next_kind(&mut self) -> Kind {
+    fn next_kind(&mut self) -> TransactionKind {
         if self.deck.is_empty() {
-            self.deck.extend([Kind::NewOrder; 10]);
-            self.deck.extend([Kind::Payment; 10]);
-            self.deck.extend([Kind::OrderStatus, Kind::Delivery, Kind::StockLevel]);
+            self.deck.extend([TransactionKind::NewOrder; 10]);
+            self.deck.extend([TransactionKind::Payment; 10]);
+            self.deck.extend([TransactionKind::OrderStatus, TransactionKind::Delivery, TransactionKind::StockLevel]);
             self.random.shuffle(&mut self.deck);
         }
-        self.deck.pop().unwrap_or(Kind::NewOrder)
+        self.deck.pop().unwrap_or(TransactionKind::NewOrder)
     }
 
-    fn pace(&mut self, kind: Kind) -> (Duration, Duration) {
-        let Pace::Factor(factor) = self.options.pace else { return (Duration::ZERO, Duration::ZERO) };
+    fn pace(&mut self, kind: TransactionKind) -> (Duration, Duration) {
+        let TerminalPacing::Factor(factor) = self.options.pace else { return (Duration::ZERO, Duration::ZERO) };
         let (keying, mean) = kind.pace_seconds();
         // Negative exponential, cut at ten times the mean (clause 5.2.5.4).
         let think = (-self.random.unit().max(1e-5).ln() * mean).min(10.0 * mean);
@@ -277,7 +277,7 @@ impl Terminal<'_> {
     }
 
     /// Runs one transaction until it commits, rolls back as specified, or fails permanently.
-    async fn execute(&mut self, kind: Kind, input: &Input) -> Result<(), TargetError> {
+    async fn execute(&mut self, kind: TransactionKind, input: &TransactionInput) -> Result<(), TargetError> {
         let began = Instant::now();
         let at = kind as usize;
         for tries in 0.. {
@@ -285,7 +285,7 @@ impl Terminal<'_> {
             let connection = self.connection.as_mut();
             let done = match self.calls {
                 true => procedures::call(connection, input, now).await,
-                false => Run { connection, isolation: self.options.isolation, now }.run(input).await,
+                false => TransactionAttempt { connection, isolation: self.options.isolation, now }.run(input).await,
             };
             match done {
                 Ok(done) => {
@@ -312,11 +312,11 @@ impl Terminal<'_> {
         Ok(())
     }
 
-    fn count(&mut self, kind: Kind, done: Done, began: Instant) {
+    fn count(&mut self, kind: TransactionKind, done: TransactionOutcome, began: Instant) {
         let latency = began.elapsed().as_micros() as u64;
-        if let Done::Committed { delivered } = done {
+        if let TransactionOutcome::Committed { delivered } = done {
             self.results.all_deliveries += u64::from(delivered);
-            self.results.all_new_orders += u64::from(kind == Kind::NewOrder);
+            self.results.all_new_orders += u64::from(kind == TransactionKind::NewOrder);
             self.live.types[kind as usize].committed.fetch_add(1, Ordering::Relaxed);
             self.live.types[kind as usize].latency.fetch_add(latency, Ordering::Relaxed);
         }
@@ -326,13 +326,13 @@ impl Terminal<'_> {
         let of = &mut self.results.types[kind as usize];
         of.latency.saturating_record(latency);
         match done {
-            Done::Committed { .. } => of.committed += 1,
-            Done::RolledBack => of.rolled_back += 1,
+            TransactionOutcome::Committed { .. } => of.committed += 1,
+            TransactionOutcome::RolledBack => of.rolled_back += 1,
         }
     }
 
     async fn give_up(&mut self, at: usize, error: TargetError) -> Result<(), TargetError> {
-        tracing::debug!(kind = Kind::ALL[at].name(), %error, "given up");
+        tracing::debug!(kind = TransactionKind::ALL[at].name(), %error, "given up");
         self.live.types[at].errors.fetch_add(1, Ordering::Relaxed);
         self.results.ambiguous += u64::from(error.is_ambiguous());
         *self.results.types[at].errors.entry(error.sqlstate.clone()).or_default() += 1;

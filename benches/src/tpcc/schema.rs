@@ -22,7 +22,7 @@ const WAREHOUSE: [Option<&str>; 9] = [
 /// The way in which the tables are declared. The statements and the checks are the same for both.
 #[derive(Debug, Clone, Copy, PartialEq, Eq, Default)]
 #[non_exhaustive]
-pub enum Layout {
+pub enum SchemaLayout {
     /// As the specification has them.
     #[default]
     Plain,
@@ -81,11 +81,11 @@ const FOREIGN_KEYS: [&str; 10] = [
 ];
 
 /// Drops the tables if they exist and recreates them, with their indexes.
-pub async fn create(connection: &mut dyn Connection, layout: Layout, warehouses: i64) -> Result<(), TargetError> {
+pub async fn create(connection: &mut dyn Connection, layout: SchemaLayout, warehouses: i64) -> Result<(), TargetError> {
     for table in TABLES.iter().rev() {
         connection.batch(&format!("DROP TABLE IF EXISTS {table} CASCADE")).await?;
     }
-    let keys = WAREHOUSE.map(|column| column.filter(|_| layout == Layout::Partitioned));
+    let keys = WAREHOUSE.map(|column| column.filter(|_| layout == SchemaLayout::Partitioned));
     for (statement, key) in CREATE.iter().zip(keys) {
         let partitioning = key.map(|column| format!(" PARTITION BY LIST ({column})")).unwrap_or_default();
         connection.batch(&format!("{statement}{partitioning}")).await?;
@@ -93,7 +93,7 @@ pub async fn create(connection: &mut dyn Connection, layout: Layout, warehouses:
     for statement in INDEXES {
         connection.batch(statement).await?;
     }
-    if layout == Layout::Partitioned {
+    if layout == SchemaLayout::Partitioned {
         for w in 1..=warehouses {
             let tables = TABLES.iter().zip(keys).filter(|(_, key)| key.is_some());
             let partition = |(table, _)| format!("CREATE TABLE {table}_{w} PARTITION OF {table} FOR VALUES IN ({w})");

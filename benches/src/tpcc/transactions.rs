@@ -1,6 +1,6 @@
 //! The five transactions (clauses 2.4 to 2.8): inputs drawn once, so that a retry repeats the same work.
 
-use super::random::Random;
+use super::random::TerminalRandom;
 use super::statements::{self as sql, stock_of};
 use crate::target::{Cell, Connection, Decimal, Isolation, Param, Row, Statement, TargetError};
 
@@ -9,7 +9,7 @@ pub const UNUSED_ITEM: i64 = 100_001;
 
 /// The type of a transaction.
 #[derive(Debug, Clone, Copy, PartialEq, Eq, PartialOrd, Ord, Hash)]
-pub enum Kind {
+pub enum TransactionKind {
     /// Clause 2.4.
     NewOrder,
     /// Clause 2.5.
@@ -22,40 +22,46 @@ pub enum Kind {
     StockLevel,
 }
 
-impl Kind {
+impl TransactionKind {
     /// All five, in the order of reports.
-    pub const ALL: [Kind; 5] = [Kind::NewOrder, Kind::Payment, Kind::OrderStatus, Kind::Delivery, Kind::StockLevel];
+    pub const ALL: [TransactionKind; 5] = [
+        TransactionKind::NewOrder,
+        TransactionKind::Payment,
+        TransactionKind::OrderStatus,
+        TransactionKind::Delivery,
+        TransactionKind::StockLevel,
+    ];
 
     /// Name in reports.
     pub fn name(self) -> &'static str {
         match self {
-            Kind::NewOrder => "new-order",
-            Kind::Payment => "payment",
-            Kind::OrderStatus => "order-status",
-            Kind::Delivery => "delivery",
-            Kind::StockLevel => "stock-level",
+            TransactionKind::NewOrder => "new-order",
+            TransactionKind::Payment => "payment",
+            TransactionKind::OrderStatus => "order-status",
+            TransactionKind::Delivery => "delivery",
+            TransactionKind::StockLevel => "stock-level",
         }
     }
 
     /// Limit on the 90th percentile, seconds (clause 5.2.5.3).
     pub fn limit_seconds(self) -> f64 {
-        if self == Kind::StockLevel { 20.0 } else { 5.0 }
+        if self == TransactionKind::StockLevel { 20.0 } else { 5.0 }
     }
 
     /// Keying time and mean think time in seconds (clause 5.2.5.7).
     pub fn pace_seconds(self) -> (f64, f64) {
         match self {
-            Kind::NewOrder => (18.0, 12.0),
-            Kind::Payment => (3.0, 12.0),
-            Kind::OrderStatus => (2.0, 10.0),
-            Kind::Delivery | Kind::StockLevel => (2.0, 5.0),
+            TransactionKind::NewOrder => (18.0, 12.0),
+            TransactionKind::Payment => (3.0, 12.0),
+            TransactionKind::OrderStatus => (2.0, 10.0),
+            TransactionKind::Delivery | TransactionKind::StockLevel => (2.0, 5.0),
         }
     }
 }
 
 /// How one execution ended.
 #[derive(Debug, Clone, Copy, PartialEq, Eq)]
-pub enum Done {
+pub enum TransactionOutcome {
     /// Committed; districts that a delivery served.
     Committed {
         /// Orders delivered.
@@ -67,13 +73,13 @@ pub enum Done {
 
 /// Input of one transaction.
 #[derive(Debug, Clone)]
-pub enum Input {
+pub enum TransactionInput {
     /// Clause 2.4.1.
-    NewOrder { w: i64, d: i64, c: i64, lines: Vec<Line>, rollback: bool },
+    NewOrder { w: i64, d: i64, c: i64, lines: Vec<OrderLine>, rollback: bool },
     /// Clause 2.5.1.
-    Payment { w: i64, d: i64, c_w: i64, c_d: i64, customer: Customer, cents: i64 },
+    Payment { w: i64, d: i64, c_w: i64, c_d: i64, customer: CustomerSelector, cents: i64 },
     /// Clause 2.6.1.
-    OrderStatus { w: i64, d: i64, customer: Customer },
+    OrderStatus { w: i64, d: i64, customer: CustomerSelector },
     /// Clause 2.7.1.
     Delivery { w: i64, carrier: i64 },
     /// Clause 2.8.1.
@@ -82,7 +88,7 @@ pub enum Input {
 
 /// How a customer is named.
 #[derive(Debug, Clone)]
-pub enum Customer {
+pub enum CustomerSelector {
     /// By number.
     Id(i64),
     /// By last name.
@@ -91,57 +97,63 @@ pub enum Customer {
 
 /// One line of an order.
 #[derive(Debug, Clone, Copy)]
-pub struct Line {
+pub struct OrderLine {
     pub item: i64,
     pub supplier: i64,
     pub quantity: i64,
 }
 
-impl Input {
+impl TransactionInput {
     /// Draws the input of a transaction for a terminal of warehouse `w`.
-    pub fn draw(kind: Kind, w: i64, warehouses: i64, random: &mut Random) -> Input {
+    pub fn draw(kind: TransactionKind, w: i64, warehouses: i64, random: &mut TerminalRandom) -> TransactionInput {
         let d = random.uniform(1, 10);
         match kind {
-            Kind::NewOrder => {
+            TransactionKind::NewOrder => {
                 let count = random.uniform(5, 15);
-                let lines = (0..count).map(|_| Line::draw(w, warehouses, random)).collect();
-                Input::NewOrder { w, d, c: random.customer(), lines, rollback: random.percent(1) }
+                let lines = (0..count).map(|_| OrderLine::draw(w, warehouses, random)).collect();
+                TransactionInput::NewOrder { w, d, c: random.customer(), lines, rollback: random.percent(1) }
             }
-            Kind::Payment => {
+            TransactionKind::Payment => {
                 let remote = warehouses > 1 && random.percent(15);
                 let (c_w, c_d) = if remote { (other(w, warehouses, random), random.uniform(1, 10)) } else { (w, d) };
-                let customer = Customer::draw(random);
-                Input::Payment { w, d, c_w, c_d, customer, cents: random.uniform(100, 500_000) }
+                let customer = CustomerSelector::draw(random);
+                TransactionInput::Payment { w, d, c_w, c_d, customer, cents: random.uniform(100, 500_000) }
             }
-            Kind::OrderStatus => Input::OrderStatus { w, d, customer: Customer::draw(random) },
-            Kind::Delivery => Input::Delivery { w, carrier: random.uniform(1, 10) },
-            Kind::StockLevel => Input::StockLevel { w, d, threshold: random.uniform(10, 20) },
+            TransactionKind::OrderStatus => {
+                TransactionInput::OrderStatus { w, d, customer: CustomerSelector::draw(random) }
+            }
+            TransactionKind::Delivery => TransactionInput::Delivery { w, carrier: random.uniform(1, 10) },
+            TransactionKind::StockLevel => TransactionInput::StockLevel { w, d, threshold: random.uniform(10, 20) },
         }
     }
 }
 
-impl Customer {
-    fn draw(random: &mut Random) -> Customer {
-        if random.percent(60) { Customer::Name(random.last_name()) } else { Customer::Id(random.customer()) }
+impl CustomerSelector {
+    fn draw(random: &mut TerminalRandom) -> CustomerSelector {
+        if random.percent(60) {
+            CustomerSelector::Name(random.last_name())
+        } else {
+            CustomerSelector::Id(random.customer())
+        }
     }
 }
 
-impl Line {
-    fn draw(w: i64, warehouses: i64, random: &mut Random) -> Line {
+impl OrderLine {
+    fn draw(w: i64, warehouses: i64, random: &mut TerminalRandom) -> OrderLine {
         let remote = warehouses > 1 && random.percent(1);
         let supplier = if remote { other(w, warehouses, random) } else { w };
-        Line { item: random.item(), supplier, quantity: random.uniform(1, 10) }
+        OrderLine { item: random.item(), supplier, quantity: random.uniform(1, 10) }
     }
 }
 
 /// Any warehouse but `w`.
-pub fn other(w: i64, warehouses: i64, random: &mut Random) -> i64 {
+pub fn other(w: i64, warehouses: i64, random: &mut TerminalRandom) -> i64 {
     let other = random.uniform(1, warehouses - 1);
     if other >= w { other + 1 } else { other }
 }
 
 /// One attempt of one transaction, from BEGIN to COMMIT.
-pub struct Run<'a> {
+pub struct TransactionAttempt<'a> {
     /// The session.
     pub connection: &'a mut dyn Connection,
     /// Isolation level of its transactions.
@@ -152,20 +164,22 @@ pub struct Run<'a> {
 
 use Param::{Int, Text, Time};
 
-impl Run<'_> {
+impl TransactionAttempt<'_> {
     /// Runs `input` once. After an error the caller rolls back.
-    pub async fn run(&mut self, input: &Input) -> Result<Done, TargetError> {
+    pub async fn run(&mut self, input: &TransactionInput) -> Result<TransactionOutcome, TargetError> {
         self.connection.batch(self.isolation.begin()).await?;
         let done = match input {
-            Input::NewOrder { w, d, c, lines, rollback } => self.new_order(*w, *d, *c, lines, *rollback).await?,
-            Input::Payment { w, d, c_w, c_d, customer, cents } => {
+            TransactionInput::NewOrder { w, d, c, lines, rollback } => {
+                self.new_order(*w, *d, *c, lines, *rollback).await?
+            }
+            TransactionInput::Payment { w, d, c_w, c_d, customer, cents } => {
                 self.payment((*w, *d), (*c_w, *c_d), customer, *cents).await?
             }
-            Input::OrderStatus { w, d, customer } => self.order_status(*w, *d, customer).await?,
-            Input::Delivery { w, carrier } => self.delivery(*w, *carrier).await?,
-            Input::StockLevel { w, d, threshold } => self.stock_level(*w, *d, *threshold).await?,
+            TransactionInput::OrderStatus { w, d, customer } => self.order_status(*w, *d, customer).await?,
+            TransactionInput::Delivery { w, carrier } => self.delivery(*w, *carrier).await?,
+            TransactionInput::StockLevel { w, d, threshold } => self.stock_level(*w, *d, *threshold).await?,
         };
-        let end = if done == Done::RolledBack { "ROLLBACK" } else { "COMMIT" };
+        let end = if done == TransactionOutcome::RolledBack { "ROLLBACK" } else { "COMMIT" };
         self.connection.batch(end).await?;
         Ok(done)
     }
@@ -178,7 +192,14 @@ impl Run<'_> {
         Ok(rows.swap_remove(0))
     }
 
-    async fn new_order(&mut self, w: i64, d: i64, c: i64, lines: &[Line], rollback: bool) -> Result<Done, TargetError> {
+    async fn new_order(
+        &mut self,
+        w: i64,
+        d: i64,
+        c: i64,
+        lines: &[OrderLine],
+        rollback: bool,
+    ) -> Result<TransactionOutcome, TargetError> {
         let warehouse = self.one(&sql::WAREHOUSE_TAX, &[Int(w)]).await?;
         let district = self.one(&sql::DISTRICT_NEXT, &[Int(w), Int(d)]).await?;
         let o = district[1].int();
@@ -194,13 +215,13 @@ impl Run<'_> {
             let unused = rollback && at + 1 == lines.len();
             let item = if unused { UNUSED_ITEM } else { line.item };
             let Some(found) = self.connection.run(&sql::ITEM, &[Int(item)]).await?.into_iter().next() else {
-                return Ok(Done::RolledBack);
+                return Ok(TransactionOutcome::RolledBack);
             };
             total += self.order_line(w, d, o, at as i64 + 1, line, found[0].float()).await?;
         }
         let (taxes, discount) = (warehouse[0].float() + district[0].float(), customer[0].float());
         std::hint::black_box(total * (1.0 - discount) * (1.0 + taxes));
-        Ok(Done::Committed { delivered: 0 })
+        Ok(TransactionOutcome::Committed { delivered: 0 })
     }
 
     /// Processes one line of an order: takes the stock and writes the line. Returns its amount.
@@ -210,7 +231,7 @@ impl Run<'_> {
         d: i64,
         o: i64,
         number: i64,
-        line: &Line,
+        line: &OrderLine,
         price: f64,
     ) -> Result<f64, TargetError> {
         let stock = self.one(stock_of(d), &[Int(line.item), Int(line.supplier)]).await?;
@@ -236,10 +257,10 @@ impl Run<'_> {
     }
 
     /// The customer's number; among several with the same last name, the middle one by first name (clause 2.5.2.2).
-    async fn customer(&mut self, w: i64, d: i64, customer: &Customer) -> Result<i64, TargetError> {
+    async fn customer(&mut self, w: i64, d: i64, customer: &CustomerSelector) -> Result<i64, TargetError> {
         let name = match customer {
-            Customer::Id(id) => return Ok(*id),
-            Customer::Name(name) => name,
+            CustomerSelector::Id(id) => return Ok(*id),
+            CustomerSelector::Name(name) => name,
         };
         let rows = self.connection.run(&sql::CUSTOMERS_BY_NAME, &[Int(w), Int(d), Text(name.clone())]).await?;
         match rows.len() {
@@ -252,9 +273,9 @@ impl Run<'_> {
         &mut self,
         (w, d): (i64, i64),
         (c_w, c_d): (i64, i64),
-        customer: &Customer,
+        customer: &CustomerSelector,
         cents: i64,
-    ) -> Result<Done, TargetError> {
+    ) -> Result<TransactionOutcome, TargetError> {
         let amount = Param::Decimal(Decimal::cents(cents));
         self.connection.run(&sql::WAREHOUSE_PAY, &[Int(w), amount.clone()]).await?;
         let warehouse = self.one(&sql::WAREHOUSE_ADDRESS, &[Int(w)]).await?;
@@ -275,18 +296,23 @@ impl Run<'_> {
         let data = Text(format!("{}    {}", warehouse[5].text(), district[5].text()));
         let history = [Int(c_d), Int(c_w), Int(c), Int(d), Int(w), Time(self.now), amount, data];
         self.connection.run(&sql::INSERT_HISTORY, &history).await?;
-        Ok(Done::Committed { delivered: 0 })
+        Ok(TransactionOutcome::Committed { delivered: 0 })
     }
 
-    async fn order_status(&mut self, w: i64, d: i64, customer: &Customer) -> Result<Done, TargetError> {
+    async fn order_status(
+        &mut self,
+        w: i64,
+        d: i64,
+        customer: &CustomerSelector,
+    ) -> Result<TransactionOutcome, TargetError> {
         let c = self.customer(w, d, customer).await?;
         self.one(&sql::CUSTOMER_STATUS, &[Int(w), Int(d), Int(c)]).await?;
         let order = self.one(&sql::LAST_ORDER, &[Int(w), Int(d), Int(c)]).await?;
         self.connection.run(&sql::ORDER_LINES, &[Int(w), Int(d), Int(order[0].int())]).await?;
-        Ok(Done::Committed { delivered: 0 })
+        Ok(TransactionOutcome::Committed { delivered: 0 })
     }
 
-    async fn delivery(&mut self, w: i64, carrier: i64) -> Result<Done, TargetError> {
+    async fn delivery(&mut self, w: i64, carrier: i64) -> Result<TransactionOutcome, TargetError> {
         let mut delivered = 0;
         for d in 1..=10 {
             let oldest = self.connection.run(&sql::OLDEST_NEW_ORDER, &[Int(w), Int(d)]).await?;
@@ -304,12 +330,12 @@ impl Run<'_> {
             self.connection.run(&sql::CUSTOMER_DELIVERED, &[Int(w), Int(d), Int(c), amount]).await?;
             delivered += 1;
         }
-        Ok(Done::Committed { delivered })
+        Ok(TransactionOutcome::Committed { delivered })
     }
 
-    async fn stock_level(&mut self, w: i64, d: i64, threshold: i64) -> Result<Done, TargetError> {
+    async fn stock_level(&mut self, w: i64, d: i64, threshold: i64) -> Result<TransactionOutcome, TargetError> {
         let next = self.one(&sql::NEXT_ORDER, &[Int(w), Int(d)]).await?[0].int();
         self.one(&sql::LOW_STOCK, &[Int(w), Int(d), Int(next), Int(next - 20), Int(threshold)]).await?;
-        Ok(Done::Committed { delivered: 0 })
+        Ok(TransactionOutcome::Committed { delivered: 0 })
     }
 }

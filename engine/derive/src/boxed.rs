@@ -19,16 +19,16 @@ use syn::{
 };
 
 /// A function whose body stays unparsed.
-pub struct Function {
+pub struct UnparsedFunction {
     attributes: Vec<Attribute>,
     visibility: Visibility,
     signature: Signature,
     body: TokenStream,
 }
 
-impl Parse for Function {
-    fn parse(input: ParseStream<'_>) -> syn::Result<Function> {
-        Ok(Function {
+impl Parse for UnparsedFunction {
+    fn parse(input: ParseStream<'_>) -> syn::Result<UnparsedFunction> {
+        Ok(UnparsedFunction {
             attributes: input.call(Attribute::parse_outer)?,
             visibility: input.parse()?,
             signature: input.parse()?,
@@ -37,8 +37,8 @@ impl Parse for Function {
     }
 }
 
-pub fn expand(function: Function) -> syn::Result<TokenStream> {
-    let Function { attributes, visibility, mut signature, body } = function;
+pub fn expand(function: UnparsedFunction) -> syn::Result<TokenStream> {
+    let UnparsedFunction { attributes, visibility, mut signature, body } = function;
     if signature.asyncness.take().is_none() {
         return Err(syn::Error::new_spanned(signature.fn_token, "`boxed` needs an async function"));
     }

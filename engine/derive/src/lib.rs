@@ -53,7 +53,7 @@ pub fn derive_into_value(input: TokenStream) -> TokenStream {
 #[doc(hidden)]
 #[proc_macro_attribute]
 pub fn boxed(_: TokenStream, input: TokenStream) -> TokenStream {
-    let function = parse_macro_input!(input as boxed::Function);
+    let function = parse_macro_input!(input as boxed::UnparsedFunction);
     boxed::expand(function).unwrap_or_else(syn::Error::into_compile_error).into()
 }
 

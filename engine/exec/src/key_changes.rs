@@ -11,12 +11,12 @@
 //!
 //! Invariant: a statement that changes no primary key writes no note.
 
-use crate::change::Change;
+use crate::change::RowChange;
 use crate::keys::IndexLayout;
 use bincode::config::standard;
 use bincode::{Decode, Encode};
 use quorate_storage::Span;
-use quorate_txn::history::{ChangeScan, Interval, KeyChange};
+use quorate_txn::history::{ChangeInterval, ChangeScan, KeyChange};
 use quorate_txn::{Client, Transaction, TxnId};
 use quorate_types::error::{Error, Result, SqlState};
 use quorate_types::interrupt;
@@ -27,7 +27,7 @@ const MAX_DECODED_BYTES: usize = 1 << 20;
 
 /// The end of a row's stay at a key.
 #[derive(Clone, Debug, Encode, Decode)]
-pub enum Departure {
+pub enum KeyDeparture {
     /// The row has this key now.
     Moved(Vec<u8>),
     /// The row is in another partition now.
@@ -38,39 +38,39 @@ pub enum Departure {
 
 /// A point in the history of a key: a commit, and the number of writes that it had made.
 #[derive(Clone, Copy, Debug, PartialEq, Eq, PartialOrd, Ord)]
-pub struct Moment(TxnId, u64);
+pub struct KeyMoment(TxnId, u64);
 
-impl Moment {
+impl KeyMoment {
     /// The moment after all writes of a commit.
-    pub fn after(id: TxnId) -> Moment {
-        Moment(id, u64::MAX)
+    pub fn after(id: TxnId) -> KeyMoment {
+        KeyMoment(id, u64::MAX)
     }
 }
 
 /// Notes the changes of primary keys in a batch, before any of its rows is written.
-pub async fn note_moves(txn: &mut Transaction, primary: &IndexLayout, changes: &[Change]) -> Result<()> {
+pub async fn note_moves(txn: &mut Transaction, primary: &IndexLayout, changes: &[RowChange]) -> Result<()> {
     let time = txn.snapshot().position();
     for change in changes {
         interrupt::turn(8).await?;
-        let Change::Update { old, new } = change else { continue };
+        let RowChange::Update { old, new } = change else { continue };
         let (old, new) = (primary.row_key(old), primary.row_key(new));
         if old == new {
             continue;
         }
         if txn.has_deleted(&new)? {
-            note(txn, &new, time, Departure::Deleted).await?;
+            note(txn, &new, time, KeyDeparture::Deleted).await?;
         }
-        note(txn, &old, time, Departure::Moved(new)).await?;
+        note(txn, &old, time, KeyDeparture::Moved(new)).await?;
     }
     Ok(())
 }
 
 /// Notes that the row of `key` is about to be deleted because it moves to another partition.
 pub async fn note_leaving(txn: &mut Transaction, key: &[u8]) -> Result<()> {
-    note(txn, key, txn.snapshot().position(), Departure::LeftPartition).await
+    note(txn, key, txn.snapshot().position(), KeyDeparture::LeftPartition).await
 }
 
-async fn note(txn: &mut Transaction, key: &[u8], time: u64, departure: Departure) -> Result<()> {
+async fn note(txn: &mut Transaction, key: &[u8], time: u64, departure: KeyDeparture) -> Result<()> {
     let bytes = bincode::encode_to_vec((time, departure), standard());
     txn.note(key, &bytes.map_err(|_| Error::internal("a change of a key cannot be noted"))?);
     Ok(txn.make_room().await?)
@@ -79,17 +79,17 @@ async fn note(txn: &mut Transaction, key: &[u8], time: u64, departure: Departure
 /// For each row, given by a key and a moment at which it was there: its departure from that key up to `upto`, if there was one.
 pub async fn departures(
     client: &Client,
-    rows: &[(&[u8], Moment)],
+    rows: &[(&[u8], KeyMoment)],
     upto: TxnId,
-) -> Result<Vec<Option<(Moment, Departure)>>> {
+) -> Result<Vec<Option<(KeyMoment, KeyDeparture)>>> {
     let mut places: BTreeMap<&[u8], Vec<usize>> = BTreeMap::new();
     rows.iter().enumerate().for_each(|(place, (key, _))| places.entry(key).or_default().push(place));
     // The key of a row is no prefix of another's, so this span holds the row and its notes.
     let spans = places.keys().map(|key| Span::prefix(key)).collect();
-    let first_id = |Moment(id, time): Moment| TxnId(id.0.saturating_sub(u64::from(time < u64::MAX)));
+    let first_id = |KeyMoment(id, time): KeyMoment| TxnId(id.0.saturating_sub(u64::from(time < u64::MAX)));
     let after = rows.iter().map(|(_, since)| first_id(*since)).min().unwrap_or(upto);
-    let mut scan = ChangeScan::new(Interval { spans, after, upto, old_values: false }).with_notes();
-    let mut found: Vec<Option<(Moment, Departure)>> = vec![None; rows.len()];
+    let mut scan = ChangeScan::new(ChangeInterval { spans, after, upto, old_values: false }).with_notes();
+    let mut found: Vec<Option<(KeyMoment, KeyDeparture)>> = vec![None; rows.len()];
     while let Some(page) = scan.next(client).await? {
         for change in &page {
             interrupt::turn(1).await?;
@@ -107,17 +107,17 @@ pub async fn departures(
 }
 
 /// The key that a version is about, and the departures that it tells of.
-fn events_of(change: &KeyChange) -> Result<(&[u8], Vec<(Moment, Departure)>)> {
+fn events_of(change: &KeyChange) -> Result<(&[u8], Vec<(KeyMoment, KeyDeparture)>)> {
     let Some((key, mut notes)) = change.notes() else {
-        let deletion = change.value.is_none().then(|| (Moment::after(change.id), Departure::Deleted));
+        let deletion = change.value.is_none().then(|| (KeyMoment::after(change.id), KeyDeparture::Deleted));
         return Ok((&change.key, deletion.into_iter().collect()));
     };
     let mut events = Vec::new();
     while !notes.is_empty() {
         let decoded = bincode::decode_from_slice(notes, standard().with_limit::<MAX_DECODED_BYTES>());
         let damaged = |_| Error::new(SqlState::DATA_CORRUPTED, "the note of a changed key is damaged");
-        let ((time, departure), length): ((u64, Departure), usize) = decoded.map_err(damaged)?;
-        events.push((Moment(change.id, time), departure));
+        let ((time, departure), length): ((u64, KeyDeparture), usize) = decoded.map_err(damaged)?;
+        events.push((KeyMoment(change.id, time), departure));
         notes = &notes[length..];
     }
     Ok((key, events))

@@ -1,7 +1,7 @@
 //! Runs plans, and gives their rows and effects.
 //!
 //! ```text
-//!   Plan ──compile──► Program (shared by executions) ──► Run ──► tree of operators ──► Context { txn, env } ──► Transaction
+//!   Plan ──compile──► Program (shared by executions) ──► PlanRun ──► tree of operators ──► Context { txn, env } ──► Transaction
 //! ```
 //! Operators are pulled: `next` returns a batch of rows or the end. A batch is one page of a scan, so that the cost of an
 //! asynchronous call is paid once for many rows. A plan for one key first tries to do without them, as a [`PointRun`].
@@ -75,23 +75,25 @@ mod system;
 /// For large async functions that other crates await: an unboxed future is compiled again in each of them, with all that it awaits.
 use quorate_derive::boxed;
 
-pub use backup::restore::{IndexKey, Restoration, RowSource, copy_database};
+pub use backup::restore::{CatalogRestore, IndexKey, RowSource, copy_database};
 pub use broadcast::Broadcast;
 pub use catalog::need_named_locks;
 pub use cells::{SessionNotes, VectorIndexes};
 pub use ddl::{CatalogChange, DdlContext, open_abandoned, password, run_ddl};
-pub use dml::{Deferred, DeferredMark, Inserter, Replica, Streamed, begin_copy, finish_copy};
-pub use eval::{Authority, Context, Effects, Env, Facts, Notice, SessionSequences, Severity, pg_to_wall, wall_to_pg};
+pub use dml::{DeferredMark, DeferredWork, Inserter, ReplicatedTable, StreamedChange, begin_copy, finish_copy};
+pub use eval::{
+    Authority, Context, Env, EvalEffects, Notice, SessionFacts, SessionSequences, Severity, pg_to_wall, wall_to_pg,
+};
 pub use keys::ScanLayout;
 pub use locked_rows::LockedRows;
 pub use memory::{MemoryCharge, QueryMemory, SessionMemory};
-pub use operator::{Cell, RowReader, UndecodedRows};
+pub use operator::{RowReader, UndecodedCell, UndecodedRows};
 pub use point::{PointOutcome, PointRun};
-pub use program::{Program, Step};
+pub use program::{Program, ProgramOp};
 pub use pushdown::RowReduce;
 pub use retry::retry;
-pub use run::{Outcome, Run};
-pub use sequence::Sequences;
+pub use run::{PlanRun, RunOutcome};
+pub use sequence::SequenceCache;
 pub use session_call::{SessionState, snapshot_id, snapshot_name};
 pub use system::session::{ListedCursor, ListedStatement, SessionLists};
 

@@ -4,9 +4,9 @@
 //! checks again for each row that it returns.
 
 use crate::keys::IndexLayout;
-use crate::run::Run;
+use crate::run::PlanRun;
 use quorate_planner::catalog::TableId;
-use quorate_txn::{Snapshot, Transaction};
+use quorate_txn::{StatementSnapshot, Transaction};
 use quorate_types::Value;
 use quorate_types::error::Result;
 use std::ops::Range;
@@ -14,7 +14,7 @@ use std::ops::Range;
 /// Finds the stored rows that a row of a cursor was made of.
 #[derive(Debug)]
 pub struct LockedRows {
-    snapshot: Snapshot,
+    snapshot: StatementSnapshot,
     /// The positions of a key in the cursor's rows, once for each table or partition that may store it.
     keys: Vec<(Range<usize>, IndexLayout)>,
 }
@@ -22,7 +22,7 @@ pub struct LockedRows {
 impl LockedRows {
     /// `locked` has the tables whose keys follow the columns of each row, with the width of each key.
     /// `None` if there are none, or if the query's own routines may write: their changes leave no row out.
-    pub fn of(locked: &[(TableId, usize)], run: &Run) -> Option<LockedRows> {
+    pub fn of(locked: &[(TableId, usize)], run: &PlanRun) -> Option<LockedRows> {
         let snapshot = run.env().snapshot.filter(|_| !locked.is_empty() && !run.program().calls.may_write())?;
         let catalog = &run.env().facts.catalog;
         let (mut keys, mut start) = (Vec::new(), run.program().plan.columns.as_ref()?.len());

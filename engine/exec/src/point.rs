@@ -13,12 +13,12 @@
 //! Invariant: a run that declines has written nothing, and has read and locked only what the operators will read and lock too.
 
 use crate::Row;
-use crate::change::Change;
-use crate::dml::{Pairs, SingleWriter};
+use crate::change::RowChange;
+use crate::dml::{SingleWriter, WriterBuffers};
 use crate::eval::operands::check_row;
 use crate::eval::{Context, Env};
 use crate::operator::{KeyRead, allows_row, read_key};
-use crate::program::{Program, Step, Tree};
+use crate::program::{Program, ProgramNode, ProgramOp};
 use quorate_planner::plan::{Expr, PlanBody, Scan};
 use quorate_txn::{Client, Transaction};
 use quorate_types::{Value, interrupt};
@@ -32,7 +32,7 @@ pub struct PointRun {
     row: Row,
     /// The row that the step makes of it.
     next: Row,
-    pairs: Pairs,
+    pairs: WriterBuffers,
 }
 
 /// The result of a [`PointRun`].
@@ -58,11 +58,11 @@ impl Drop for PointOutcome<'_> {
 }
 
 impl PointRun {
-    /// Runs a whole statement, or declines with `None`; the caller then runs it as a [`Run`](crate::Run), for which `env` is still good, and
-    /// calls [`Run::skip_point`](crate::Run::skip_point).
+    /// Runs a whole statement, or declines with `None`; the caller then runs it as a [`PlanRun`](crate::PlanRun), for which `env` is still good, and
+    /// calls [`PlanRun::skip_point`](crate::PlanRun::skip_point).
     ///
-    /// As before a `Run`, the caller has checked the rights and passed the gates, and watches for interrupts. Unlike a `Run`, this
-    /// never fails and leaves no [effects](crate::Effects).
+    /// As before a `PlanRun`, the caller has checked the rights and passed the gates, and watches for interrupts. Unlike a `PlanRun`, this
+    /// never fails and leaves no [effects](crate::EvalEffects).
     pub fn run(
         &mut self,
         program: &Program,
@@ -103,21 +103,21 @@ impl PointRun {
     /// Sets `self.row` to the row of a tree, and `read` to the read that it took. Returns whether there is one.
     fn compute<'t>(
         &mut self,
-        tree: &'t Tree,
+        tree: &'t ProgramNode,
         read: &mut Option<(&'t Scan, KeyRead)>,
         context: &mut Context<'_>,
     ) -> Option<bool> {
         match &tree.step {
-            Step::Scan(scan, layout) => {
+            ProgramOp::Scan(scan, layout) => {
                 let done = read_key(scan, layout, &mut self.key, &mut self.row, context)?;
                 *read = Some((scan, done));
                 Some(done.has_row)
             }
-            Step::Values(rows) => evaluate(context.env, rows.first()?, &[], &mut self.row).map(|()| true),
-            Step::Limit(limit, ..) if allows_row(limit.as_ref(), context.env) => {
+            ProgramOp::Values(rows) => evaluate(context.env, rows.first()?, &[], &mut self.row).map(|()| true),
+            ProgramOp::Limit(limit, ..) if allows_row(limit.as_ref(), context.env) => {
                 self.compute(&tree.inputs[0], read, context)
             }
-            Step::Project(exprs) => {
+            ProgramOp::Project(exprs) => {
                 let has_row = self.compute(&tree.inputs[0], read, context)?;
                 if has_row {
                     evaluate(context.env, exprs, &self.row, &mut self.next)?;
@@ -133,21 +133,21 @@ impl PointRun {
     fn change(&mut self, writer: &SingleWriter<'_>, context: &mut Context<'_>) -> Option<()> {
         let program = context.program;
         let (mut change, returning) = match &program.plan.body {
-            PlanBody::Insert(insert) => (Change::Insert(take(&mut self.row)), &insert.returning),
-            PlanBody::Delete(delete) => (Change::Delete(take(&mut self.row)), &delete.returning),
+            PlanBody::Insert(insert) => (RowChange::Insert(take(&mut self.row)), &insert.returning),
+            PlanBody::Delete(delete) => (RowChange::Delete(take(&mut self.row)), &delete.returning),
             PlanBody::Update(update) => {
                 self.next.clone_from(&self.row);
                 for (place, expr) in &update.set {
                     self.next[*place] = context.env.operands.around(|| context.env.eval(expr, &self.row)).ok()?;
                 }
-                (Change::Update { old: take(&mut self.row), new: take(&mut self.next) }, &update.returning)
+                (RowChange::Update { old: take(&mut self.row), new: take(&mut self.next) }, &update.returning)
             }
             _ => return None,
         };
         let done = self.apply(writer, &mut change, returning.as_deref(), context);
         // The vectors of the change serve again, unless RETURNING has filled `self.row`.
         match change {
-            Change::Update { old, new } if returning.is_none() => (self.row, self.next) = (old, new),
+            RowChange::Update { old, new } if returning.is_none() => (self.row, self.next) = (old, new),
             change if returning.is_none() => self.row = change.into_row(),
             change => self.next = change.into_row(),
         }
@@ -157,7 +157,7 @@ impl PointRun {
     fn apply(
         &mut self,
         writer: &SingleWriter<'_>,
-        change: &mut Change,
+        change: &mut RowChange,
         returning: Option<&[Expr]>,
         context: &mut Context<'_>,
     ) -> Option<()> {

@@ -1,22 +1,22 @@
 //! `Program`: a plan in the form in which it is run, made once and shared by executions.
 //!
-//! A [`Tree`] is a plan node whose inputs are shared (`Arc`), so that an operator can own its part of the plan, and
+//! A [`ProgramNode`] is a plan node whose inputs are shared (`Arc`), so that an operator can own its part of the plan, and
 //! with the layout of keys and rows worked out.
 
-use crate::dml::{Carried, Copied, SingleWriter, TableLayout};
-use crate::eval::Calls;
+use crate::dml::{CarriedColumns, CopiedColumns, SingleWriter, TableLayout};
+use crate::eval::CalledRoutines;
 use crate::keys::{IndexLayout, ScanLayout};
-use crate::operator::{Suitability, adapt_scans};
+use crate::operator::{ColumnarSuitability, adapt_scans};
 use quorate_planner::catalog::{ColumnId, VirtualTable};
 use quorate_planner::plan::node::Memoize;
-use quorate_planner::plan::partition::Selector;
+use quorate_planner::plan::partition::PartitionSelector;
 use quorate_planner::plan::{
     AggregateCall, ApplyKind, CteId, Delete, Expr, JoinKind, LockRows, Node, NodeKind, Plan, PlanBody, RowMark, Scan,
     SetOperation, SortKey, TableFunction, Window, actual,
 };
 use quorate_txn::{CARRIED, LockMode};
 use quorate_types::error::{Error, Result, SqlState};
-use quorate_types::meter::{self, Footprint};
+use quorate_types::meter::{self, MemoryFootprint};
 use quorate_types::{Type, stack};
 use std::sync::Arc;
 
@@ -26,26 +26,26 @@ pub struct Program {
     /// The plan that it was made from.
     pub plan: Arc<Plan>,
     /// The rows: of the query, or what INSERT, UPDATE, DELETE or COPY TO read.
-    pub source: Option<Arc<Tree>>,
+    pub source: Option<Arc<ProgramNode>>,
     /// Subqueries that run before the body.
-    pub init: Vec<(ApplyKind, Arc<Tree>)>,
+    pub init: Vec<(ApplyKind, Arc<ProgramNode>)>,
     /// Materialised WITH queries.
-    pub ctes: Vec<Arc<Tree>>,
+    pub ctes: Vec<Arc<ProgramNode>>,
     /// The parts of a statement whose WITH queries change rows.
     pub(crate) parts: Vec<Program>,
     /// The table that is changed.
     pub target: Option<Arc<TableLayout>>,
-    pub(crate) calls: Calls,
+    pub(crate) calls: CalledRoutines,
     /// Set for a plan for one key.
     pub(crate) point: Option<PointLayout>,
     /// The memory of the plan and of its trees.
-    pub footprint: Footprint,
+    pub footprint: MemoryFootprint,
 }
 
 /// The facts that the fused operator of a plan for one key needs beside its trees.
 #[derive(Debug)]
 pub(crate) struct PointLayout {
-    /// See [`Point::is_repeatable`](quorate_planner::plan::point::Point::is_repeatable).
+    /// See [`PointPlan::is_repeatable`](quorate_planner::plan::point::PointPlan::is_repeatable).
     pub is_repeatable: bool,
     /// See [`SingleWriter::parents_of`].
     pub parents: Vec<IndexLayout>,
@@ -53,21 +53,21 @@ pub(crate) struct PointLayout {
 
 /// A node of a program.
 #[derive(Debug, quorate_derive::SendSync)]
-pub struct Tree {
+pub struct ProgramNode {
     /// The operation of the node.
-    pub step: Step,
+    pub step: ProgramOp,
     /// The nodes that supply its input rows.
-    pub inputs: Vec<Arc<Tree>>,
+    pub inputs: Vec<Arc<ProgramNode>>,
     /// Types of the values of its rows.
     pub types: Vec<Type>,
     /// Identifies its node in the plan, for EXPLAIN ANALYZE.
     pub origin: usize,
-    pub(crate) suitability: Suitability,
+    pub(crate) suitability: ColumnarSuitability,
 }
 
 /// The operation of a node. The variants are those of [`NodeKind`].
 #[derive(Debug)]
-pub enum Step {
+pub enum ProgramOp {
     /// Rows of a table.
     Scan(Box<Scan>, ScanLayout),
     /// Rows of a system table.
@@ -149,7 +149,7 @@ pub enum Step {
     /// `DISTINCT` or `DISTINCT ON`.
     Distinct(Option<Vec<Expr>>),
     /// UNION ALL, or partitions.
-    Append(Option<Box<Selector>>),
+    Append(Option<Box<PartitionSelector>>),
     MergeAppend(Vec<SortKey>),
     /// UNION, EXCEPT, INTERSECT.
     SetOp(SetOperation, bool),
@@ -187,27 +187,27 @@ impl Program {
             },
             _ => None,
         };
-        let calls = Calls::of(&plan);
-        let mut source = source.map(Tree::new).transpose()?;
+        let calls = CalledRoutines::of(&plan);
+        let mut source = source.map(ProgramNode::new).transpose()?;
         if let (PlanBody::Delete(delete), Some(tree)) = (&plan.body, source.as_mut().and_then(Arc::get_mut))
             && !calls.may_write()
             && !delete.rules.has_triggers()
         {
             tree.narrow_for(delete);
         }
-        let carried = Carried::of_statement(&plan.body);
+        let carried = CarriedColumns::of_statement(&plan.body);
         if let Some(tree) = source.as_mut().filter(|_| !carried.is_empty()).and_then(Arc::get_mut) {
             tree.carry(&carried);
         }
         let copied = match (&plan.body, source.as_mut().and_then(Arc::get_mut)) {
-            (PlanBody::Update(update), Some(Tree { step: Step::Scan(scan, layout), .. })) => {
-                Copied::of_update(update, scan, layout)
+            (PlanBody::Update(update), Some(ProgramNode { step: ProgramOp::Scan(scan, layout), .. })) => {
+                CopiedColumns::of_update(update, scan, layout)
             }
             _ => None,
         };
-        let init = plan.init.iter().map(|init| Ok((init.kind.clone(), Tree::new(&init.node)?)));
+        let init = plan.init.iter().map(|init| Ok((init.kind.clone(), ProgramNode::new(&init.node)?)));
         let mut init = init.collect::<Result<Vec<_>>>()?;
-        let mut ctes = plan.ctes.iter().map(Tree::new).collect::<Result<Vec<_>>>()?;
+        let mut ctes = plan.ctes.iter().map(ProgramNode::new).collect::<Result<Vec<_>>>()?;
         source.iter_mut().chain(&mut ctes).chain(init.iter_mut().map(|(_, tree)| tree)).for_each(adapt_scans);
         let target = match &plan.body {
             PlanBody::Insert(insert) => Some(&insert.table),
@@ -219,7 +219,7 @@ impl Program {
         };
         let target = target.map(|table| TableLayout::new(table.clone()).loading(|_, it| !carried.has(it)));
         let target = target.map(|layout| Arc::new(layout.copying(copied)));
-        let point = plan.point().filter(|_| calls == Calls::None).map(|point| PointLayout {
+        let point = plan.point().filter(|_| calls == CalledRoutines::None).map(|point| PointLayout {
             is_repeatable: point.is_repeatable,
             parents: SingleWriter::parents_of(&plan.body),
         });
@@ -262,7 +262,7 @@ impl Program {
 
     /// Whether it runs any stored routine.
     pub fn calls_routine(&self) -> bool {
-        self.calls != Calls::None
+        self.calls != CalledRoutines::None
     }
 
     /// The locking clause of the statement as errors name it; `None` if it locks no rows.
@@ -296,25 +296,25 @@ impl Drop for Program {
     }
 }
 
-impl Tree {
+impl ProgramNode {
     /// Makes a tree of a node and all below it.
-    pub fn new(node: &Node) -> Result<Arc<Tree>> {
-        meter::keep(size_of::<Tree>() + size_of_val(node.types.as_slice()));
+    pub fn new(node: &Node) -> Result<Arc<ProgramNode>> {
+        meter::keep(size_of::<ProgramNode>() + size_of_val(node.types.as_slice()));
         let (mut inputs, mut below) = (Vec::new(), node.inputs());
         if let NodeKind::LockRows { locking, .. } = &node.kind {
             below.extend(locking.recheck.iter().flat_map(|recheck| &recheck.subqueries));
         }
         for input in below {
-            inputs.push(stack::descend(|| Tree::new(input))?);
+            inputs.push(stack::descend(|| ProgramNode::new(input))?);
         }
         let (step, origin) = (step(&node.kind)?, actual::origin(node));
-        let suitability = Suitability::of(&step, &inputs, node.rows);
-        Ok(Arc::new(Tree { step, inputs, types: node.types.clone(), origin, suitability }))
+        let suitability = ColumnarSuitability::of(&step, &inputs, node.rows);
+        Ok(Arc::new(ProgramNode { step, inputs, types: node.types.clone(), origin, suitability }))
     }
 
     /// Keeps the scans of the rows to change from fetching carried values. Only those scans have a lock that prepares a write.
-    fn carry(&mut self, carried: &Carried<'_>) {
-        if let Step::Scan(scan, layout) | Step::LookupJoin { scan, layout, .. } = &mut self.step
+    fn carry(&mut self, carried: &CarriedColumns<'_>) {
+        if let ProgramOp::Scan(scan, layout) | ProgramOp::LookupJoin { scan, layout, .. } = &mut self.step
             && scan.lock.or(scan.lock_above).is_some_and(|lock| !lock.must_hold)
             && scan.nearest.is_none()
             && let Some(used) = &mut layout.used
@@ -327,7 +327,7 @@ impl Tree {
 
     /// Skips decoding the columns of a plain scan that a DELETE does not need. They are most of a wide row.
     fn narrow_for(&mut self, delete: &Delete) {
-        let Step::Scan(scan, layout) = &mut self.step else { return };
+        let ProgramOp::Scan(scan, layout) = &mut self.step else { return };
         let Scan { table, filter, .. } = scan.as_ref();
         if delete.returning.is_some() || !delete.rules.referenced_by.is_empty() {
             return;
@@ -342,8 +342,8 @@ impl Tree {
     /// Whether all its locks recheck the rows that have changed.
     fn rechecks(&self) -> bool {
         let own = match &self.step {
-            Step::Scan(scan, _) | Step::LookupJoin { scan, .. } => scan.lock.is_none(),
-            Step::LockRows(locking, _) => locking.recheck.is_some(),
+            ProgramOp::Scan(scan, _) | ProgramOp::LookupJoin { scan, .. } => scan.lock.is_none(),
+            ProgramOp::LockRows(locking, _) => locking.recheck.is_some(),
             _ => true,
         };
         own && self.inputs.iter().all(|input| stack::deeper(|| input.rechecks()))
@@ -351,8 +351,8 @@ impl Tree {
 
     fn lock(&self) -> Option<LockMode> {
         let own = match &self.step {
-            Step::Scan(scan, _) | Step::LookupJoin { scan, .. } => scan.lock.map(|lock| lock.mode),
-            Step::LockRows(locking, _) => locking.marks.iter().map(|mark| mark.lock.mode).max(),
+            ProgramOp::Scan(scan, _) | ProgramOp::LookupJoin { scan, .. } => scan.lock.map(|lock| lock.mode),
+            ProgramOp::LockRows(locking, _) => locking.marks.iter().map(|mark| mark.lock.mode).max(),
             _ => None,
         };
         self.inputs.iter().filter_map(|input| stack::deeper(|| input.lock())).chain(own).max()
@@ -365,25 +365,25 @@ fn reads_row(condition: &Expr) -> bool {
 }
 
 /// The node without its inputs.
-fn step(kind: &NodeKind) -> Result<Step> {
+fn step(kind: &NodeKind) -> Result<ProgramOp> {
     Ok(match kind {
-        NodeKind::Scan(scan) => Step::Scan(scan.clone(), ScanLayout::new(scan)?),
+        NodeKind::Scan(scan) => ProgramOp::Scan(scan.clone(), ScanLayout::new(scan)?),
         NodeKind::VirtualScan { table, columns, keys } => {
-            Step::VirtualScan { table: table.clone(), columns: columns.clone(), keys: keys.clone() }
+            ProgramOp::VirtualScan { table: table.clone(), columns: columns.clone(), keys: keys.clone() }
         }
-        NodeKind::CteScan { cte, .. } => Step::CteScan(*cte),
+        NodeKind::CteScan { cte, .. } => ProgramOp::CteScan(*cte),
         NodeKind::FunctionScan { function, args, ordinality } => {
-            Step::FunctionScan { function: *function, args: args.clone(), ordinality: *ordinality }
+            ProgramOp::FunctionScan { function: *function, args: args.clone(), ordinality: *ordinality }
         }
-        NodeKind::Values { rows } => Step::Values(rows.clone()),
-        NodeKind::ValueList(list) => Step::ValueList(list.clone()),
+        NodeKind::Values { rows } => ProgramOp::Values(rows.clone()),
+        NodeKind::ValueList(list) => ProgramOp::ValueList(list.clone()),
         NodeKind::Filter { predicate, .. } => match reads_row(predicate) {
-            true => Step::Filter(predicate.clone()),
-            false => Step::Gate(predicate.clone()),
+            true => ProgramOp::Filter(predicate.clone()),
+            false => ProgramOp::Gate(predicate.clone()),
         },
-        NodeKind::Project { exprs, .. } => Step::Project(exprs.clone()),
-        NodeKind::ProjectSet { functions, .. } => Step::ProjectSet(functions.clone()),
-        NodeKind::HashJoin { kind, left_keys, right_keys, filter, reuse, .. } => Step::HashJoin {
+        NodeKind::Project { exprs, .. } => ProgramOp::Project(exprs.clone()),
+        NodeKind::ProjectSet { functions, .. } => ProgramOp::ProjectSet(functions.clone()),
+        NodeKind::HashJoin { kind, left_keys, right_keys, filter, reuse, .. } => ProgramOp::HashJoin {
             reuse: *reuse,
             kind: *kind,
             left_keys: left_keys.clone(),
@@ -391,32 +391,32 @@ fn step(kind: &NodeKind) -> Result<Step> {
             filter: filter.clone(),
         },
         NodeKind::NestedLoop { kind, filter, lateral, .. } => {
-            Step::NestedLoop { kind: *kind, filter: filter.clone(), lateral: *lateral }
+            ProgramOp::NestedLoop { kind: *kind, filter: filter.clone(), lateral: *lateral }
         }
         NodeKind::LookupJoin { scan, kind, filter, .. } => {
             let layout = ScanLayout::new(scan)?;
-            Step::LookupJoin { scan: scan.clone(), layout, kind: *kind, filter: filter.clone() }
+            ProgramOp::LookupJoin { scan: scan.clone(), layout, kind: *kind, filter: filter.clone() }
         }
-        NodeKind::Probe { keys, values, .. } => Step::Probe(keys.clone(), values.clone()),
+        NodeKind::Probe { keys, values, .. } => ProgramOp::Probe(keys.clone(), values.clone()),
         NodeKind::Aggregate { groups, aggregates, sets, .. } => {
-            Step::Aggregate { groups: groups.clone(), aggregates: aggregates.clone(), sets: sets.clone() }
+            ProgramOp::Aggregate { groups: groups.clone(), aggregates: aggregates.clone(), sets: sets.clone() }
         }
-        NodeKind::Window { window, .. } => Step::Window(window.clone()),
-        NodeKind::Sort { keys, limit, .. } => Step::Sort(keys.clone(), limit.clone()),
+        NodeKind::Window { window, .. } => ProgramOp::Window(window.clone()),
+        NodeKind::Sort { keys, limit, .. } => ProgramOp::Sort(keys.clone(), limit.clone()),
         NodeKind::LockRows { locking, .. } => {
             let layouts =
                 |mark: &RowMark| mark.leaves.iter().map(|leaf| ScanLayout::new(&leaf.scan)).collect::<Result<_>>();
-            Step::LockRows(locking.clone(), locking.marks.iter().map(layouts).collect::<Result<_>>()?)
+            ProgramOp::LockRows(locking.clone(), locking.marks.iter().map(layouts).collect::<Result<_>>()?)
         }
-        NodeKind::Limit { limit, offset, ties, .. } => Step::Limit(limit.clone(), offset.clone(), ties.clone()),
-        NodeKind::Distinct { on, .. } => Step::Distinct(on.clone()),
-        NodeKind::Append { selector, .. } => Step::Append(selector.clone()),
-        NodeKind::MergeAppend { keys, .. } => Step::MergeAppend(keys.clone()),
-        NodeKind::SetOp { operation, all, .. } => Step::SetOp(*operation, *all),
-        NodeKind::Apply { kind, correlated, guard, .. } => Step::Apply(kind.clone(), *correlated, guard.clone()),
-        NodeKind::Recursive { all, .. } => Step::Recursive(*all),
-        NodeKind::Memoize { memoize, .. } => Step::Memoize(memoize.clone()),
-        NodeKind::OuterValues => Step::OuterValues,
-        NodeKind::WorkTableScan { rows, .. } => Step::WorkTableScan(rows.clone()),
+        NodeKind::Limit { limit, offset, ties, .. } => ProgramOp::Limit(limit.clone(), offset.clone(), ties.clone()),
+        NodeKind::Distinct { on, .. } => ProgramOp::Distinct(on.clone()),
+        NodeKind::Append { selector, .. } => ProgramOp::Append(selector.clone()),
+        NodeKind::MergeAppend { keys, .. } => ProgramOp::MergeAppend(keys.clone()),
+        NodeKind::SetOp { operation, all, .. } => ProgramOp::SetOp(*operation, *all),
+        NodeKind::Apply { kind, correlated, guard, .. } => ProgramOp::Apply(kind.clone(), *correlated, guard.clone()),
+        NodeKind::Recursive { all, .. } => ProgramOp::Recursive(*all),
+        NodeKind::Memoize { memoize, .. } => ProgramOp::Memoize(memoize.clone()),
+        NodeKind::OuterValues => ProgramOp::OuterValues,
+        NodeKind::WorkTableScan { rows, .. } => ProgramOp::WorkTableScan(rows.clone()),
     })
 }

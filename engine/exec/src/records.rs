@@ -16,10 +16,10 @@ use quorate_types::error::{Error, Result, SqlState};
 const SPACE: u8 = b'B';
 /// The first byte of each value.
 const FORMAT: u8 = 1;
-const MOST_BYTES: usize = 4 << 20;
+const MAX_BYTES: usize = 4 << 20;
 
 /// A kind of row.
-pub trait Stored: Encode + Decode<()> {
+pub trait StoredRecord: Encode + Decode<()> {
     /// The third byte of the keys of this kind.
     const LETTER: u8;
 
@@ -37,24 +37,24 @@ pub trait Stored: Encode + Decode<()> {
     }
 }
 
-pub(crate) fn decode<T: Stored>(bytes: &[u8]) -> Result<T> {
-    let row = bytes.strip_prefix(&[FORMAT]).and_then(|rest| codec::decode(rest, MOST_BYTES).ok());
+pub(crate) fn decode<T: StoredRecord>(bytes: &[u8]) -> Result<T> {
+    let row = bytes.strip_prefix(&[FORMAT]).and_then(|rest| codec::decode(rest, MAX_BYTES).ok());
     let damaged = "the record of a backup store, job or subscription is damaged";
     row.ok_or_else(|| Error::new(SqlState::DATA_CORRUPTED, damaged))
 }
 
 /// One row, by its name or number.
-pub async fn get<T: Stored>(txn: &mut Transaction, suffix: &[u8]) -> Result<Option<T>> {
+pub async fn get<T: StoredRecord>(txn: &mut Transaction, suffix: &[u8]) -> Result<Option<T>> {
     txn.get(&T::key(suffix), None).await?.map(|bytes| decode(&bytes)).transpose()
 }
 
 /// All rows of a kind, in the order of their keys.
-pub async fn all<T: Stored>(txn: &mut Transaction) -> Result<Vec<T>> {
+pub async fn all<T: StoredRecord>(txn: &mut Transaction) -> Result<Vec<T>> {
     all_under(txn, &[]).await
 }
 
 /// The rows of a kind whose suffix begins with `prefix`.
-pub async fn all_under<T: Stored>(txn: &mut Transaction, prefix: &[u8]) -> Result<Vec<T>> {
+pub async fn all_under<T: StoredRecord>(txn: &mut Transaction, prefix: &[u8]) -> Result<Vec<T>> {
     read_spans(txn, vec![Span::prefix(&T::key(prefix))]).await?.iter().map(|(_, bytes)| decode(bytes)).collect()
 }
 

@@ -5,7 +5,7 @@ use quorate_txn::{Client, Transaction, TxnOptions};
 use quorate_types::error::{Error, Result};
 
 /// Attempts at a block before giving up.
-const ATTEMPTS: u32 = 64;
+const MAX_ATTEMPTS: u32 = 64;
 
 /// Runs a small transaction of its own until it commits.
 pub async fn retry<T>(
@@ -25,7 +25,7 @@ pub async fn retry<T>(
             }
         };
         match result {
-            Err(error) if error.is_retryable() && attempt < ATTEMPTS => options.start = Some(txn.start_id()),
+            Err(error) if error.is_retryable() && attempt < MAX_ATTEMPTS => options.start = Some(txn.start_id()),
             other => return other,
         }
     }

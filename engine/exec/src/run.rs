@@ -1,9 +1,9 @@
-//! `Run`: one execution of a program, from its first row to its tag.
+//! `PlanRun`: one execution of a program, from its first row to its tag.
 
 use crate::Row;
 use crate::dml;
-use crate::eval::{Calls, Context, Env, abandon, nesting};
-use crate::operator::{Operator, Spool, UndecodedRows, give_way, run_init};
+use crate::eval::{CalledRoutines, Context, Env, abandon, nesting};
+use crate::operator::{CteSpool, Operator, UndecodedRows, give_way, run_init};
 use crate::point::PointRun;
 use crate::program::Program;
 use crate::sequence;
@@ -18,7 +18,7 @@ use std::sync::Arc;
 
 /// How far a statement has come.
 #[derive(Debug)]
-pub enum Outcome {
+pub enum RunOutcome {
     /// Rows of the result.
     Rows(Vec<Row>),
     /// No more rows.
@@ -26,10 +26,10 @@ pub enum Outcome {
 }
 
 /// One execution.
-pub struct Run {
+pub struct PlanRun {
     operator: Option<Operator>,
     env: Box<Env>,
-    ctes: Vec<Spool>,
+    ctes: Vec<CteSpool>,
     /// Dropped after the operators and events, so that the trees they share with it are freed where there is enough stack.
     program: Arc<Program>,
     started: bool,
@@ -40,15 +40,16 @@ pub struct Run {
     returned: u64,
 }
 
-impl Run {
+impl PlanRun {
     /// An execution that has not begun.
-    pub fn new(program: Arc<Program>, env: impl Into<Box<Env>>) -> Run {
+    pub fn new(program: Arc<Program>, env: impl Into<Box<Env>>) -> PlanRun {
         let mut env: Box<Env> = env.into();
         env.nesting.calls = program.calls;
-        env.nesting.plan = (program.calls != Calls::None || program.source.is_none() || program.target.is_some())
-            .then(|| program.plan.clone());
-        let ctes = program.ctes.iter().map(|_| Spool::default()).collect();
-        Run {
+        env.nesting.plan =
+            (program.calls != CalledRoutines::None || program.source.is_none() || program.target.is_some())
+                .then(|| program.plan.clone());
+        let ctes = program.ctes.iter().map(|_| CteSpool::default()).collect();
+        PlanRun {
             is_point: program.is_point(),
             program,
             env,
@@ -66,7 +67,7 @@ impl Run {
         self.is_point = false;
     }
 
-    /// Declares that the caller asks for [`Run::take_undecoded`] at the end.
+    /// Declares that the caller asks for [`PlanRun::take_undecoded`] at the end.
     pub fn spare_decoding(&mut self) {
         self.spares_decoding = matches!(self.program.plan.body, PlanBody::Query(_));
     }
@@ -98,8 +99,8 @@ impl Run {
     /// The context for work beside the run's operators.
     pub fn context<'a>(&'a mut self, txn: &'a mut Transaction, client: &'a Client) -> Context<'a> {
         // DDL and CHECK evaluate expressions of the catalog that are no part of their plans.
-        if self.env.nesting.calls == Calls::None && self.program.target.is_none() {
-            self.env.nesting.calls = Calls::Stable;
+        if self.env.nesting.calls == CalledRoutines::None && self.program.target.is_none() {
+            self.env.nesting.calls = CalledRoutines::Stable;
         }
         Context { txn, client, env: &mut self.env, ctes: &mut self.ctes, program: &self.program }
     }
@@ -145,12 +146,12 @@ impl Run {
     }
 
     /// The next rows. INSERT, UPDATE and DELETE run to their end in the first call, and give all rows of RETURNING.
-    pub async fn next(&mut self, txn: &mut Transaction, client: &Client) -> Result<Outcome> {
+    pub async fn next(&mut self, txn: &mut Transaction, client: &Client) -> Result<RunOutcome> {
         if txn.is_deferred() { boxed(|| self.step_deferred(txn, client)).await } else { self.step(txn, client).await }
     }
 
     /// Takes a step before S is chosen. Its outcome counts only if the catalog at that S is the one of the plan.
-    async fn step_deferred(&mut self, txn: &mut Transaction, client: &Client) -> Result<Outcome> {
+    async fn step_deferred(&mut self, txn: &mut Transaction, client: &Client) -> Result<RunOutcome> {
         if self.env.snapshot.is_some() {
             // This run belongs to an earlier statement.
             txn.fix_start().await?;
@@ -165,7 +166,7 @@ impl Run {
         fixed.map_err(Error::from).and(outcome)
     }
 
-    async fn step(&mut self, txn: &mut Transaction, client: &Client) -> Result<Outcome> {
+    async fn step(&mut self, txn: &mut Transaction, client: &Client) -> Result<RunOutcome> {
         self.env.profile.iter_mut().for_each(|profile| profile.count_requests(txn));
         let mut outcome = self.advance(txn, client).await;
         if self.env.nesting.has_called() {
@@ -178,7 +179,7 @@ impl Run {
         outcome
     }
 
-    pub(crate) async fn advance(&mut self, txn: &mut Transaction, client: &Client) -> Result<Outcome> {
+    pub(crate) async fn advance(&mut self, txn: &mut Transaction, client: &Client) -> Result<RunOutcome> {
         if std::mem::take(&mut self.is_point) && !txn.is_deferred() {
             // A routine may run such statements in a loop.
             interrupt::turn(1).await?;
@@ -187,7 +188,7 @@ impl Run {
                 return Ok(outcome);
             }
         }
-        let Run { program, env, ctes, operator, started, spares_decoding, changed, returned, .. } = self;
+        let PlanRun { program, env, ctes, operator, started, spares_decoding, changed, returned, .. } = self;
         let program: &Program = program;
         let mut context = Context { txn, client, env, ctes, program };
         if !*started {
@@ -204,33 +205,33 @@ impl Run {
             } else {
                 let (count, rows) = dml::run(&mut context).await?;
                 *changed = count;
-                return Ok(rows.map_or(Outcome::Done, Outcome::Rows));
+                return Ok(rows.map_or(RunOutcome::Done, RunOutcome::Rows));
             }
         }
-        let Some(operator) = operator else { return Ok(Outcome::Done) };
+        let Some(operator) = operator else { return Ok(RunOutcome::Done) };
         match operator.next(&mut context).await? {
             Some(rows) => {
                 for row in &rows {
                     crate::eval::operands::check_row(row)?;
                 }
                 *returned += rows.len() as u64;
-                Ok(Outcome::Rows(rows))
+                Ok(RunOutcome::Rows(rows))
             }
-            None => Ok(Outcome::Done),
+            None => Ok(RunOutcome::Done),
         }
     }
 
     /// Runs the whole statement as a [`PointRun`], unless that declines.
-    fn run_point(&mut self, txn: &mut Transaction, client: &Client) -> Option<Outcome> {
+    fn run_point(&mut self, txn: &mut Transaction, client: &Client) -> Option<RunOutcome> {
         self.env.snapshot.get_or_insert(txn.snapshot());
         let mut point = PointRun::default();
         let mut outcome = point.run(&self.program, &mut self.env, txn, client)?;
         (self.started, self.changed, self.returned) = (true, outcome.count, outcome.count);
-        Some(outcome.row().map_or(Outcome::Done, |row| Outcome::Rows(vec![std::mem::take(row)])))
+        Some(outcome.row().map_or(RunOutcome::Done, |row| RunOutcome::Rows(vec![std::mem::take(row)])))
     }
 }
 
-impl std::fmt::Debug for Run {
+impl std::fmt::Debug for PlanRun {
     fn fmt(&self, f: &mut std::fmt::Formatter<'_>) -> std::fmt::Result {
         f.debug_struct("Run").field("started", &self.started).field("count", &self.count()).finish_non_exhaustive()
     }
@@ -239,23 +240,23 @@ impl std::fmt::Debug for Run {
 /// Ends a step of the outermost statement, if it has called routines. A changed catalog cannot be taken back from the session,
 /// so such a statement runs to its end first; CALL without outputs and DO do so too, and give no rows.
 async fn finish(
-    run: &mut Run,
+    run: &mut PlanRun,
     txn: &mut Transaction,
     client: &Client,
-    mut outcome: Result<Outcome>,
-) -> Result<Outcome> {
+    mut outcome: Result<RunOutcome>,
+) -> Result<RunOutcome> {
     let has_columns = run.program().plan.columns.is_some();
     let must_end = !has_columns || run.env_mut().effects.get_mut().nested.catalog.is_some();
     while must_end
         && matches!(run.program().plan.body, PlanBody::Query(_))
-        && let Ok(Outcome::Rows(rows)) = &mut outcome
+        && let Ok(RunOutcome::Rows(rows)) = &mut outcome
     {
         match run.advance(txn, client).await {
-            Ok(Outcome::Rows(more)) => match run.env_mut().memory.charge_rows(&more) {
+            Ok(RunOutcome::Rows(more)) => match run.env_mut().memory.charge_rows(&more) {
                 Ok(()) => rows.extend(more),
                 Err(error) => outcome = Err(error),
             },
-            Ok(Outcome::Done) if has_columns => break,
+            Ok(RunOutcome::Done) if has_columns => break,
             ended => outcome = ended,
         }
     }

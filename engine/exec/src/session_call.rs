@@ -6,12 +6,12 @@ use crate::broadcast::Broadcast;
 use crate::catalog::need_named_locks;
 use crate::cells::SessionNotes;
 use crate::eval::{Context, Notice};
-use crate::monitor::{Activity, SlotClaim};
+use crate::monitor::{SessionActivity, SlotClaim};
 use crate::sequence;
 use crate::statistics::SessionStatistics;
 use futures::future::BoxFuture;
 use quorate_planner::catalog::{DatabaseId, SequenceId};
-use quorate_txn::{Claim, Client, Keeper, LockWait, Scope, Sharing, TxnId};
+use quorate_txn::{Client, LockScope, LockSharing, LockWait, NamedLockRequest, SessionLocks, TxnId};
 use quorate_types::Value;
 use quorate_types::error::{Error, Result, SqlState};
 use std::collections::BTreeMap;
@@ -19,24 +19,24 @@ use std::sync::Arc;
 use std::sync::atomic::{AtomicU64, Ordering};
 
 /// Names that one session may lock at a time. Each of its commits asks for all of them.
-const MOST_LOCKS: usize = 10_000;
+const MAX_LOCKS: usize = 10_000;
 
 /// The state that the statements of one session share.
 pub struct SessionState {
     /// The session's advisory locks, and those of LOCK TABLE.
-    pub keeper: Keeper,
+    pub keeper: SessionLocks,
     pub(crate) client: Client,
-    pub(crate) routines: crate::routine::Routines,
+    pub(crate) routines: crate::routine::SessionRoutines,
     /// The types of the records that its routines have returned.
     pub records: Arc<quorate_types::record_types::RecordTypes>,
     /// The session's row of `pg_stat_activity`, and its counters.
-    pub activity: Activity,
+    pub activity: SessionActivity,
     /// The statistics of tables, and its changes that they do not count yet.
     pub statistics: SessionStatistics,
     /// The node's vector indexes, and the session's notes in them that the node has not counted yet.
     pub notes: SessionNotes,
     /// The session's LISTEN and NOTIFY state.
-    pub channels: crate::notify::Channels,
+    pub channels: crate::notify::SessionChannels,
     /// The locks of its temporary replication slots, by name. Held for one look or change.
     pub(crate) temporary_slots: parking_lot::Mutex<BTreeMap<String, Arc<SlotClaim>>>,
     /// The answer of `txid_current()` in the open transaction; 0 until it is called.
@@ -55,17 +55,17 @@ impl SessionState {
     /// The state of a new session.
     pub fn new(
         client: Client,
-        activity: Activity,
+        activity: SessionActivity,
         statistics: SessionStatistics,
         notes: SessionNotes,
-        hub: Arc<crate::notify::Hub>,
+        hub: Arc<crate::notify::NotificationHub>,
     ) -> SessionState {
         SessionState {
-            keeper: Keeper::new(client.clone()),
+            keeper: SessionLocks::new(client.clone()),
             client,
             routines: Default::default(),
             records: Arc::default(),
-            channels: crate::notify::Channels::new(hub),
+            channels: crate::notify::SessionChannels::new(hub),
             activity,
             statistics,
             notes,
@@ -75,7 +75,7 @@ impl SessionState {
         }
     }
 
-    /// Clears the state of the transaction. Its locks are released by the next [`Keeper::settle`].
+    /// Clears the state of the transaction. Its locks are released by the next [`SessionLocks::settle`].
     pub fn end_transaction(&self) {
         self.transaction_id.store(0, Ordering::Relaxed);
         self.keeper.give_up_since(0);
@@ -103,9 +103,9 @@ impl SessionState {
 #[derive(Clone, Debug, PartialEq, Eq)]
 pub enum SessionCall {
     /// `pg_advisory_lock` and related functions; with [`LockWait::NoWait`], `pg_try_advisory_lock`.
-    Lock(Claim, LockWait),
+    Lock(NamedLockRequest, LockWait),
     /// `pg_advisory_unlock`, `pg_advisory_unlock_shared`
-    Unlock(Vec<u8>, Sharing),
+    Unlock(Vec<u8>, LockSharing),
     /// `pg_advisory_unlock_all()`
     UnlockAll,
     /// `txid_current()`
@@ -137,7 +137,7 @@ impl SessionCall {
             SessionCall::Unlock(name, sharing) => {
                 let held = state.keeper.give_up(name, *sharing);
                 if !held {
-                    let mode = if *sharing == Sharing::Shared { "ShareLock" } else { "ExclusiveLock" };
+                    let mode = if *sharing == LockSharing::Shared { "ShareLock" } else { "ExclusiveLock" };
                     let message = format!("you don't own a lock of type {mode}");
                     context.env.notice(Notice::warning(SqlState::WARNING, message));
                 }
@@ -185,11 +185,11 @@ fn age(xid: u32, now: u64) -> i32 {
     if xid < 3 { i32::MAX } else { (now as u32).wrapping_sub(xid).cast_signed() }
 }
 
-async fn lock(context: &mut Context<'_>, claim: &Claim, wait: LockWait) -> Result<Value> {
+async fn lock(context: &mut Context<'_>, claim: &NamedLockRequest, wait: LockWait) -> Result<Value> {
     need_named_locks(context.client, "advisory locks")?;
     let keeper = &context.env.facts.state.keeper;
-    if keeper.names() >= MOST_LOCKS && !keeper.claims(&claim.name) {
-        let message = format!("a session can hold at most {MOST_LOCKS} advisory locks");
+    if keeper.names() >= MAX_LOCKS && !keeper.claims(&claim.name) {
+        let message = format!("a session can hold at most {MAX_LOCKS} advisory locks");
         return Err(Error::new(SqlState::OUT_OF_MEMORY, message).with_hint("Release some, or lock rows instead."));
     }
     let granted = context.txn.claim(claim, wait).await?;
@@ -210,13 +210,13 @@ pub(crate) fn advisory_name(database: DatabaseId, keys: &[Value]) -> Vec<u8> {
 }
 
 /// The claim of an advisory lock function.
-pub(crate) fn advisory_claim(name: Vec<u8>, shared: bool, of_transaction: bool) -> Claim {
-    let scope = if of_transaction { Scope::Transaction } else { Scope::Session };
-    Claim { name, sharing: sharing(shared), scope }
+pub(crate) fn advisory_claim(name: Vec<u8>, shared: bool, of_transaction: bool) -> NamedLockRequest {
+    let scope = if of_transaction { LockScope::Transaction } else { LockScope::Session };
+    NamedLockRequest { name, sharing: sharing(shared), scope }
 }
 
-pub(crate) fn sharing(shared: bool) -> Sharing {
-    if shared { Sharing::Shared } else { Sharing::Exclusive }
+pub(crate) fn sharing(shared: bool) -> LockSharing {
+    if shared { LockSharing::Shared } else { LockSharing::Exclusive }
 }
 
 /// The identifier by which SET TRANSACTION SNAPSHOT knows the state at an ID.

@@ -2,9 +2,9 @@
 //!
 //! ```text
 //!   03 'B' 'u' database (4, BE) name                      Subscription: what its statements have set
-//!   03 'B' 'v' subscription (4, BE)                       Position: written with each commit of changes
-//!   03 'B' 'w' subscription (4, BE) source's OID (4, BE)  Member: one table
-//!   03 'B' 'x' subscription (4, BE)                       Activity: written with the heartbeat of the job
+//!   03 'B' 'v' subscription (4, BE)                       SubscriptionPosition: written with each commit of changes
+//!   03 'B' 'w' subscription (4, BE) source's OID (4, BE)  SubscribedTable: one table
+//!   03 'B' 'x' subscription (4, BE)                       SubscriptionActivity: written with the heartbeat of the job
 //! ```
 //! They are apart so that neither a statement nor a heartbeat conflicts with the stream of commits. They are no descriptors,
 //! since a backup or a template would copy those, and the copy would take the original's changes from the slot.
@@ -13,7 +13,7 @@
 //! Invariant: they are only written from `Feature::Replication` on.
 
 use crate::catalog::store::descriptor_key;
-use crate::records::{self, Stored};
+use crate::records::{self, StoredRecord};
 use bincode::{Decode, Encode};
 use quorate_planner::catalog::{DatabaseId, Role, RoleId, TableId};
 use quorate_planner::parser::maintenance::Secret;
@@ -23,7 +23,7 @@ use quorate_types::error::{Error, Result, SqlState};
 use std::collections::BTreeMap;
 
 /// Maximum bytes that are kept of an error.
-const LONGEST_FAILURE: usize = 4 << 10;
+const MAX_FAILURE: usize = 4 << 10;
 /// How long a job must have failed before that is an alert, in microseconds.
 const ALERT_AFTER: u64 = 60_000_000;
 /// The age from which a report is taken for that of a job that does not run. It is the time after which jobs are taken over.
@@ -47,7 +47,7 @@ pub struct Subscription {
     /// The job that runs it; `None` while it is not enabled.
     pub job: Option<u64>,
     /// The error that has disabled it.
-    pub failure: Option<Failure>,
+    pub failure: Option<SubscriptionFailure>,
     /// The position of a commit that is to be left out.
     pub skip: Option<u64>,
     /// The source's position when its tables were last listed. Earlier changes of other tables are not wanted.
@@ -56,7 +56,7 @@ pub struct Subscription {
 
 /// An error of a subscription's job.
 #[derive(Clone, Debug, PartialEq, Eq, Encode, Decode)]
-pub struct Failure {
+pub struct SubscriptionFailure {
     /// The time of the first error since the job last made progress.
     pub since: u64,
     pub sqlstate: String,
@@ -66,46 +66,46 @@ pub struct Failure {
 
 /// How far a subscription has come.
 #[derive(Clone, Debug, Default, PartialEq, Eq, Encode, Decode)]
-pub struct Position {
+pub struct SubscriptionPosition {
     pub subscription: u32,
     /// The source's system identifier, from the first contact on.
     pub system: Option<String>,
     /// All commits that end at or below it are applied; 0 until the slot has been seen.
     pub applied: u64,
     /// `None` until the stream has moved it.
-    pub trail: Option<Trail>,
+    pub trail: Option<AppliedTail>,
 }
 
 /// The end of the stream that was applied, by which a source with another history is recognized.
 #[derive(Clone, Copy, Debug, PartialEq, Eq, Encode, Decode)]
-pub struct Trail {
+pub struct AppliedTail {
     /// A digest of the names of the stream's publications.
     pub publications: u64,
-    /// Between here and [`Position::applied`], the stream had no commit except `commit`.
+    /// Between here and [`SubscriptionPosition::applied`], the stream had no commit except `commit`.
     pub from: u64,
     /// The commit at `from`, if there was one.
-    pub commit: Option<Fingerprint>,
+    pub commit: Option<CommitFingerprint>,
 }
 
 /// The marks that tell a commit from another one at the same position.
 #[derive(Clone, Copy, Debug, PartialEq, Eq, Encode, Decode)]
-pub struct Fingerprint {
+pub struct CommitFingerprint {
     /// The time of the commit, as the source has sent it.
     pub time: i64,
     /// A digest of its changes.
     pub changes: u64,
 }
 
-impl Fingerprint {
+impl CommitFingerprint {
     /// Either mark suffices: Quorate only estimates the time, and the text of values follows the source's time zone.
-    pub fn matches(self, other: Fingerprint) -> bool {
+    pub fn matches(self, other: CommitFingerprint) -> bool {
         self.time == other.time || self.changes == other.changes
     }
 }
 
 /// A table of a subscription.
 #[derive(Clone, Debug, PartialEq, Eq, Encode, Decode)]
-pub struct Member {
+pub struct SubscribedTable {
     pub subscription: u32,
     /// The table's OID at the source.
     pub remote: u32,
@@ -118,7 +118,7 @@ pub struct Member {
 
 /// The report of a subscription's job. Nothing is decided by it.
 #[derive(Clone, Debug, Default, PartialEq, Eq, Encode, Decode)]
-pub struct Activity {
+pub struct SubscriptionActivity {
     pub subscription: u32,
     pub job: u64,
     pub node: u64,
@@ -135,22 +135,22 @@ pub struct Activity {
     /// The age in microseconds of the oldest commit that has arrived and is not applied; 0 if there is none.
     pub lag: Option<u64>,
     /// The error of the last attempt, which will be repeated.
-    pub trouble: Option<Failure>,
+    pub trouble: Option<SubscriptionFailure>,
 }
 
-impl Stored for Subscription {
+impl StoredRecord for Subscription {
     const LETTER: u8 = b'u';
 }
 
-impl Stored for Position {
+impl StoredRecord for SubscriptionPosition {
     const LETTER: u8 = b'v';
 }
 
-impl Stored for Member {
+impl StoredRecord for SubscribedTable {
     const LETTER: u8 = b'w';
 }
 
-impl Stored for Activity {
+impl StoredRecord for SubscriptionActivity {
     const LETTER: u8 = b'x';
 }
 
@@ -196,32 +196,32 @@ impl Subscription {
     /// Removes all its rows.
     pub async fn remove(&self, txn: &mut Transaction) -> Result<()> {
         self.members(txn).await?.iter().for_each(|member| member.remove(txn));
-        txn.delete_any(Position::key(&self.id.to_be_bytes()));
-        txn.delete_any(Activity::key(&self.id.to_be_bytes()));
+        txn.delete_any(SubscriptionPosition::key(&self.id.to_be_bytes()));
+        txn.delete_any(SubscriptionActivity::key(&self.id.to_be_bytes()));
         self.remove_name(txn);
         Ok(())
     }
 
     /// Reads the stored position of the subscription.
-    pub async fn position(&self, txn: &mut Transaction) -> Result<Position> {
+    pub async fn position(&self, txn: &mut Transaction) -> Result<SubscriptionPosition> {
         let stored = records::get(txn, &self.id.to_be_bytes()).await?;
-        Ok(stored.unwrap_or(Position { subscription: self.id, ..Position::default() }))
+        Ok(stored.unwrap_or(SubscriptionPosition { subscription: self.id, ..SubscriptionPosition::default() }))
     }
 
     /// Reads the subscription's tables, including those that have been dropped here.
-    pub async fn members(&self, txn: &mut Transaction) -> Result<Vec<Member>> {
+    pub async fn members(&self, txn: &mut Transaction) -> Result<Vec<SubscribedTable>> {
         records::all_under(txn, &self.id.to_be_bytes()).await
     }
 }
 
-impl Position {
+impl SubscriptionPosition {
     /// Stores it.
     pub fn put(&self, txn: &mut Transaction) {
-        txn.put(Position::key(&self.subscription.to_be_bytes()), self.to_bytes());
+        txn.put(SubscriptionPosition::key(&self.subscription.to_be_bytes()), self.to_bytes());
     }
 }
 
-impl Member {
+impl SubscribedTable {
     /// The suffix of the record's key.
     pub fn suffix(&self) -> Vec<u8> {
         [self.subscription.to_be_bytes(), self.remote.to_be_bytes()].concat()
@@ -229,40 +229,50 @@ impl Member {
 
     /// Stores it.
     pub fn put(&self, txn: &mut Transaction) {
-        txn.put(Member::key(&self.suffix()), self.to_bytes());
+        txn.put(SubscribedTable::key(&self.suffix()), self.to_bytes());
     }
 
     /// Removes it.
     pub fn remove(&self, txn: &mut Transaction) {
-        txn.delete_any(Member::key(&self.suffix()));
+        txn.delete_any(SubscribedTable::key(&self.suffix()));
     }
 }
 
-impl Activity {
+impl SubscriptionActivity {
     /// Stores it, in a transaction that has made its job or has checked that it owns it.
     pub fn put(&self, txn: &mut Transaction) {
-        txn.put_any(Activity::key(&self.subscription.to_be_bytes()), self.to_bytes());
+        txn.put_any(SubscriptionActivity::key(&self.subscription.to_be_bytes()), self.to_bytes());
     }
 
     /// The report as it is shown at a time: one that is too old says nothing but that.
-    fn at(self, now: u64) -> Activity {
+    fn at(self, now: u64) -> SubscriptionActivity {
         if now.saturating_sub(self.time) < STALE_AFTER {
             return self;
         }
         let error = Error::new(SqlState::CONNECTION_FAILURE, format!("node {} has the job, and is silent", self.node));
         let since = self.trouble.as_ref().map_or(self.time, |earlier| earlier.since);
-        Activity { session: None, copying: None, lag: None, trouble: Some(Failure::new(&error, since)), ..self }
+        SubscriptionActivity {
+            session: None,
+            copying: None,
+            lag: None,
+            trouble: Some(SubscriptionFailure::new(&error, since)),
+            ..self
+        }
     }
 }
 
-impl Failure {
+impl SubscriptionFailure {
     /// The record of an error.
-    pub fn new(error: &Error, since: u64) -> Failure {
+    pub fn new(error: &Error, since: u64) -> SubscriptionFailure {
         let parts = [("DETAIL", error.detail()), ("CONTEXT", error.context()), ("HINT", error.hint())];
         let parts = parts.into_iter().filter_map(|(label, part)| Some(format!("\n{label}: {}", part?)));
         let mut text: String = std::iter::once(error.message().to_owned()).chain(parts).collect();
-        text.truncate(text.floor_char_boundary(LONGEST_FAILURE));
-        Failure { since, sqlstate: error.sqlstate().unwrap_or(SqlState::INTERNAL_ERROR).as_str().to_owned(), text }
+        text.truncate(text.floor_char_boundary(MAX_FAILURE));
+        SubscriptionFailure {
+            since,
+            sqlstate: error.sqlstate().unwrap_or(SqlState::INTERNAL_ERROR).as_str().to_owned(),
+            text,
+        }
     }
 
     /// One line without values of rows, for roles that watch the cluster but may not read its tables.
@@ -277,19 +287,21 @@ impl Failure {
 
 /// A subscription with the report of its job.
 #[derive(Clone, Debug)]
-pub struct Status {
+pub struct SubscriptionStatus {
     pub subscription: Subscription,
     /// `None` while it has no job.
-    pub activity: Option<Activity>,
+    pub activity: Option<SubscriptionActivity>,
 }
 
-impl Status {
+impl SubscriptionStatus {
     /// All subscriptions of the cluster.
-    pub async fn all(txn: &mut Transaction, now: u64) -> Result<Vec<Status>> {
+    pub async fn all(txn: &mut Transaction, now: u64) -> Result<Vec<SubscriptionStatus>> {
         let subscriptions: Vec<Subscription> = records::all(txn).await?;
-        let reports: Vec<Activity> = if subscriptions.is_empty() { Vec::new() } else { records::all(txn).await? };
-        let mut reports: BTreeMap<u64, Activity> = reports.into_iter().map(|report| (report.job, report)).collect();
-        let status = |subscription: Subscription| Status {
+        let reports: Vec<SubscriptionActivity> =
+            if subscriptions.is_empty() { Vec::new() } else { records::all(txn).await? };
+        let mut reports: BTreeMap<u64, SubscriptionActivity> =
+            reports.into_iter().map(|report| (report.job, report)).collect();
+        let status = |subscription: Subscription| SubscriptionStatus {
             activity: subscription.job.and_then(|job| reports.remove(&job)).map(|report| report.at(now)),
             subscription,
         };
@@ -297,12 +309,12 @@ impl Status {
     }
 
     /// The error that has stopped it, or because of which its job tries again.
-    pub fn failure(&self) -> Option<&Failure> {
+    pub fn failure(&self) -> Option<&SubscriptionFailure> {
         self.subscription.failure.as_ref().or_else(|| self.activity.as_ref()?.trouble.as_ref())
     }
 
     /// The failure, if it needs an operator: the subscription has stopped, or has been failing for long.
-    pub fn alert(&self, now: u64) -> Option<&Failure> {
+    pub fn alert(&self, now: u64) -> Option<&SubscriptionFailure> {
         let has_stopped = self.subscription.failure.is_some();
         self.failure().filter(|failure| has_stopped || now.saturating_sub(failure.since) >= ALERT_AFTER)
     }

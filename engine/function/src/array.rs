@@ -4,7 +4,7 @@ use crate::Call;
 use crate::Volatility::{Immutable, Stable};
 use crate::value::{as_array, same};
 use crate::{Builtin, builtin};
-use quorate_types::budget::{Budget, ListBuilder, TextBuilder, weight};
+use quorate_types::budget::{ListBuilder, TextBuilder, ValueBudget, weight};
 use quorate_types::error::{Error, Result, SqlState};
 use quorate_types::interrupt;
 use quorate_types::{Array, Dimension, Type, Value};
@@ -62,7 +62,7 @@ pub(crate) static BUILTINS: &[Builtin] = &[
 ];
 
 /// Arrays up to this length are searched without being sorted.
-const SHORT: usize = 16;
+const MAX_LINEAR_SEARCH: usize = 16;
 
 /// Whether a function takes the same time for an array of any length.
 pub fn reads_shape_only(function: &Builtin) -> bool {
@@ -102,8 +102,8 @@ fn options(call: &Call<'_>) -> Result<Value> {
 
 /// Whether all elements of `part` are in `whole`, or any of them. NULL is in no array.
 pub fn finds(whole: &Array, part: &Array, all: bool) -> Result<bool> {
-    let (mut sorted, mut budget) = (BTreeSet::new(), Budget::default());
-    let is_long = whole.values().len().min(part.values().len()) > SHORT;
+    let (mut sorted, mut budget) = (BTreeSet::new(), ValueBudget::default());
+    let is_long = whole.values().len().min(part.values().len()) > MAX_LINEAR_SEARCH;
     for value in whole.values().iter().take_while(|_| is_long) {
         budget.grow(2 * size_of::<&Value>())?;
         interrupt::spend(4 + crate::value::length(value) / 4)?;
@@ -218,7 +218,7 @@ pub fn prepend(element: &Value, array: &Value, ty: &Type) -> Result<Value> {
 
 /// `array || array` of one shape, or of an array and one of its rows.
 pub fn concat(left: &Value, right: &Value) -> Result<Value> {
-    let _budget = Budget::of(weight(left)? + weight(right)?)?;
+    let _budget = ValueBudget::of(weight(left)? + weight(right)?)?;
     let (Some(left), Some(right)) = (as_array(left), as_array(right)) else { return Ok(Value::Null) };
     let values: Vec<Value> = left.values().iter().chain(right.values()).cloned().collect();
     let (a, b) = (left.dimensions(), right.dimensions());

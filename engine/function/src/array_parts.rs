@@ -4,7 +4,7 @@ use crate::Volatility::Immutable;
 use crate::value::as_array;
 use crate::{Builtin, builtin};
 use crate::{Call, text_value};
-use quorate_types::budget::{Budget, ListBuilder};
+use quorate_types::budget::{ListBuilder, ValueBudget};
 use quorate_types::error::{Error, Result, SqlState};
 use quorate_types::{Array, Dimension, Type, Value};
 use std::sync::Arc;
@@ -106,7 +106,8 @@ fn grown(array: &Array, from: i64, to: i64) -> Result<(Vec<Value>, i64)> {
         let message = format!("array size exceeds the maximum allowed ({MAX_ELEMENTS})");
         return Err(Error::new(SqlState::PROGRAM_LIMIT_EXCEEDED, message));
     }
-    let _budget = Budget::of(size_of::<Value>() * (values.len() + (to - lower).max(lower - from).max(0) as usize))?;
+    let _budget =
+        ValueBudget::of(size_of::<Value>() * (values.len() + (to - lower).max(lower - from).max(0) as usize))?;
     if from < lower {
         let missing = (lower - from) as usize;
         values.splice(0..0, std::iter::repeat_n(Value::Null, missing));

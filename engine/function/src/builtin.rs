@@ -1,6 +1,6 @@
 //! The declaration of a function.
 
-use crate::hosted::Tag;
+use crate::hosted::HostedTag;
 use crate::{Call, Volatility};
 use quorate_types::Value;
 use quorate_types::error::Result;
@@ -25,8 +25,8 @@ pub struct Builtin {
 pub enum Body {
     Pure(fn(&Call<'_>) -> Result<Value>),
     /// The executor has the body, since it needs the session or the catalog.
-    Hosted(Tag),
-    /// The executor makes the rows one by one, with a [`Series`](crate::series::Series).
+    Hosted(HostedTag),
+    /// The executor makes the rows one by one, with a [`SeriesState`](crate::series::SeriesState).
     Series,
 }
 
@@ -83,7 +83,7 @@ impl Builtin {
     }
 
     /// The tag of a function whose body the executor has.
-    pub fn tag(&self) -> Option<Tag> {
+    pub fn tag(&self) -> Option<HostedTag> {
         match self.body {
             Body::Hosted(tag) => Some(tag),
             Body::Pure(_) | Body::Series => None,

@@ -4,7 +4,7 @@ use crate::Volatility::{Immutable, Stable};
 use crate::text::span;
 use crate::{Builtin, Call, builtin, encode, text_value};
 use md5::Md5;
-use quorate_types::budget::{Budget, pieces};
+use quorate_types::budget::{ValueBudget, pieces};
 use quorate_types::error::{Error, Result, SqlState};
 use quorate_types::{Encoding, Value, arith, interrupt};
 use sha2::{Digest, Sha224, Sha256, Sha384, Sha512};
@@ -78,7 +78,7 @@ fn encoding(name: &str) -> Result<Encoding> {
 }
 
 fn encoded(text: &str, name: &str) -> Result<Value> {
-    let (encoding, mut bytes, mut budget) = (encoding(name)?, Vec::new(), Budget::default());
+    let (encoding, mut bytes, mut budget) = (encoding(name)?, Vec::new(), ValueBudget::default());
     if encoding == Encoding::Utf8 {
         return Ok(Value::bytea(text.as_bytes()));
     }
@@ -87,9 +87,9 @@ fn encoded(text: &str, name: &str) -> Result<Value> {
 }
 
 fn decoded(call: &Call<'_>) -> Result<String> {
-    let (encoding, mut text, mut budget) = (encoding(call.text(1))?, String::new(), Budget::default());
+    let (encoding, mut text, mut budget) = (encoding(call.text(1))?, String::new(), ValueBudget::default());
     // Only in an encoding of single bytes may a piece end anywhere.
-    for piece in call.bytes(0).chunks(if encoding == Encoding::Utf8 { usize::MAX } else { PIECE }) {
+    for piece in call.bytes(0).chunks(if encoding == Encoding::Utf8 { usize::MAX } else { CHUNK_BYTES }) {
         budget.reach(text.len() + piece.len())?;
         text.push_str(&encoding.text(piece.to_vec())?);
     }
@@ -97,7 +97,7 @@ fn decoded(call: &Call<'_>) -> Result<String> {
 }
 
 /// Bytes that are processed between two checks for a cancel.
-const PIECE: usize = 8 << 10;
+const CHUNK_BYTES: usize = 8 << 10;
 
 fn part(bytes: &[u8], start: i64, length: Option<i64>) -> Result<&[u8]> {
     let (skip, take) = span(start, length)?;
@@ -108,7 +108,7 @@ fn part(bytes: &[u8], start: i64, length: Option<i64>) -> Result<&[u8]> {
 fn overlay(call: &Call<'_>) -> Result<Value> {
     let (bytes, with, start) = (call.bytes(0), call.bytes(1), call.int(2));
     let length = call.given(3).and_then(Value::as_i64).unwrap_or(with.len() as i64);
-    let _budget = Budget::of(2 * bytes.len() + with.len())?;
+    let _budget = ValueBudget::of(2 * bytes.len() + with.len())?;
     Ok(Value::bytea(&[part(bytes, 1, Some(start - 1))?, with, part(bytes, start + length, None)?].concat()))
 }
 
@@ -159,7 +159,7 @@ fn set_bit(call: &Call<'_>) -> Result<Value> {
 
 fn digest<D: Digest>(call: &Call<'_>) -> Result<Vec<u8>> {
     let mut digest = D::new();
-    for piece in call.bytes(0).chunks(PIECE) {
+    for piece in call.bytes(0).chunks(CHUNK_BYTES) {
         interrupt::spend(piece.len() / 4)?;
         digest.update(piece);
     }

@@ -1,6 +1,6 @@
 //! The arguments of a call, and the settings that a function may depend on.
 
-use crate::regexes::Regexes;
+use crate::regexes::RegexCache;
 use quorate_types::{Numeric, Type, TypeContext, Value};
 
 /// A function call. The arguments have the types of the signature that the binder chose.
@@ -14,7 +14,7 @@ pub struct Call<'a> {
     /// Time zone, styles and the time of the transaction. A function that reads them is not immutable.
     pub types: &'a TypeContext,
     /// The statement's compiled patterns.
-    pub regexes: &'a Regexes,
+    pub regexes: &'a RegexCache,
 }
 
 impl<'a> Call<'a> {

@@ -6,7 +6,7 @@ use quorate_types::{Value, bytea, interrupt};
 
 const BASE64: &[u8; 64] = b"ABCDEFGHIJKLMNOPQRSTUVWXYZabcdefghijklmnopqrstuvwxyz0123456789+/";
 /// The bytes of one line of base64.
-const LINE: usize = 57;
+const BASE64_LINE: usize = 57;
 
 fn invalid(message: String) -> Error {
     Error::new(SqlState::INVALID_PARAMETER_VALUE, message)
@@ -14,7 +14,7 @@ fn invalid(message: String) -> Error {
 
 fn written(bytes: &[u8], write: impl Fn(&[u8], &mut String)) -> Result<Value> {
     let mut out = TextBuilder::default();
-    bytes.chunks(LINE).try_for_each(|line| out.write(2 * line.len(), |out| write(line, out)))?;
+    bytes.chunks(BASE64_LINE).try_for_each(|line| out.write(2 * line.len(), |out| write(line, out)))?;
     Ok(out.finish())
 }
 
@@ -27,7 +27,7 @@ pub(crate) fn encode(bytes: &[u8], format: &str) -> Result<Value> {
         "hex" => hex(bytes),
         "base64" => written(bytes, |line, out| {
             out.push_str(&base64_encode(line));
-            out.extend((line.len() == LINE).then_some('\n'));
+            out.extend((line.len() == BASE64_LINE).then_some('\n'));
         }),
         "escape" => written(bytes, |line, out| bytea::write_escaped(line, |byte| (1..0x80).contains(&byte), out)),
         _ => Err(invalid(format!("unrecognized encoding: \"{format}\""))),

@@ -3,7 +3,7 @@
 use crate::Volatility::Stable;
 use crate::{Builtin, Call, builtin};
 use quorate_types::error::{Error, Result, SqlState};
-use quorate_types::named::{Label, Labels};
+use quorate_types::named::{EnumLabel, EnumLabels};
 use quorate_types::{Array, Value};
 use std::sync::Arc;
 
@@ -14,24 +14,24 @@ pub(crate) static BUILTINS: &[Builtin] = &[
     builtin("enum_range(enum, enum) -> array", Stable, |c| Ok(array(c, between(c)))).takes_nulls(),
 ];
 
-fn labels<'a>(call: &Call<'a>) -> &'a [Label] {
-    call.arg_type(0).labels().map_or(&[], Labels::all)
+fn labels<'a>(call: &Call<'a>) -> &'a [EnumLabel] {
+    call.arg_type(0).labels().map_or(&[], EnumLabels::all)
 }
 
-fn end(call: &Call<'_>, label: Option<&Label>) -> Result<Value> {
-    label.map(Label::value).ok_or_else(|| {
+fn end(call: &Call<'_>, label: Option<&EnumLabel>) -> Result<Value> {
+    label.map(EnumLabel::value).ok_or_else(|| {
         let message = format!("enum {} contains no values", call.ty);
         Error::new(SqlState::OBJECT_NOT_IN_PREREQUISITE_STATE, message)
     })
 }
 
 /// The labels from the first argument to the second; NULL leaves that end open.
-fn between<'a>(call: &Call<'a>) -> &'a [Label] {
+fn between<'a>(call: &Call<'a>) -> &'a [EnumLabel] {
     let place = |index| call.arg_type(0).labels()?.position(call.arg(index));
     let all = labels(call);
     all.get(place(0).unwrap_or(0)..place(1).map_or(all.len(), |last| last + 1)).unwrap_or_default()
 }
 
-fn array(call: &Call<'_>, labels: &[Label]) -> Value {
-    Value::Array(Arc::new(Array::new(call.arg_type(0), labels.iter().map(Label::value).collect())))
+fn array(call: &Call<'_>, labels: &[EnumLabel]) -> Value {
+    Value::Array(Arc::new(Array::new(call.arg_type(0), labels.iter().map(EnumLabel::value).collect())))
 }

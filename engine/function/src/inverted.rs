@@ -19,15 +19,15 @@
 pub mod intervals;
 
 use crate::extension::trigram::{self, Trigram};
-use intervals::Interval;
+use intervals::CoveredInterval;
 use quorate_types::error::Result;
-use quorate_types::named::base::hstore::Pairs;
+use quorate_types::named::base::hstore::HstorePairs;
 use quorate_types::named::base::{lquery, ltree};
-use quorate_types::search::{Node, Op, Operand, Query, lexemes};
+use quorate_types::search::{QueryNode, QueryOp, QueryOperand, TsQuery, lexemes};
 use quorate_types::{Json, Text, Value, interrupt, row, stack};
 
 /// The version of the terms. It must be raised when they change, and when an update of the stemmers changes `to_tsvector`.
-pub const VERSION: u32 = 1;
+pub const TERMS_VERSION: u32 = 1;
 
 /// Longer strings are listed by their first bytes.
 const MAX_TERM: usize = 256;
@@ -36,7 +36,7 @@ const MAX_DEPTH: usize = 32;
 
 /// How values are split into terms.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
-pub enum Class {
+pub enum TermClass {
     Array,
     Jsonb,
     JsonbPath,
@@ -52,7 +52,7 @@ pub enum Class {
 
 /// A condition on an indexed value, with one operand unless it says otherwise.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
-pub enum Test {
+pub enum IndexTest {
     Contains,
     ContainedBy,
     Overlaps,
@@ -79,29 +79,31 @@ pub enum Test {
     Fits,
 }
 
-impl Class {
+impl TermClass {
     /// Whether an index of this class narrows the search for a test.
-    pub fn serves(self, test: Test) -> bool {
-        use Test as T;
+    pub fn serves(self, test: IndexTest) -> bool {
+        use IndexTest as T;
         match self {
-            Class::Array => matches!(test, T::Contains | T::ContainedBy | T::Overlaps | T::Equals),
-            Class::Jsonb => matches!(test, T::Contains | T::HasAnyKey | T::HasAllKeys),
-            Class::JsonbPath => test == T::Contains,
-            Class::Vector => test == T::Matches,
-            Class::Trigram => matches!(test, T::Like | T::Regex | T::Similar | T::Equals),
-            Class::Plain => matches!(test, T::Equals | T::AtLeast | T::AtMost),
-            Class::Range if matches!(test, T::Holds | T::Before | T::After) => true,
-            Class::Range | Class::Network => matches!(test, T::Contains | T::ContainedBy | T::Overlaps | T::Equals),
-            Class::Path if matches!(test, T::Equals | T::AtLeast | T::AtMost) => true,
-            Class::Path | Class::Paths => matches!(test, T::Contains | T::ContainedBy | T::Fits),
-            Class::Hstore => matches!(test, T::Contains | T::HasAnyKey | T::HasAllKeys),
+            TermClass::Array => matches!(test, T::Contains | T::ContainedBy | T::Overlaps | T::Equals),
+            TermClass::Jsonb => matches!(test, T::Contains | T::HasAnyKey | T::HasAllKeys),
+            TermClass::JsonbPath => test == T::Contains,
+            TermClass::Vector => test == T::Matches,
+            TermClass::Trigram => matches!(test, T::Like | T::Regex | T::Similar | T::Equals),
+            TermClass::Plain => matches!(test, T::Equals | T::AtLeast | T::AtMost),
+            TermClass::Range if matches!(test, T::Holds | T::Before | T::After) => true,
+            TermClass::Range | TermClass::Network => {
+                matches!(test, T::Contains | T::ContainedBy | T::Overlaps | T::Equals)
+            }
+            TermClass::Path if matches!(test, T::Equals | T::AtLeast | T::AtMost) => true,
+            TermClass::Path | TermClass::Paths => matches!(test, T::Contains | T::ContainedBy | T::Fits),
+            TermClass::Hstore => matches!(test, T::Contains | T::HasAnyKey | T::HasAllKeys),
         }
     }
 }
 
 /// A condition on the terms of a row.
 #[derive(Clone, Debug, PartialEq)]
-pub enum Wanted {
+pub enum TermQuery {
     /// Every row may pass.
     Anything,
     Term(Value),
@@ -110,18 +112,18 @@ pub enum Wanted {
     /// A term between two others, which are included.
     Between(Option<Value>, Option<Value>),
     /// At least so many of these; never 0.
-    AtLeast(usize, Vec<Wanted>),
+    AtLeast(usize, Vec<TermQuery>),
 }
 
-impl Wanted {
-    fn all(parts: impl IntoIterator<Item = Wanted>) -> Wanted {
-        let parts: Vec<Wanted> = parts.into_iter().filter(|part| *part != Wanted::Anything).collect();
-        if parts.is_empty() { Wanted::Anything } else { Wanted::AtLeast(parts.len(), parts) }
+impl TermQuery {
+    fn all(parts: impl IntoIterator<Item = TermQuery>) -> TermQuery {
+        let parts: Vec<TermQuery> = parts.into_iter().filter(|part| *part != TermQuery::Anything).collect();
+        if parts.is_empty() { TermQuery::Anything } else { TermQuery::AtLeast(parts.len(), parts) }
     }
 
-    fn any(parts: impl IntoIterator<Item = Wanted>) -> Wanted {
-        let parts: Vec<Wanted> = parts.into_iter().collect();
-        if parts.contains(&Wanted::Anything) { Wanted::Anything } else { Wanted::AtLeast(1, parts) }
+    fn any(parts: impl IntoIterator<Item = TermQuery>) -> TermQuery {
+        let parts: Vec<TermQuery> = parts.into_iter().collect();
+        if parts.contains(&TermQuery::Anything) { TermQuery::Anything } else { TermQuery::AtLeast(1, parts) }
     }
 }
 
@@ -145,33 +147,33 @@ fn elements(value: &Value) -> impl Iterator<Item = Value> {
 }
 
 /// The terms of a value, each once.
-pub fn terms(class: Class, value: &Value) -> Result<Vec<Value>> {
+pub fn terms(class: TermClass, value: &Value) -> Result<Vec<Value>> {
     let mut terms = Vec::new();
     match (class, value) {
         (_, Value::Null) => {}
-        (Class::Trigram, _) => {
+        (TermClass::Trigram, _) => {
             return Ok(trigram::distinct(value.as_str().unwrap_or_default())?
                 .into_iter()
                 .map(trigram::value)
                 .collect());
         }
-        (Class::Vector, _) => terms.extend(lexemes(value).map(|word| Value::Text(cut(word.text)))),
-        (Class::Array, _) => {
+        (TermClass::Vector, _) => terms.extend(lexemes(value).map(|word| Value::Text(cut(word.text)))),
+        (TermClass::Array, _) => {
             terms.extend(elements(value));
             terms.extend(terms.is_empty().then_some(Value::Null));
         }
-        (Class::Jsonb | Class::JsonbPath, Value::Jsonb(json)) => {
+        (TermClass::Jsonb | TermClass::JsonbPath, Value::Jsonb(json)) => {
             hash_scalars(json, FNV_OFFSET, &mut terms);
-            if class == Class::Jsonb {
+            if class == TermClass::Jsonb {
                 terms.extend(top_strings(json));
             }
         }
-        (Class::Range | Class::Network, _) => {
-            terms.push(Interval::of(class, value).map_or(Value::Null, Interval::term))
+        (TermClass::Range | TermClass::Network, _) => {
+            terms.push(CoveredInterval::of(class, value).map_or(Value::Null, CoveredInterval::term))
         }
-        (Class::Paths, _) => terms.extend(elements(value)),
-        (Class::Hstore, _) => {
-            terms.extend(Pairs::of(value).iter().flat_map(|pair| [Value::Text(cut(pair.0)), hash_pair(pair)]));
+        (TermClass::Paths, _) => terms.extend(elements(value)),
+        (TermClass::Hstore, _) => {
+            terms.extend(HstorePairs::of(value).iter().flat_map(|pair| [Value::Text(cut(pair.0)), hash_pair(pair)]));
         }
         _ => terms.push(term(value)),
     }
@@ -216,19 +218,19 @@ fn hash_pair((key, value): (&str, Option<&str>)) -> Value {
 }
 
 /// The paths that begin with these bytes. No path has a byte of 255.
-fn descendants(path: &[u8]) -> Wanted {
+fn descendants(path: &[u8]) -> TermQuery {
     let head = &path[..path.len().min(MAX_TERM)];
     if head.is_empty() {
-        return Wanted::Anything;
+        return TermQuery::Anything;
     }
-    Wanted::Between(Some(Value::bytea(head)), Some(Value::bytea(&[head, &[u8::MAX]].concat())))
+    TermQuery::Between(Some(Value::bytea(head)), Some(Value::bytea(&[head, &[u8::MAX]].concat())))
 }
 
 /// The paths with which this one begins, as ranges of one term, since those are read together.
-fn ancestors(path: &[u8]) -> Wanted {
+fn ancestors(path: &[u8]) -> TermQuery {
     let longest = path.len().min(MAX_TERM);
     let ends = (0..=longest).filter(|end| *end == 0 || *end == longest || path[end - 1] == 0);
-    Wanted::any(ends.map(|end| Some(Value::bytea(&path[..end]))).map(|term| Wanted::Between(term.clone(), term)))
+    TermQuery::any(ends.map(|end| Some(Value::bytea(&path[..end]))).map(|term| TermQuery::Between(term.clone(), term)))
 }
 
 fn top_strings(json: &Json) -> Vec<Value> {
@@ -241,55 +243,57 @@ fn top_strings(json: &Json) -> Vec<Value> {
 }
 
 /// The terms that a value must have to pass a test that its class serves.
-pub fn wanted(class: Class, test: Test, operands: &[Value]) -> Result<Wanted> {
-    if test == Test::Equals {
-        let each = |operand: &Value| Ok(Wanted::all(terms(class, operand)?.into_iter().map(Wanted::Term)));
-        return Ok(Wanted::any(operands.iter().filter(|it| !it.is_null()).map(each).collect::<Result<Vec<_>>>()?));
+pub fn wanted(class: TermClass, test: IndexTest, operands: &[Value]) -> Result<TermQuery> {
+    if test == IndexTest::Equals {
+        let each = |operand: &Value| Ok(TermQuery::all(terms(class, operand)?.into_iter().map(TermQuery::Term)));
+        return Ok(TermQuery::any(operands.iter().filter(|it| !it.is_null()).map(each).collect::<Result<Vec<_>>>()?));
     }
-    let Some(operand) = operands.first().filter(|operand| !operand.is_null()) else { return Ok(Wanted::any([])) };
-    let (each, text) = (|| elements(operand).map(Wanted::Term), operand.as_str().unwrap_or_default());
-    let is_path = matches!(class, Class::Path | Class::Paths);
+    let Some(operand) = operands.first().filter(|operand| !operand.is_null()) else { return Ok(TermQuery::any([])) };
+    let (each, text) = (|| elements(operand).map(TermQuery::Term), operand.as_str().unwrap_or_default());
+    let is_path = matches!(class, TermClass::Path | TermClass::Paths);
     Ok(match (test, operand) {
-        _ if matches!(class, Class::Range | Class::Network) => intervals::wanted(class, test, operand),
-        (Test::Contains, _) if is_path => ancestors(ltree::bytes(operand)),
-        (Test::ContainedBy, _) if is_path => descendants(ltree::bytes(operand)),
-        (Test::Fits, _) => {
+        _ if matches!(class, TermClass::Range | TermClass::Network) => intervals::wanted(class, test, operand),
+        (IndexTest::Contains, _) if is_path => ancestors(ltree::bytes(operand)),
+        (IndexTest::ContainedBy, _) if is_path => descendants(ltree::bytes(operand)),
+        (IndexTest::Fits, _) => {
             let all = crate::value::as_array(operand).map_or(std::slice::from_ref(operand), |array| array.values());
             // The operator refuses an array with a NULL.
-            let of = |it: &Value| if it.is_null() { Wanted::Anything } else { descendants(&lquery::fixed_head(it)) };
-            Wanted::any(all.iter().map(of))
+            let of = |it: &Value| if it.is_null() { TermQuery::Anything } else { descendants(&lquery::fixed_head(it)) };
+            TermQuery::any(all.iter().map(of))
         }
-        (Test::Contains, _) if class == Class::Hstore => {
-            Wanted::all(Pairs::of(operand).iter().map(hash_pair).map(Wanted::Term))
+        (IndexTest::Contains, _) if class == TermClass::Hstore => {
+            TermQuery::all(HstorePairs::of(operand).iter().map(hash_pair).map(TermQuery::Term))
         }
-        (Test::Holds | Test::Before | Test::After, _) => Wanted::Anything,
-        (Test::Contains, Value::Jsonb(json)) => match terms(Class::JsonbPath, operand)? {
-            none if none.is_empty() && class == Class::Jsonb => {
-                Wanted::all(top_strings(json).into_iter().map(Wanted::Term))
+        (IndexTest::Holds | IndexTest::Before | IndexTest::After, _) => TermQuery::Anything,
+        (IndexTest::Contains, Value::Jsonb(json)) => match terms(TermClass::JsonbPath, operand)? {
+            none if none.is_empty() && class == TermClass::Jsonb => {
+                TermQuery::all(top_strings(json).into_iter().map(TermQuery::Term))
             }
-            scalars => Wanted::all(scalars.into_iter().map(Wanted::Term)),
+            scalars => TermQuery::all(scalars.into_iter().map(TermQuery::Term)),
         },
-        (Test::Contains | Test::HasAllKeys, _) => Wanted::all(each()),
-        (Test::Overlaps | Test::HasAnyKey | Test::Equals, _) => Wanted::any(each()),
-        (Test::ContainedBy, _) => Wanted::any(each().chain([Wanted::Term(Value::Null)])),
+        (IndexTest::Contains | IndexTest::HasAllKeys, _) => TermQuery::all(each()),
+        (IndexTest::Overlaps | IndexTest::HasAnyKey | IndexTest::Equals, _) => TermQuery::any(each()),
+        (IndexTest::ContainedBy, _) => TermQuery::any(each().chain([TermQuery::Term(Value::Null)])),
         // Texts that are cut between characters do not keep their order.
-        (Test::AtLeast | Test::AtMost, Value::Text(bound)) if bound.len() > MAX_TERM - 4 => Wanted::Anything,
-        (Test::AtLeast, _) => Wanted::Between(Some(term(operand)), None),
-        (Test::AtMost, _) => Wanted::Between(None, Some(term(operand))),
-        (Test::Matches, _) => Query::of(operand)?.root().map_or(Wanted::any([]), |root| of_query(root, 0)),
-        (Test::Like, _) => all_trigrams(of_like(text)),
-        (Test::Regex, _) => all_trigrams(of_regex(text).unwrap_or_default()),
-        (Test::Similar, _) => {
-            let all: Vec<Wanted> = terms(class, operand)?.into_iter().map(Wanted::Term).collect();
+        (IndexTest::AtLeast | IndexTest::AtMost, Value::Text(bound)) if bound.len() > MAX_TERM - 4 => {
+            TermQuery::Anything
+        }
+        (IndexTest::AtLeast, _) => TermQuery::Between(Some(term(operand)), None),
+        (IndexTest::AtMost, _) => TermQuery::Between(None, Some(term(operand))),
+        (IndexTest::Matches, _) => TsQuery::of(operand)?.root().map_or(TermQuery::any([]), |root| of_query(root, 0)),
+        (IndexTest::Like, _) => all_trigrams(of_like(text)),
+        (IndexTest::Regex, _) => all_trigrams(of_regex(text).unwrap_or_default()),
+        (IndexTest::Similar, _) => {
+            let all: Vec<TermQuery> = terms(class, operand)?.into_iter().map(TermQuery::Term).collect();
             // The margin covers the rounding of a similarity to single precision.
             let needed = (all.len() as f64 * operands.get(1).map_or(0.0, trigram::threshold) * 0.9999).ceil() as usize;
-            if needed == 0 { Wanted::Anything } else { Wanted::AtLeast(needed, all) }
+            if needed == 0 { TermQuery::Anything } else { TermQuery::AtLeast(needed, all) }
         }
     })
 }
 
 /// Whether every value with the [`wanted`] terms passes the test, so that its row need not be read.
-pub fn terms_decide(class: Class, test: Test, operands: &[Value]) -> Result<bool> {
+pub fn terms_decide(class: TermClass, test: IndexTest, operands: &[Value]) -> Result<bool> {
     let [operand] = operands else { return Ok(false) };
     let all = crate::value::as_array(operand).map_or(operands, |array| array.values());
     let is_whole_term = |value: &Value| match value {
@@ -297,8 +301,9 @@ pub fn terms_decide(class: Class, test: Test, operands: &[Value]) -> Result<bool
         other => matches!(other, Value::Int2(_) | Value::Int4(_) | Value::Int8(_) | Value::Uuid(_)),
     };
     Ok(match (class, test) {
-        (Class::Vector, Test::Matches) => !operand.is_null() && is_exact(&Query::of(operand)?),
-        (Class::Array, Test::Contains | Test::Overlaps) | (Class::Jsonb, Test::HasAnyKey | Test::HasAllKeys) => {
+        (TermClass::Vector, IndexTest::Matches) => !operand.is_null() && is_exact(&TsQuery::of(operand)?),
+        (TermClass::Array, IndexTest::Contains | IndexTest::Overlaps)
+        | (TermClass::Jsonb, IndexTest::HasAnyKey | IndexTest::HasAllKeys) => {
             !all.is_empty() && all.iter().all(is_whole_term)
         }
         _ => false,
@@ -306,44 +311,44 @@ pub fn terms_decide(class: Class, test: Test, operands: &[Value]) -> Result<bool
 }
 
 /// Whether the rows with the wanted terms are exactly those that match a query.
-pub(crate) fn is_exact(query: &Query) -> bool {
+pub(crate) fn is_exact(query: &TsQuery) -> bool {
     query.size() <= MAX_DEPTH
         && query.terms().all(|term| term.weights == 0 && !term.prefix && term.text.len() <= MAX_TERM - 4)
         && query.root().is_none_or(has_only_and_or)
 }
 
-fn has_only_and_or(operand: Operand<'_>) -> bool {
+fn has_only_and_or(operand: QueryOperand<'_>) -> bool {
     match operand.node() {
-        Node::Term(_) => true,
-        Node::Binary(left, Op::And | Op::Or, right) => has_only_and_or(left) && has_only_and_or(right),
-        Node::Not(_) | Node::Binary(..) => false,
+        QueryNode::Term(_) => true,
+        QueryNode::Binary(left, QueryOp::And | QueryOp::Or, right) => has_only_and_or(left) && has_only_and_or(right),
+        QueryNode::Not(_) | QueryNode::Binary(..) => false,
     }
 }
 
-fn of_query(operand: Operand<'_>, depth: usize) -> Wanted {
+fn of_query(operand: QueryOperand<'_>, depth: usize) -> TermQuery {
     match operand.node() {
-        Node::Term(term) if term.prefix => Wanted::Prefix(cut(&term.text)),
-        Node::Term(term) => Wanted::Term(Value::Text(cut(&term.text))),
-        Node::Binary(_, op, _) if depth < MAX_DEPTH => {
+        QueryNode::Term(term) if term.prefix => TermQuery::Prefix(cut(&term.text)),
+        QueryNode::Term(term) => TermQuery::Term(Value::Text(cut(&term.text))),
+        QueryNode::Binary(_, op, _) if depth < MAX_DEPTH => {
             // A chain of one operator leans to the left, and is as deep as it is long.
             let (mut rest, mut parts) = (operand, Vec::new());
-            while let Node::Binary(left, next, right) = rest.node()
-                && (next == Op::Or) == (op == Op::Or)
+            while let QueryNode::Binary(left, next, right) = rest.node()
+                && (next == QueryOp::Or) == (op == QueryOp::Or)
             {
                 parts.push(of_query(right, depth + 1));
                 rest = left;
             }
             parts.push(of_query(rest, depth + 1));
-            if op == Op::Or { Wanted::any(parts) } else { Wanted::all(parts) }
+            if op == QueryOp::Or { TermQuery::any(parts) } else { TermQuery::all(parts) }
         }
-        Node::Not(_) | Node::Binary(..) => Wanted::Anything,
+        QueryNode::Not(_) | QueryNode::Binary(..) => TermQuery::Anything,
     }
 }
 
-fn all_trigrams(mut all: Vec<Trigram>) -> Wanted {
+fn all_trigrams(mut all: Vec<Trigram>) -> TermQuery {
     all.sort_unstable();
     all.dedup();
-    Wanted::all(all.into_iter().map(|it| Wanted::Term(trigram::value(it))))
+    TermQuery::all(all.into_iter().map(|it| TermQuery::Term(trigram::value(it))))
 }
 
 fn of_like(pattern: &str) -> Vec<Trigram> {

@@ -5,12 +5,12 @@
 //! rows in `json_rows`, and the operators on a jsonb that is not parsed yet in `jsonb_text`.
 
 use crate::Volatility::Immutable;
-use crate::json_edit::{self, Edit};
+use crate::json_edit::{self, JsonEdit};
 use crate::json_write::{self, document};
 use crate::value::as_array;
 use crate::{Builtin, builtin};
 use crate::{Call, jsonb_text, text_value};
-use quorate_types::budget::{Budget, TextBuilder, json_weight};
+use quorate_types::budget::{TextBuilder, ValueBudget, json_weight};
 use quorate_types::error::{Error, Result, SqlState};
 use quorate_types::json_text::{self, Parts, parts, shown};
 use quorate_types::{Array, Json, Text, Value, interrupt, stack};
@@ -44,7 +44,7 @@ pub(crate) static BUILTINS: &[Builtin] = &[
     builtin(
         "jsonb_set(jsonb_in jsonb, path text[], replacement jsonb, create_if_missing bool = true) -> jsonb",
         Immutable,
-        |c| edited(c, if c.flag(3, true) { Edit::Set } else { Edit::Replace }),
+        |c| edited(c, if c.flag(3, true) { JsonEdit::Set } else { JsonEdit::Replace }),
     ),
     builtin(
         "jsonb_set_lax(jsonb_in jsonb, path text[], replacement jsonb, create_if_missing bool = true, \
@@ -56,7 +56,7 @@ pub(crate) static BUILTINS: &[Builtin] = &[
     builtin(
         "jsonb_insert(jsonb_in jsonb, path text[], replacement jsonb, insert_after bool = false) -> jsonb",
         Immutable,
-        |c| edited(c, if c.flag(3, false) { Edit::InsertAfter } else { Edit::InsertBefore }),
+        |c| edited(c, if c.flag(3, false) { JsonEdit::InsertAfter } else { JsonEdit::InsertBefore }),
     ),
     builtin(
         "jsonb_delete(jsonb, text) -> jsonb; jsonb_delete(jsonb, int4) -> jsonb; \
@@ -64,7 +64,7 @@ pub(crate) static BUILTINS: &[Builtin] = &[
         Immutable,
         |c| tree(c.arg(0)).and_then(|json| json_edit::delete(&json, c.given(1).unwrap_or(&Value::Null))).map(as_jsonb),
     ),
-    builtin("jsonb_delete_path(jsonb, text[]) -> jsonb", Immutable, |c| edited(c, Edit::Delete)),
+    builtin("jsonb_delete_path(jsonb, text[]) -> jsonb", Immutable, |c| edited(c, JsonEdit::Delete)),
     builtin("jsonb_exists_any(jsonb, text[]) -> bool", Immutable, |c| exists_all(c, false)),
     builtin("jsonb_exists_all(jsonb, text[]) -> bool", Immutable, |c| exists_all(c, true)),
     builtin("jsonb_exists(jsonb, text) -> bool", Immutable, |c| exists(c.arg(0), c.arg(1))),
@@ -86,9 +86,9 @@ pub(crate) fn as_jsonb(json: Json) -> Value {
 }
 
 /// The first argument, changed at the path in the second with the value in the third.
-fn edited(call: &Call<'_>, edit: Edit) -> Result<Value> {
+fn edited(call: &Call<'_>, edit: JsonEdit) -> Result<Value> {
     let path = as_array(call.arg(1)).map_or(&[][..], Array::values);
-    let _copy = Budget::of(json_weight(&*tree(call.arg(0))?)?)?;
+    let _copy = ValueBudget::of(json_weight(&*tree(call.arg(0))?)?)?;
     json_edit::edit(tree(call.arg(0))?.as_ref(), path, tree(call.arg(2))?.as_ref(), edit).and_then(document)
 }
 
@@ -164,13 +164,13 @@ fn set_lax(call: &Call<'_>) -> Result<Value> {
     if [0, 1, 3].iter().any(|index| call.given(*index).is_some_and(Value::is_null)) {
         return Ok(Value::Null);
     }
-    let set = if call.given(3).is_none_or(Value::is_true) { Edit::Set } else { Edit::Replace };
+    let set = if call.given(3).is_none_or(Value::is_true) { JsonEdit::Set } else { JsonEdit::Replace };
     if call.given(2).is_some_and(|value| !value.is_null()) {
         return edited(call, set);
     }
     match call.given(4).map_or(Some("use_json_null"), Value::as_str) {
         Some("use_json_null") => edited(call, set),
-        Some("delete_key") => edited(call, Edit::Delete),
+        Some("delete_key") => edited(call, JsonEdit::Delete),
         Some("return_target") => Ok(call.args[0].clone()),
         Some("raise_exception") => Err(Error::new(SqlState::NULL_VALUE_NOT_ALLOWED, "JSON value must not be null")
             .with_detail("Exception was raised because null_value_treatment is \"raise_exception\".")
@@ -327,7 +327,7 @@ pub(crate) fn is_scalar(json: &Json) -> bool {
 }
 
 /// With up to so many parts, an array is searched without being sorted.
-const FEW: usize = 16;
+const MAX_LINEAR_SEARCH: usize = 16;
 
 fn contains_below(whole: &Json, part: &Json) -> bool {
     match (whole, part) {
@@ -337,7 +337,7 @@ fn contains_below(whole: &Json, part: &Json) -> bool {
             pairs.iter().all(|(key, part)| whole.get(key).is_some_and(|whole| contains_below(whole, part)))
         }
         (Json::Array(whole), Json::Array(parts)) => {
-            let (is_long, mut scalars) = (parts.len() > FEW, BTreeSet::new());
+            let (is_long, mut scalars) = (parts.len() > MAX_LINEAR_SEARCH, BTreeSet::new());
             scalars
                 .extend(whole.iter().take_while(|_| is_long && !interrupt::stopped(4)).filter(|json| is_scalar(json)));
             parts.iter().all(|part| match is_long && is_scalar(part) {
@@ -351,7 +351,7 @@ fn contains_below(whole: &Json, part: &Json) -> bool {
 
 /// `jsonb || jsonb`
 pub fn concat(left: &Json, right: &Json) -> Result<Value> {
-    let _budget = Budget::of(json_weight(left)? + json_weight(right)?)?;
+    let _budget = ValueBudget::of(json_weight(left)? + json_weight(right)?)?;
     let joined = match (left, right) {
         (Json::Object(left), Json::Object(right)) => Json::object(left.iter().chain(right).cloned().collect()),
         (left, right) => {

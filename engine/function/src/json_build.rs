@@ -1,7 +1,7 @@
 //! Functions that make json and jsonb of SQL values.
 
 use crate::Volatility::{Immutable, Stable};
-use crate::json_write::{self, Trees, document};
+use crate::json_write::{self, JsonBuilder, document};
 use crate::value::as_array;
 use crate::{Builtin, Call, builtin};
 use quorate_types::budget::TextBuilder;
@@ -18,7 +18,7 @@ pub(crate) static BUILTINS: &[Builtin] = &[
             Ok(Value::Json(out.into_string().into()))
         },
     ),
-    builtin("to_jsonb(any) -> jsonb", Stable, |c| document(Trees::new(c.types).of(c.arg(0), c.arg_type(0))?)),
+    builtin("to_jsonb(any) -> jsonb", Stable, |c| document(JsonBuilder::new(c.types).of(c.arg(0), c.arg_type(0))?)),
     builtin("json_object(text[], text[]?) -> json", Immutable, object_of_arrays),
     builtin("jsonb_object(text[], text[]?) -> jsonb", Immutable, object_of_arrays),
     builtin("json_build_object(any?...) -> json", Stable, build_object).takes_nulls(),
@@ -33,7 +33,7 @@ type Typed<'a> = (&'a Value, &'a Type);
 /// An object of the call's result type.
 fn object<'a>(call: &Call<'_>, pairs: impl Iterator<Item = [Typed<'a>; 2]>) -> Result<Value> {
     if *call.ty == Type::Jsonb {
-        let mut trees = Trees::new(call.types);
+        let mut trees = JsonBuilder::new(call.types);
         let pairs = pairs.map(|[key, value]| Ok((trees.key(key.0, key.1)?, trees.of(value.0, value.1)?)));
         return document(Json::object(pairs.collect::<Result<_>>()?));
     }
@@ -66,7 +66,7 @@ fn build_object(call: &Call<'_>) -> Result<Value> {
 fn build_array(call: &Call<'_>) -> Result<Value> {
     let elements = call.args.iter().enumerate();
     if *call.ty == Type::Jsonb {
-        let mut trees = Trees::new(call.types);
+        let mut trees = JsonBuilder::new(call.types);
         let elements = elements.map(|(at, value)| trees.of(value, call.arg_type(at)));
         return document(Json::Array(elements.collect::<Result<_>>()?));
     }

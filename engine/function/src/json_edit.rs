@@ -1,13 +1,13 @@
 //! Changes within jsonb: `jsonb_set`, `jsonb_insert`, `-`, `#-`, and assignment to a subscript.
 
-use quorate_types::budget::{Budget, TextBuilder, json_weight};
+use quorate_types::budget::{TextBuilder, ValueBudget, json_weight};
 use quorate_types::error::{Error, Result, SqlState};
 use quorate_types::{Json, Text, Value, interrupt};
 use std::collections::BTreeSet;
 
 /// The change to make at the end of a path.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
-pub enum Edit {
+pub enum JsonEdit {
     /// Put the value there, adding a last step that is missing.
     Set,
     /// Put the value there if something is there.
@@ -21,9 +21,9 @@ pub enum Edit {
 }
 
 /// `json` changed at `path`. A step into a scalar changes nothing.
-pub fn edit(json: &Json, path: &[Value], with: &Json, edit: Edit) -> Result<Json> {
+pub fn edit(json: &Json, path: &[Value], with: &Json, edit: JsonEdit) -> Result<Json> {
     if !is_container(json) {
-        let what = if edit == Edit::Delete { "cannot delete path in scalar" } else { "cannot set path in scalar" };
+        let what = if edit == JsonEdit::Delete { "cannot delete path in scalar" } else { "cannot set path in scalar" };
         return Err(Error::new(SqlState::INVALID_PARAMETER_VALUE, what));
     }
     let mut json = json.clone();
@@ -37,7 +37,7 @@ fn is_container(json: &Json) -> bool {
     matches!(json, Json::Array(_) | Json::Object(_))
 }
 
-fn step(json: &mut Json, path: &[Value], depth: usize, with: &Json, edit: Edit) -> Result<()> {
+fn step(json: &mut Json, path: &[Value], depth: usize, with: &Json, edit: JsonEdit) -> Result<()> {
     let Some(key) = path[depth].as_str() else {
         let message = format!("path element at position {} is null", depth + 1);
         return Err(Error::new(SqlState::NULL_VALUE_NOT_ALLOWED, message));
@@ -63,27 +63,27 @@ fn step(json: &mut Json, path: &[Value], depth: usize, with: &Json, edit: Edit) 
     below.map_or(Ok(()), |below| step(below, path, depth + 1, with, edit))
 }
 
-fn member(pairs: &mut Vec<(Text, Json)>, key: &str, with: &Json, edit: Edit) -> Result<()> {
+fn member(pairs: &mut Vec<(Text, Json)>, key: &str, with: &Json, edit: JsonEdit) -> Result<()> {
     match (pairs.binary_search_by(|(name, _)| (name.len(), name.as_str()).cmp(&(key.len(), key))), edit) {
-        (Ok(_), Edit::InsertBefore | Edit::InsertAfter) => {
+        (Ok(_), JsonEdit::InsertBefore | JsonEdit::InsertAfter) => {
             return Err(Error::new(SqlState::INVALID_PARAMETER_VALUE, "cannot replace existing key")
                 .with_hint("Try using the function jsonb_set to replace key value."));
         }
-        (Ok(place), Edit::Delete) => drop(pairs.remove(place)),
-        (Ok(place), Edit::Set | Edit::Replace) => pairs[place].1 = with.clone(),
-        (Err(_), Edit::Delete | Edit::Replace) => {}
+        (Ok(place), JsonEdit::Delete) => drop(pairs.remove(place)),
+        (Ok(place), JsonEdit::Set | JsonEdit::Replace) => pairs[place].1 = with.clone(),
+        (Err(_), JsonEdit::Delete | JsonEdit::Replace) => {}
         (Err(place), _) => pairs.insert(place, (Text::new(key), with.clone())),
     }
     Ok(())
 }
 
-fn element(elements: &mut Vec<Json>, place: i64, with: &Json, edit: Edit) {
+fn element(elements: &mut Vec<Json>, place: i64, with: &Json, edit: JsonEdit) {
     match (usize::try_from(place).ok().filter(|place| *place < elements.len()), edit) {
-        (Some(place), Edit::Delete) => drop(elements.remove(place)),
-        (Some(place), Edit::InsertBefore) => elements.insert(place, with.clone()),
-        (Some(place), Edit::InsertAfter) => elements.insert(place + 1, with.clone()),
-        (Some(place), Edit::Set | Edit::Replace) => elements[place] = with.clone(),
-        (None, Edit::Delete | Edit::Replace) => {}
+        (Some(place), JsonEdit::Delete) => drop(elements.remove(place)),
+        (Some(place), JsonEdit::InsertBefore) => elements.insert(place, with.clone()),
+        (Some(place), JsonEdit::InsertAfter) => elements.insert(place + 1, with.clone()),
+        (Some(place), JsonEdit::Set | JsonEdit::Replace) => elements[place] = with.clone(),
+        (None, JsonEdit::Delete | JsonEdit::Replace) => {}
         // An index beyond either end inserts at that end.
         (None, _) => elements.insert(if place < 0 { 0 } else { elements.len() }, with.clone()),
     }
@@ -157,7 +157,7 @@ fn assign_element(mut elements: Vec<Json>, place: i64, rest: &[Value], with: &Js
         return Err(Error::new(SqlState::PROGRAM_LIMIT_EXCEEDED, "jsonb array would be too long"));
     }
     let at = at as usize;
-    let _gap = Budget::of(at.saturating_sub(elements.len()) * size_of::<Json>())?;
+    let _gap = ValueBudget::of(at.saturating_sub(elements.len()) * size_of::<Json>())?;
     if at >= elements.len() {
         elements.resize(at, Json::Null);
         elements.push(assign(None, rest, with)?);

@@ -5,7 +5,7 @@
 //!  json_agg, json_build_array   [1, 2]                 json_object_agg       { "a" : 1, "b" : 2 }
 //! ```
 
-use quorate_types::budget::{self, Budget, TextBuilder, json_weight, weight};
+use quorate_types::budget::{self, TextBuilder, ValueBudget, json_weight, weight};
 use quorate_types::datetime::{write_date, write_timestamp, write_timestamptz};
 use quorate_types::error::{Error, Result, SqlState};
 use quorate_types::json::{check_depth, write_string};
@@ -142,14 +142,14 @@ pub fn document(json: Json) -> Result<Value> {
 }
 
 /// Makes the parts of one document, on one budget.
-pub struct Trees<'a> {
+pub struct JsonBuilder<'a> {
     types: &'a TypeContext,
-    budget: Budget,
+    budget: ValueBudget,
 }
 
-impl<'a> Trees<'a> {
-    pub fn new(types: &'a TypeContext) -> Trees<'a> {
-        Trees { types, budget: Budget::default() }
+impl<'a> JsonBuilder<'a> {
+    pub fn new(types: &'a TypeContext) -> JsonBuilder<'a> {
+        JsonBuilder { types, budget: ValueBudget::default() }
     }
 
     pub fn key(&mut self, value: &Value, ty: &Type) -> Result<Text> {

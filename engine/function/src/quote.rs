@@ -2,7 +2,7 @@
 
 use crate::Volatility::{Immutable, Stable};
 use crate::{Builtin, Call, builtin, text_value};
-use quorate_types::budget::{self, Budget, ListBuilder, TextBuilder};
+use quorate_types::budget::{self, ListBuilder, TextBuilder, ValueBudget};
 use quorate_types::error::{Error, Result, SqlState};
 use quorate_types::identifier::quote_ident;
 use quorate_types::{Type, Value, interrupt};
@@ -193,7 +193,7 @@ fn code_point(text: &str) -> Option<(u32, &str)> {
 
 fn normalized(call: &Call<'_>) -> Result<TextBuilder> {
     // The library keeps a run of combining marks in memory, at eight bytes each.
-    let _marks = Budget::of(if call.text(0).is_ascii() { 0 } else { 4 * call.text(0).len() })?;
+    let _marks = ValueBudget::of(if call.text(0).is_ascii() { 0 } else { 4 * call.text(0).len() })?;
     let source = call.text(0).chars().take_while(|_| !interrupt::stopped(4));
     let form = call.given(1).map_or("NFC", |_| call.text(1));
     let mut characters: Box<dyn Iterator<Item = char>> = match form.to_ascii_uppercase().as_str() {

@@ -1,7 +1,7 @@
 //! Functions of regular expressions and of other patterns.
 
 use crate::Volatility::Immutable;
-use crate::regexes::{Flags, Found, Pattern, similar_to};
+use crate::regexes::{Pattern, RegexFlags, RegexMatch, similar_to};
 use crate::value::as_array;
 use crate::{Builtin, builtin};
 use crate::{Call, text_value};
@@ -40,15 +40,15 @@ pub(crate) static BUILTINS: &[Builtin] = &[
 ];
 
 /// The options in argument `index`; `g` is refused by functions that return one thing.
-fn flags(call: &Call<'_>, index: usize, function: &str, refuse_global: bool) -> Result<Flags> {
-    let flags = Flags::parse(call.text(index))?;
+fn flags(call: &Call<'_>, index: usize, function: &str, refuse_global: bool) -> Result<RegexFlags> {
+    let flags = RegexFlags::parse(call.text(index))?;
     if flags.global && refuse_global {
         let message = format!("{function}() does not support the \"global\" option");
         let error = Error::new(SqlState::INVALID_PARAMETER_VALUE, message);
         let is_match = function == "regexp_match";
         return Err(if is_match { error.with_hint("Use the regexp_matches function instead.") } else { error });
     }
-    Ok(Flags { global: false, ..flags })
+    Ok(RegexFlags { global: false, ..flags })
 }
 
 /// The pattern in argument 1, with the options in argument `index`.
@@ -80,20 +80,20 @@ fn like_escape(pattern: &str, escape: Option<char>) -> Result<Value> {
 }
 
 /// The text of a group; `None` if there is no match, no such group, or it took no part.
-fn part<'t>(text: &'t str, found: Option<&Found>, group: usize) -> Option<&'t str> {
+fn part<'t>(text: &'t str, found: Option<&RegexMatch>, group: usize) -> Option<&'t str> {
     let (start, end) = found?.get(group).copied().flatten()?;
     text.get(start..end)
 }
 
 /// The first group of the first match, or the whole of it.
 fn substring(call: &Call<'_>, pattern: &str) -> Result<Value> {
-    let found = call.regexes.get(pattern, Flags::default())?.find_at(call.text(0), 0)?;
+    let found = call.regexes.get(pattern, RegexFlags::default())?.find_at(call.text(0), 0)?;
     let group = found.as_ref().map_or(0, |found| usize::from(found.len() > 1));
     Ok(part(call.text(0), found.as_ref(), group).into())
 }
 
 /// The groups of a match, or the whole match if there are none.
-fn groups(text: &str, found: &Found) -> Result<Value> {
+fn groups(text: &str, found: &RegexMatch) -> Result<Value> {
     let groups = found.iter().skip(usize::from(found.len() > 1));
     let texts = groups.map(|group| Ok(group.map(|(start, end)| &text[start..end]).into()));
     Ok(ListBuilder::collect(texts)?.finish(Type::Text))
@@ -106,8 +106,8 @@ fn first_match(call: &Call<'_>) -> Result<Value> {
 
 /// The rows of `regexp_matches`.
 fn all_matches(call: &Call<'_>) -> Result<Value> {
-    let flags = Flags::parse(call.text(2))?;
-    let pattern = call.regexes.get(call.text(1), Flags { global: false, ..flags })?;
+    let flags = RegexFlags::parse(call.text(2))?;
+    let pattern = call.regexes.get(call.text(1), RegexFlags { global: false, ..flags })?;
     let limit = if flags.global { usize::MAX } else { 1 };
     let found = pattern.matches(call.text(0), 0).take(limit);
     Ok(ListBuilder::collect(found.map(|found| groups(call.text(0), &found?)))?.finish(Type::Unknown))
@@ -151,14 +151,14 @@ fn replace(call: &Call<'_>) -> Result<Value> {
     let text = call.text(0);
     let last = call.args.len() - 1;
     let letters = if last >= 3 { call.given(last).and_then(Value::as_str).unwrap_or_default() } else { "" };
-    let flags = Flags::parse(letters)?;
+    let flags = RegexFlags::parse(letters)?;
     let has_number = |index: usize| call.given(index).is_some_and(|value| value.as_i64().is_some());
     let start = if has_number(3) { counting(call, 3, "start", 1, 1)? } else { 1 };
     let wanted = match has_number(4) {
         true => counting(call, 4, "n", 0, 1)?,
         false => usize::from(!flags.global),
     };
-    let pattern = call.regexes.get(call.text(1), Flags { global: false, ..flags })?;
+    let pattern = call.regexes.get(call.text(1), RegexFlags { global: false, ..flags })?;
     let Some(start) = byte_of(text, start) else { return Ok(text_value(text)) };
     let (mut out, mut from) = (TextBuilder::default(), 0);
     for (place, found) in pattern.matches(text, start).enumerate() {
@@ -179,7 +179,7 @@ fn replace(call: &Call<'_>) -> Result<Value> {
 }
 
 /// `\1` is a group, `\&` the whole match, `\\` a backslash.
-fn push_replacement(with: &str, text: &str, found: &Found, out: &mut TextBuilder) -> Result<()> {
+fn push_replacement(with: &str, text: &str, found: &RegexMatch, out: &mut TextBuilder) -> Result<()> {
     let mut rest = with;
     while let Some((plain, after)) = rest.split_once('\\') {
         out.push(plain)?;
@@ -216,7 +216,7 @@ fn count(call: &Call<'_>) -> Result<Value> {
 }
 
 /// Match `n` from character `start`.
-fn nth_match(call: &Call<'_>, pattern: &Pattern, start: usize, n: usize) -> Result<Option<Found>> {
+fn nth_match(call: &Call<'_>, pattern: &Pattern, start: usize, n: usize) -> Result<Option<RegexMatch>> {
     match byte_of(call.text(0), start) {
         Some(start) => pattern.matches(call.text(0), start).nth(n - 1).transpose(),
         None => Ok(None),
@@ -260,7 +260,7 @@ pub(crate) fn match_array(call: &Call<'_>) -> Result<Value> {
         quorate_types::interrupt::spend(1 + text.len() / 64)?;
         let found = match pattern.as_str() {
             None => None,
-            Some(pattern) if regex => Some(call.regexes.is_match(pattern, Flags::folding(fold), text)?),
+            Some(pattern) if regex => Some(call.regexes.is_match(pattern, RegexFlags::folding(fold), text)?),
             Some(pattern) => Some(like::like(text, pattern, Some('\\'), fold)?),
         };
         truths.push(found.map(|found| found != negated));

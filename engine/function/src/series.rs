@@ -18,16 +18,16 @@ pub(crate) static BUILTINS: &[Builtin] = &[
 
 /// The state of a running series.
 #[derive(Debug)]
-pub struct Series {
+pub struct SeriesState {
     next: Option<Value>,
     stop: Value,
     step: Value,
     descending: bool,
 }
 
-impl Series {
+impl SeriesState {
     /// The series of `generate_series(start, stop [, step])`; empty if one is NULL.
-    pub fn new(args: &[Value]) -> Result<Series> {
+    pub fn new(args: &[Value]) -> Result<SeriesState> {
         let (Some(start), Some(stop)) = (args.first(), args.get(1)) else {
             return Err(Error::internal("generate_series takes two or three arguments"));
         };
@@ -44,7 +44,7 @@ impl Series {
         }
         let any_null = start.is_null() || stop.is_null() || step.is_null();
         let mut series =
-            Series { next: (!any_null).then(|| start.clone()), stop: stop.clone(), step, descending: sign < 0 };
+            SeriesState { next: (!any_null).then(|| start.clone()), stop: stop.clone(), step, descending: sign < 0 };
         series.check();
         Ok(series)
     }

@@ -124,7 +124,7 @@ pub static IS_JSON: Builtin = builtin("is_json(any, text, bool) -> bool", Immuta
 /// The sort key of a string in a collation.
 pub static SORT_KEY: Builtin = builtin("sort_key(any, any) -> bytea", Immutable, |c| {
     let collation = quorate_types::Collation::of_value(c.arg(1));
-    let _budget = quorate_types::budget::Budget::of(4 * c.text(0).len())?;
+    let _budget = quorate_types::budget::ValueBudget::of(4 * c.text(0).len())?;
     let Some(collation) = collation else { return Ok(Value::Null) };
     match c.arg(0) {
         Value::Array(strings) => Ok(Value::Array(strings.map(Type::Bytea, |it| Ok(collation.key(it)))?.into())),
@@ -146,5 +146,5 @@ pub static SORTED_TEXT: Builtin = builtin("sorted_text(any) -> text", Immutable,
 
 /// Whether an inverted index finds exactly the rows that match this query, so that they need not be tested.
 pub static INDEX_IS_EXACT: Builtin = builtin("index_is_exact(tsquery) -> bool", Immutable, |c| {
-    Ok(crate::inverted::is_exact(&quorate_types::search::Query::of(c.arg(0))?).into())
+    Ok(crate::inverted::is_exact(&quorate_types::search::TsQuery::of(c.arg(0))?).into())
 });

@@ -2,7 +2,7 @@
 
 use crate::Volatility::{Immutable, Stable};
 use crate::{Builtin, Call, builtin, text_value};
-use quorate_types::budget::{Budget, ListBuilder, TextBuilder, pieces};
+use quorate_types::budget::{ListBuilder, TextBuilder, ValueBudget, pieces};
 use quorate_types::error::{Error, Result, SqlState};
 use quorate_types::{Type, Value, interrupt};
 use std::collections::BTreeMap;
@@ -236,7 +236,7 @@ fn split(call: &Call<'_>) -> Result<Value> {
         Some(separator) => ListBuilder::collect(text.split(separator).map(value))?,
         None => {
             // The size is known, so a result that cannot fit is refused before it is begun.
-            drop(Budget::of(text.chars().count() * size_of::<Value>())?);
+            drop(ValueBudget::of(text.chars().count() * size_of::<Value>())?);
             ListBuilder::collect(text.split_inclusive(|_| true).map(value))?
         }
     };

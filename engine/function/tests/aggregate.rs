@@ -1,6 +1,6 @@
 //! Partial states of aggregates.
 
-use quorate_function::aggregate::{AggregateFunction, Shape, State};
+use quorate_function::aggregate::{AggregateFunction, AggregateState, CallTypes};
 use quorate_types::{Type, TypeContext, Value};
 
 /// Small integers, so that sums of floats are exact in any order.
@@ -23,7 +23,7 @@ fn merging_two_states_equals_stepping_through_both() {
         let typings: Vec<_> = lists.filter_map(|args| function.typing(&args)).collect();
         assert!(!typings.is_empty(), "{function:?}");
         for (args, result) in typings {
-            let shape = Shape { args: [0, 1].map(|at| args.get(at).unwrap_or(&Type::Unknown)), result: &result };
+            let shape = CallTypes { args: [0, 1].map(|at| args.get(at).unwrap_or(&Type::Unknown)), result: &result };
             let over = |rows: std::ops::Range<i32>| {
                 let mut state = function.start(&shape);
                 for row in rows {
@@ -35,7 +35,7 @@ fn merging_two_states_equals_stepping_through_both() {
             for cut in 0..=6 {
                 let mut merged = over(0..cut);
                 merged.merge(&over(cut..6)).unwrap();
-                let shown = |state: State| match state.finish(&types).unwrap() {
+                let shown = |state: AggregateState| match state.finish(&types).unwrap() {
                     Value::Float8(number) => format!("{number:.9}"),
                     value => value.to_text(&types),
                 };

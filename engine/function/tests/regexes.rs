@@ -1,11 +1,11 @@
 //! Patterns as PostgreSQL matches them.
 
-use quorate_function::regexes::{Flags, Regexes};
+use quorate_function::regexes::{RegexCache, RegexFlags};
 
 /// The groups of the first match (the whole if there are none), as PostgreSQL 15 gives them.
 fn found(pattern: &str, letters: &str, text: &str) -> String {
-    let regexes = Regexes::default();
-    let flags = Flags::parse(letters).unwrap();
+    let regexes = RegexCache::default();
+    let flags = RegexFlags::parse(letters).unwrap();
     let found = match regexes.get(pattern, flags).and_then(|pattern| pattern.find_at(text, 0)) {
         Ok(found) => found,
         Err(error) => return error.message().to_owned(),

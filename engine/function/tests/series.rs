@@ -1,11 +1,11 @@
 //! The ends of series.
 
-use quorate_function::series::Series;
+use quorate_function::series::SeriesState;
 use quorate_types::{TypeContext, Value};
 
 fn all(args: &[Value]) -> Vec<i64> {
     let types = TypeContext::default();
-    let mut series = Series::new(args).unwrap();
+    let mut series = SeriesState::new(args).unwrap();
     let mut out = Vec::new();
     while let Some(value) = series.next(&types).unwrap() {
         out.push(value.as_i64().unwrap());

@@ -7,7 +7,7 @@
 //! ```
 //! Invariant: nothing a server sends makes this module panic or allocate more than the channel's limit.
 
-use crate::dial::Stream;
+use crate::dial::ByteStream;
 use bytes::{Buf, Bytes, BytesMut};
 use std::{fmt, io};
 use tokio::io::{AsyncReadExt, AsyncWriteExt};
@@ -21,10 +21,10 @@ const READ_SIZE: usize = 64 << 10;
 pub type Row = Vec<Option<String>>;
 
 /// A connection that carries messages.
-pub struct Channel {
-    socket: Box<dyn Stream>,
+pub struct MessageChannel {
+    socket: Box<dyn ByteStream>,
     incoming: BytesMut,
-    /// Buffered messages, until [`Channel::flush`] sends them.
+    /// Buffered messages, until [`MessageChannel::flush`] sends them.
     pub outgoing: BytesMut,
     max_message: usize,
 }
@@ -35,12 +35,12 @@ pub struct Frame {
     /// The letter that says which message it is.
     pub tag: u8,
     /// The bytes behind its length.
-    pub body: Body,
+    pub body: MessageBody,
 }
 
 /// A column of a RowDescription.
 #[derive(Debug)]
-pub struct Field {
+pub struct FieldDescription {
     /// The column's name.
     pub name: String,
     /// The OID of its type.
@@ -49,9 +49,9 @@ pub struct Field {
     pub typmod: i32,
 }
 
-impl Channel {
-    pub(crate) fn new(socket: Box<dyn Stream>, max_message: usize) -> Channel {
-        Channel { socket, incoming: BytesMut::new(), outgoing: BytesMut::new(), max_message }
+impl MessageChannel {
+    pub(crate) fn new(socket: Box<dyn ByteStream>, max_message: usize) -> MessageChannel {
+        MessageChannel { socket, incoming: BytesMut::new(), outgoing: BytesMut::new(), max_message }
     }
 
     /// Sends the buffered messages. If the future is dropped, the next call sends the rest.
@@ -85,7 +85,7 @@ impl Channel {
 }
 
 /// Shows no buffer: one may hold a password.
-impl fmt::Debug for Channel {
+impl fmt::Debug for MessageChannel {
     fn fmt(&self, f: &mut fmt::Formatter<'_>) -> fmt::Result {
         f.debug_struct("Channel").finish_non_exhaustive()
     }
@@ -107,7 +107,7 @@ fn take_frame(incoming: &mut BytesMut, limit: usize) -> io::Result<Option<Frame>
     }
     let mut message = incoming.split_to(1 + length).freeze();
     message.advance(5);
-    Ok(Some(Frame { tag, body: Body(message) }))
+    Ok(Some(Frame { tag, body: MessageBody(message) }))
 }
 
 fn broken(why: &str) -> io::Error {
@@ -116,9 +116,9 @@ fn broken(why: &str) -> io::Error {
 
 /// The unread part of a message.
 #[derive(Debug)]
-pub struct Body(Bytes);
+pub struct MessageBody(Bytes);
 
-impl Body {
+impl MessageBody {
     pub fn u8(&mut self) -> io::Result<u8> {
         self.0.try_get_u8().map_err(|_| broken("a message is too short"))
     }
@@ -168,7 +168,7 @@ impl Body {
     }
 
     /// A RowDescription.
-    pub fn columns(mut self) -> io::Result<Vec<Field>> {
+    pub fn columns(mut self) -> io::Result<Vec<FieldDescription>> {
         let count = self.i16()?;
         (0..count)
             .map(|_| {
@@ -178,7 +178,7 @@ impl Body {
                 self.bytes(2)?;
                 let typmod = self.i32()?;
                 self.bytes(2)?;
-                Ok(Field { name, type_oid, typmod })
+                Ok(FieldDescription { name, type_oid, typmod })
             })
             .collect()
     }
@@ -199,8 +199,8 @@ impl Body {
 mod tests {
     use super::*;
 
-    fn body(bytes: &[u8]) -> Body {
-        Body(Bytes::copy_from_slice(bytes))
+    fn body(bytes: &[u8]) -> MessageBody {
+        MessageBody(Bytes::copy_from_slice(bytes))
     }
 
     #[test]

@@ -7,9 +7,9 @@
 //! ```
 //! Invariant: a query is sent only after the ReadyForQuery of the one before, so no answer is taken for another's.
 
-use crate::channel::{Channel, Frame, Row};
+use crate::channel::{Frame, MessageChannel, Row};
 use crate::error::{Error, ErrorKind};
-use crate::login::Login;
+use crate::login::Authentication;
 use bytes::Bytes;
 use postgres_protocol::message::frontend;
 
@@ -19,7 +19,7 @@ const MAX_RESULT: usize = 256 << 20;
 /// A session with a server. Dropping it closes the connection.
 #[derive(Debug)]
 pub struct Client {
-    channel: Channel,
+    channel: MessageChannel,
     place: String,
     process_id: i32,
     secret: i32,
@@ -43,10 +43,10 @@ enum State {
 impl Client {
     /// Asks for a session, and answers the server until it is ready.
     pub(crate) async fn start(
-        mut channel: Channel,
+        mut channel: MessageChannel,
         place: String,
         parameters: Vec<(&str, &str)>,
-        mut login: Login<'_>,
+        mut login: Authentication<'_>,
     ) -> Result<Client, Error> {
         frontend::startup_message(parameters, &mut channel.outgoing).map_err(unsendable)?;
         let (mut process_id, mut secret, mut server_version) = (0, 0, 0);
@@ -227,7 +227,7 @@ impl Client {
     }
 
     /// The messages themselves, for a caller that reads whole answers, each up to its ReadyForQuery.
-    pub fn channel(&mut self) -> &mut Channel {
+    pub fn channel(&mut self) -> &mut MessageChannel {
         &mut self.channel
     }
 

@@ -1,12 +1,12 @@
 //! From a connection string to a session: which servers are tried, as which role, and which of them will do.
 
-use crate::channel::{Channel, MAX_MESSAGE};
+use crate::channel::{MAX_MESSAGE, MessageChannel};
 use crate::client::Client;
-use crate::conninfo::{Conninfo, Environment, file_at_home, password_in};
-use crate::dial::{Dial, Stream};
+use crate::conninfo::{Conninfo, EnvReader, file_at_home, password_in};
+use crate::dial::{ByteStream, SocketDialer};
 use crate::error::{Error, ErrorKind};
-use crate::login::{Demands, Login};
-use crate::tls::{Secured, Tls};
+use crate::login::{AuthRequirements, Authentication};
+use crate::tls::{SecuredSocket, TlsOptions};
 use quorate_net::Runtime;
 use std::io;
 use std::os::unix::fs::PermissionsExt;
@@ -21,7 +21,7 @@ const NO_TIMEOUT: Duration = Duration::from_secs(365 * 24 * 3600);
 
 /// The values for keywords that neither a connection string nor the environment gives.
 #[derive(Clone, Copy, Debug)]
-pub struct Defaults {
+pub struct ConnectionDefaults {
     /// The port of each server.
     pub port: u16,
     /// The role that logs in.
@@ -32,10 +32,10 @@ pub struct Defaults {
     pub application_name: &'static str,
 }
 
-impl Defaults {
+impl ConnectionDefaults {
     /// For a server that is expected to be PostgreSQL.
-    pub const POSTGRES: Defaults =
-        Defaults { port: 5432, user: "postgres", database: None, application_name: "quorate" };
+    pub const POSTGRES: ConnectionDefaults =
+        ConnectionDefaults { port: 5432, user: "postgres", database: None, application_name: "quorate" };
 }
 
 /// The servers of a connection string, and the login there.
@@ -51,8 +51,8 @@ pub struct Config {
     password: Option<Vec<u8>>,
     password_file: Option<PathBuf>,
     warn: fn(&str),
-    tls: Tls,
-    demands: Demands,
+    tls: TlsOptions,
+    demands: AuthRequirements,
     wanted: Wanted,
     timeout: Duration,
     max_message: usize,
@@ -109,7 +109,11 @@ impl Server {
 impl Config {
     /// Reads a URL or `keyword=value` pairs, as libpq does. Without an environment, the string stands alone: no file
     /// of services or passwords completes it.
-    pub fn parse(text: &str, defaults: Defaults, environment: Option<Environment<'_>>) -> Result<Config, String> {
+    pub fn parse(
+        text: &str,
+        defaults: ConnectionDefaults,
+        environment: Option<EnvReader<'_>>,
+    ) -> Result<Config, String> {
         let info = match environment {
             Some(environment) => Conninfo::read(text, environment)?,
             None => Conninfo::read_alone(text)?,
@@ -142,8 +146,8 @@ impl Config {
             password: info.get("password").map(Vec::from),
             password_file: file_at_home(info.get("passfile").map(str::to_owned), ".pgpass", environment),
             warn: |warning| tracing::warn!("{warning}"),
-            tls: Tls::of(&info, environment)?,
-            demands: Demands::of(&info)?,
+            tls: TlsOptions::of(&info, environment)?,
+            demands: AuthRequirements::of(&info)?,
             wanted: info.choice("target_session_attrs", &wanted)?.unwrap_or(Wanted::Any),
             timeout,
             max_message: MAX_MESSAGE,
@@ -239,7 +243,7 @@ impl Config {
     }
 
     /// A session with the first server that answers and is of the wanted kind. A refused login ends the search.
-    pub async fn connect(&self, dial: &dyn Dial, runtime: &Runtime) -> Result<Client, Error> {
+    pub async fn connect(&self, dial: &dyn SocketDialer, runtime: &Runtime) -> Result<Client, Error> {
         let mut last = no_host();
         for server in self.order(runtime) {
             let late = || format!("cannot connect to {}: no answer in {:?}", server.place(), self.timeout);
@@ -256,12 +260,12 @@ impl Config {
 
     /// A connection to the first server and the password there, for another client of the protocol. It is encrypted as
     /// the connection string wants it.
-    pub async fn dial(&self, dial: &dyn Dial) -> Result<(Box<dyn Stream>, Option<Vec<u8>>), Error> {
+    pub async fn dial(&self, dial: &dyn SocketDialer) -> Result<(Box<dyn ByteStream>, Option<Vec<u8>>), Error> {
         let server = self.servers.first().ok_or_else(no_host)?;
         Ok((self.secured(server, dial).await?.stream, self.password(server)))
     }
 
-    async fn secured(&self, server: &Server, dial: &dyn Dial) -> Result<Secured, Error> {
+    async fn secured(&self, server: &Server, dial: &dyn SocketDialer) -> Result<SecuredSocket, Error> {
         let socket = dial.dial(&server.address, server.port).await.map_err(|error| {
             let is_absent = error.kind() == io::ErrorKind::ConnectionRefused;
             let kind = if is_absent { ErrorKind::Absent } else { ErrorKind::Lost };
@@ -270,12 +274,12 @@ impl Config {
         self.tls.secure(socket, &server.host).await
     }
 
-    async fn start_at(&self, server: &Server, dial: &dyn Dial) -> Result<Client, Error> {
+    async fn start_at(&self, server: &Server, dial: &dyn SocketDialer) -> Result<Client, Error> {
         let secured = self.secured(server, dial).await?;
-        let login = Login::new(&self.demands, &self.user, self.password(server), secured.binding);
+        let login = Authentication::new(&self.demands, &self.user, self.password(server), secured.binding);
         let further = self.parameters.iter().map(|(name, value)| (name.as_str(), value.as_str()));
         let parameters = [("user", &*self.user), ("database", &*self.database)].into_iter().chain(further).collect();
-        let channel = Channel::new(secured.stream, self.max_message);
+        let channel = MessageChannel::new(secured.stream, self.max_message);
         let mut client = Client::start(channel, server.place(), parameters, login).await?;
         let (question, wanted, kinds) = match self.wanted {
             Wanted::Any => return Ok(client),

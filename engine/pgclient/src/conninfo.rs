@@ -59,7 +59,7 @@ const KEYWORDS: [(&str, &str); 41] = [
 ];
 
 /// Reads a variable of the environment.
-pub type Environment<'a> = &'a dyn Fn(&str) -> Option<String>;
+pub type EnvReader<'a> = &'a dyn Fn(&str) -> Option<String>;
 
 /// The values of a connection string, by keyword.
 #[derive(Clone, Default, PartialEq, Eq)]
@@ -103,7 +103,7 @@ impl Conninfo {
     }
 
     /// Reads a URL or pairs; what they leave open is taken from their service, then from the environment.
-    pub fn read(text: &str, environment: Environment<'_>) -> Result<Conninfo, String> {
+    pub fn read(text: &str, environment: EnvReader<'_>) -> Result<Conninfo, String> {
         let mut info = Conninfo::of_text(text)?;
         if let Some(service) = info.get("service").map(str::to_owned).or_else(|| environment("PGSERVICE")) {
             let file = file_at_home(environment("PGSERVICEFILE"), ".pg_service.conf", environment);
@@ -223,7 +223,7 @@ impl Conninfo {
 }
 
 /// The named file, or else the file `name` in the home directory.
-pub(crate) fn file_at_home(named: Option<String>, name: &str, environment: Environment<'_>) -> Option<PathBuf> {
+pub(crate) fn file_at_home(named: Option<String>, name: &str, environment: EnvReader<'_>) -> Option<PathBuf> {
     named.map(PathBuf::from).or_else(|| Some(PathBuf::from(environment("HOME")?).join(name)))
 }
 

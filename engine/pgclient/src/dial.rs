@@ -11,24 +11,24 @@ use tokio::net::TcpStream;
 const KEEPALIVE: Duration = Duration::from_secs(30);
 
 /// Bytes in both directions.
-pub trait Stream: AsyncRead + AsyncWrite + Send + Sync + Unpin {}
+pub trait ByteStream: AsyncRead + AsyncWrite + Send + Sync + Unpin {}
 
-impl<T: AsyncRead + AsyncWrite + Send + Sync + Unpin> Stream for T {}
+impl<T: AsyncRead + AsyncWrite + Send + Sync + Unpin> ByteStream for T {}
 
 /// Opens connections.
 #[async_trait]
-pub trait Dial: Send + Sync {
+pub trait SocketDialer: Send + Sync {
     /// A connection to `host`, which is a name or an address.
-    async fn dial(&self, host: &str, port: u16) -> io::Result<Box<dyn Stream>>;
+    async fn dial(&self, host: &str, port: u16) -> io::Result<Box<dyn ByteStream>>;
 }
 
 /// Opens sockets of the operating system.
 #[derive(Clone, Copy, Debug, Default)]
-pub struct Tcp;
+pub struct TcpDialer;
 
 #[async_trait]
-impl Dial for Tcp {
-    async fn dial(&self, host: &str, port: u16) -> io::Result<Box<dyn Stream>> {
+impl SocketDialer for TcpDialer {
+    async fn dial(&self, host: &str, port: u16) -> io::Result<Box<dyn ByteStream>> {
         let socket = TcpStream::connect((host, port)).await?;
         let keepalive = TcpKeepalive::new().with_time(KEEPALIVE).with_interval(KEEPALIVE / 3);
         // Statements are small and wait for each other.

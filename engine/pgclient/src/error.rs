@@ -94,7 +94,7 @@ impl Error {
 impl From<io::Error> for Error {
     fn from(error: io::Error) -> Error {
         match error.kind() {
-            // A `Channel` reports these two kinds; a socket does not.
+            // A `MessageChannel` reports these two kinds; a socket does not.
             io::ErrorKind::FileTooLarge => Error::new(ErrorKind::TooLarge, error.to_string()),
             io::ErrorKind::Unsupported => Error::new(ErrorKind::Protocol, error.to_string()),
             _ => Error::new(ErrorKind::Lost, format!("the connection to the server was lost: {error}")),

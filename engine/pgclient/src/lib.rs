@@ -10,7 +10,7 @@
 //!
 //! Invariant: no error, and no text made for display, holds a password.
 //! Invariant: nothing that a server sends causes a panic, or an allocation beyond the caller's limit.
-//! Invariant: connections come from a [`Dial`], and time from a [`quorate_net::Runtime`].
+//! Invariant: connections come from a [`SocketDialer`], and time from a [`quorate_net::Runtime`].
 
 mod channel;
 mod client;
@@ -24,9 +24,9 @@ pub mod replication;
 mod tests;
 mod tls;
 
-pub use channel::{Body, Channel, Field, Frame, Row};
+pub use channel::{FieldDescription, Frame, MessageBody, MessageChannel, Row};
 pub use client::Client;
-pub use config::{Config, Defaults};
-pub use conninfo::{Conninfo, Environment, is_conninfo, without_password};
-pub use dial::{Dial, Stream, Tcp};
+pub use config::{Config, ConnectionDefaults};
+pub use conninfo::{Conninfo, EnvReader, is_conninfo, without_password};
+pub use dial::{ByteStream, SocketDialer, TcpDialer};
 pub use error::{Error, ErrorKind};

@@ -17,7 +17,7 @@ const METHODS: [&str; 6] = ["none", "password", "md5", "scram-sha-256", "gss", "
 
 /// The demands of a connection string on authentication.
 #[derive(Clone, Debug)]
-pub(crate) struct Demands {
+pub(crate) struct AuthRequirements {
     binding: Binding,
     /// The methods that `require_auth` allows.
     methods: Vec<&'static str>,
@@ -30,8 +30,8 @@ enum Binding {
     Require,
 }
 
-impl Demands {
-    pub(crate) fn of(info: &Conninfo) -> Result<Demands, String> {
+impl AuthRequirements {
+    pub(crate) fn of(info: &Conninfo) -> Result<AuthRequirements, String> {
         let words = [("disable", Binding::Disable), ("prefer", Binding::Prefer), ("require", Binding::Require)];
         let binding = info.choice("channel_binding", &words)?.unwrap_or(Binding::Prefer);
         let listed: Vec<&str> = info.get("require_auth").into_iter().flat_map(|list| list.split(',')).collect();
@@ -40,7 +40,10 @@ impl Demands {
         if !named.iter().all(|word| METHODS.contains(word)) {
             return Err(format!("require_auth lists some of {}, all or none of them with \"!\"", METHODS.join(", ")));
         }
-        Ok(Demands { binding, methods: METHODS.into_iter().filter(|word| named.contains(word) != excludes).collect() })
+        Ok(AuthRequirements {
+            binding,
+            methods: METHODS.into_iter().filter(|word| named.contains(word) != excludes).collect(),
+        })
     }
 
     fn allow(&self, method: &str, is_bound: bool) -> Result<(), Error> {
@@ -56,8 +59,8 @@ impl Demands {
 }
 
 /// The authentication of one connection.
-pub(crate) struct Login<'a> {
-    demands: &'a Demands,
+pub(crate) struct Authentication<'a> {
+    demands: &'a AuthRequirements,
     user: &'a str,
     password: Option<Vec<u8>>,
     /// The hash of the server's certificate.
@@ -72,14 +75,14 @@ enum Stage {
     Accepted,
 }
 
-impl<'a> Login<'a> {
+impl<'a> Authentication<'a> {
     pub(crate) fn new(
-        demands: &'a Demands,
+        demands: &'a AuthRequirements,
         user: &'a str,
         password: Option<Vec<u8>>,
         certificate: Option<Vec<u8>>,
-    ) -> Login<'a> {
-        Login { demands, user, password, certificate, stage: Stage::Unasked }
+    ) -> Authentication<'a> {
+        Authentication { demands, user, password, certificate, stage: Stage::Unasked }
     }
 
     pub(crate) fn is_accepted(&self) -> bool {
@@ -145,7 +148,7 @@ mod tests {
 
     #[test]
     fn demands_exclude_methods() {
-        let demands = |text: &str| Demands::of(&Conninfo::read(text, &|_| None).unwrap());
+        let demands = |text: &str| AuthRequirements::of(&Conninfo::read(text, &|_| None).unwrap());
         let allowed = |text: &str| {
             let demands = demands(text).unwrap();
             [("none", false), ("password", false), ("scram-sha-256", false), ("scram-sha-256", true)]

@@ -12,8 +12,8 @@ use tokio::io::{AsyncWriteExt, DuplexStream};
 struct Once(Mutex<Option<DuplexStream>>);
 
 #[async_trait]
-impl Dial for Once {
-    async fn dial(&self, host: &str, _: u16) -> io::Result<Box<dyn Stream>> {
+impl SocketDialer for Once {
+    async fn dial(&self, host: &str, _: u16) -> io::Result<Box<dyn ByteStream>> {
         let stream = self.0.lock().unwrap().take_if(|_| host == "up").ok_or(io::ErrorKind::ConnectionRefused)?;
         Ok(Box::new(stream))
     }
@@ -27,7 +27,7 @@ async fn connected(answers: &[(u8, &[u8])]) -> (Client, DuplexStream) {
     let (near, mut far) = tokio::io::duplex(1 << 16);
     let greeting = messages(&[(b'R', b"\0\0\0\0"), (b'S', b"server_version\x0018beta1\0"), (b'Z', b"I")]);
     far.write_all(&[greeting, messages(answers)].concat()).await.unwrap();
-    let config = Config::parse("host=down,up sslmode=disable", Defaults::POSTGRES, None).unwrap();
+    let config = Config::parse("host=down,up sslmode=disable", ConnectionDefaults::POSTGRES, None).unwrap();
     let client = config.with_max_message(100).connect(&Once(Mutex::new(Some(near))), &Runtime::seeded(1)).await;
     (client.unwrap(), far)
 }
@@ -74,7 +74,7 @@ async fn a_message_above_the_limit_is_refused() {
 
 #[test]
 fn a_string_that_stands_alone_names_no_file_of_secrets() {
-    let parse = |text| Config::parse(text, Defaults::POSTGRES, None);
+    let parse = |text| Config::parse(text, ConnectionDefaults::POSTGRES, None);
     let config = parse("postgresql://ann:5432@a:1,[::1]").unwrap();
     assert_eq!((&*config.describe(), config.database()), ("a:1,[::1]:5432", "ann"));
     assert_eq!(config.password_at("a:1").as_deref(), Some(&b"5432"[..]));

@@ -12,10 +12,10 @@
 //! `verify-full`. `allow` is as `prefer`. `sslnegotiation=direct` begins TLS without asking for it, as servers since
 //! PostgreSQL 17 can.
 //!
-//! Whatever is checked, a password proves that both sides see the same certificate ([`Secured::binding`]).
+//! Whatever is checked, a password proves that both sides see the same certificate ([`SecuredSocket::binding`]).
 
-use crate::conninfo::{Conninfo, Environment, file_at_home};
-use crate::dial::Stream;
+use crate::conninfo::{Conninfo, EnvReader, file_at_home};
+use crate::dial::ByteStream;
 use crate::error::{Error, ErrorKind};
 use postgres_protocol::message::frontend;
 use quorate_net::trust::{Trust, system_bundle};
@@ -35,7 +35,7 @@ const LARGEST_ROOTS: u64 = 16 << 20;
 
 /// The TLS options of a connection string.
 #[derive(Clone, Debug, Default, PartialEq, Eq)]
-pub(crate) struct Tls {
+pub(crate) struct TlsOptions {
     mode: Mode,
     direct: bool,
     root: Option<PathBuf>,
@@ -54,15 +54,15 @@ enum Mode {
 }
 
 /// A socket that is ready for the first message.
-pub(crate) struct Secured {
-    pub(crate) stream: Box<dyn Stream>,
+pub(crate) struct SecuredSocket {
+    pub(crate) stream: Box<dyn ByteStream>,
     /// The hash of the server's certificate, which a password is bound to (RFC 5929, `tls-server-end-point`).
     pub(crate) binding: Option<Vec<u8>>,
 }
 
-impl Tls {
+impl TlsOptions {
     /// Takes what concerns encryption from a connection string, and refuses demands that cannot be met.
-    pub(crate) fn of(info: &Conninfo, environment: Environment<'_>) -> Result<Tls, String> {
+    pub(crate) fn of(info: &Conninfo, environment: EnvReader<'_>) -> Result<TlsOptions, String> {
         let of_system = info.get("sslrootcert") == Some("system");
         let mode = match info.choice("sslmode", &Mode::WORDS)? {
             None | Some(Mode::VerifyFull) if of_system => Mode::VerifyFull,
@@ -94,7 +94,7 @@ impl Tls {
         ];
         match unmet.into_iter().find(|(demanded, _)| *demanded) {
             Some((_, why)) => Err(why.to_owned()),
-            None => Ok(Tls { mode, direct, root, excluded: [least > 2, most < 3] }),
+            None => Ok(TlsOptions { mode, direct, root, excluded: [least > 2, most < 3] }),
         }
     }
 
@@ -104,14 +104,14 @@ impl Tls {
     }
 
     /// Performs the TLS handshake with `host`, if the mode asks for TLS and the server offers it.
-    pub(crate) async fn secure(&self, mut socket: Box<dyn Stream>, host: &str) -> Result<Secured, Error> {
+    pub(crate) async fn secure(&self, mut socket: Box<dyn ByteStream>, host: &str) -> Result<SecuredSocket, Error> {
         let broken = |error: io::Error| {
             // rustls reports a certificate or an alert as invalid data.
             let kind = if error.kind() == io::ErrorKind::InvalidData { ErrorKind::Refused } else { ErrorKind::Lost };
             Error::new(kind, format!("no TLS connection to {host}: {error}"))
         };
         if self.mode == Mode::Disable {
-            return Ok(Secured { stream: socket, binding: None });
+            return Ok(SecuredSocket { stream: socket, binding: None });
         }
         if !self.direct {
             let mut request = bytes::BytesMut::new();
@@ -124,7 +124,7 @@ impl Tls {
                     let message = format!("{host} answers the question for TLS with an error");
                     return Err(Error::new(ErrorKind::Lost, message));
                 }
-                _ if self.mode == Mode::Prefer => return Ok(Secured { stream: socket, binding: None }),
+                _ if self.mode == Mode::Prefer => return Ok(SecuredSocket { stream: socket, binding: None }),
                 _ => return Err(Error::refused(format!("{host} does not offer TLS, which sslmode asks for"))),
             }
         }
@@ -134,7 +134,7 @@ impl Tls {
         let stream = TlsConnector::from(Arc::new(config)).connect(name, socket).await.map_err(broken)?;
         let shown = stream.get_ref().1.peer_certificates().and_then(|chain| chain.first());
         let binding = shown.and_then(hash_of);
-        Ok(Secured { stream: Box::new(stream), binding })
+        Ok(SecuredSocket { stream: Box::new(stream), binding })
     }
 
     fn config(&self) -> Result<ClientConfig, String> {
@@ -197,10 +197,10 @@ mod tests {
 
     #[test]
     fn connection_strings_say_how_much_is_checked() {
-        let of = |text: &str| Tls::of(&Conninfo::read(text, &|_| None)?, &|_| None);
+        let of = |text: &str| TlsOptions::of(&Conninfo::read(text, &|_| None)?, &|_| None);
         let tls = of("sslmode=verify-full sslrootcert=/tmp/ca.crt sslcert=unused ssl_min_protocol_version=TLSv1.3");
         let root = Some("/tmp/ca.crt".into());
-        assert_eq!(tls, Ok(Tls { mode: Mode::VerifyFull, direct: false, root, excluded: [true, false] }));
+        assert_eq!(tls, Ok(TlsOptions { mode: Mode::VerifyFull, direct: false, root, excluded: [true, false] }));
         assert_eq!(of("sslrootcert=system").unwrap().mode, Mode::VerifyFull);
         for (options, why) in [
             ("sslmode=full", "one of: disable, allow"),
@@ -213,7 +213,7 @@ mod tests {
             let told = of(options).unwrap_err();
             assert!(told.contains(why), "{told}");
         }
-        let unchecked = Tls { mode: Mode::VerifyCa, ..Tls::default() }.config().unwrap_err();
+        let unchecked = TlsOptions { mode: Mode::VerifyCa, ..TlsOptions::default() }.config().unwrap_err();
         assert!(unchecked.contains("need sslrootcert"), "{unchecked}");
         assert!(read(Path::new("/dev/zero")).unwrap_err().contains("larger than"));
     }

@@ -2,20 +2,20 @@
 
 use crate::binder::{self, BindContext};
 use crate::catalog::TableId;
-use crate::optimizer::{Options, optimize};
-use crate::parser::plpgsql::Purpose;
+use crate::optimizer::{OptimizerOptions, optimize};
+use crate::parser::plpgsql::SqlPurpose;
 use crate::parser::{ExplainOptions, Statement, StatementKind};
-use crate::plan::bound::{Bound, BoundStatement};
+use crate::plan::bound::{BoundPlan, BoundStatement};
 use crate::plan::{DeclaredCursor, OutputColumn, Plan, PlanBody, height};
-use crate::statistics::Knowledge;
+use crate::statistics::EstimateInputs;
 use quorate_types::error::{Error, Result, SqlState};
-use quorate_types::stack::Room;
+use quorate_types::stack::StackAllowance;
 use quorate_types::{Type, Value, meter};
 use std::sync::Arc;
 
 /// Binds and plans a statement that depends on the catalog. For `EXPLAIN`, plans the explained statement.
-pub fn plan(statement: &Statement, context: BindContext<'_>, options: Options) -> Result<Plan> {
-    plan_with(statement, context, options, &[], &Knowledge::default())
+pub fn plan(statement: &Statement, context: BindContext<'_>, options: OptimizerOptions) -> Result<Plan> {
+    plan_with(statement, context, options, &[], &EstimateInputs::default())
 }
 
 /// Wraps a plan in one that explains it.
@@ -41,9 +41,9 @@ pub fn explained(plan: Plan, options: ExplainOptions) -> Plan {
 pub fn plan_with(
     statement: &Statement,
     context: BindContext<'_>,
-    options: Options,
+    options: OptimizerOptions,
     values: &[Value],
-    knowledge: &Knowledge,
+    knowledge: &EstimateInputs,
 ) -> Result<Plan> {
     metered(statement, context, || make_plan(statement, context, options, values, knowledge))
 }
@@ -57,10 +57,10 @@ fn metered<T>(statement: &Statement, context: BindContext<'_>, work: impl FnOnce
 /// Optimizes a statement with the stack that its bound trees need.
 fn optimized(
     bound: BoundStatement,
-    least: Room,
-    options: Options,
+    least: StackAllowance,
+    options: OptimizerOptions,
     values: &[Value],
-    knowledge: &Knowledge,
+    knowledge: &EstimateInputs,
 ) -> Result<Plan> {
     let least = least.plus(bound.room);
     least.provide(|| {
@@ -72,9 +72,9 @@ fn optimized(
 fn make_plan(
     statement: &Statement,
     context: BindContext<'_>,
-    options: Options,
+    options: OptimizerOptions,
     values: &[Value],
-    knowledge: &Knowledge,
+    knowledge: &EstimateInputs,
 ) -> Result<Plan> {
     let least = statement.room.max(context.catalog.room());
     if let StatementKind::Explain { options: shown, statement } = &statement.kind {
@@ -83,10 +83,10 @@ fn make_plan(
     if let StatementKind::Declare { name, hold, scroll, statement } = &statement.kind {
         let mut bound = binder::bind(statement, context)?;
         let (keys, locks) = match &mut bound.bound {
-            Bound::Query(query) => least.plus(bound.room).provide(|| binder::add_keys(query)),
+            BoundPlan::Query(query) => least.plus(bound.room).provide(|| binder::add_keys(query)),
             _ => (Vec::new(), false),
         };
-        let plan = optimized(bound, least, Options { is_cursor: true, ..options }, values, knowledge)?;
+        let plan = optimized(bound, least, OptimizerOptions { is_cursor: true, ..options }, values, knowledge)?;
         let (needs, room) = (plan.needs.clone(), plan.room);
         if !matches!(plan.body, PlanBody::Query(_)) {
             return Err(Error::new(SqlState::INVALID_CURSOR_DEFINITION, "DECLARE CURSOR takes a query"));
@@ -131,7 +131,7 @@ pub fn plan_arguments(execute: &Statement, types: &[Type], context: BindContext<
     };
     metered(execute, context, || {
         let bound = binder::bind_arguments(args, types, context)?;
-        optimized(bound, execute.room, Options::default(), &[], &Knowledge::default())
+        optimized(bound, execute.room, OptimizerOptions::default(), &[], &EstimateInputs::default())
     })
 }
 
@@ -147,11 +147,11 @@ pub struct RoutinePlan {
 /// Plans a statement of a routine's body.
 pub fn plan_in_routine<'a>(
     statement: &Statement,
-    purpose: Purpose,
+    purpose: SqlPurpose,
     context: BindContext<'a>,
-    variables: &'a binder::Variables<'a>,
-    options: Options,
-    knowledge: &Knowledge,
+    variables: &'a binder::VisibleVariables<'a>,
+    options: OptimizerOptions,
+    knowledge: &EstimateInputs,
 ) -> Result<RoutinePlan> {
     if let StatementKind::Explain { options: shown, statement } = &statement.kind {
         let plan = plan_in_routine(statement, purpose, context, variables, options, knowledge)?.plan;
@@ -160,7 +160,7 @@ pub fn plan_in_routine<'a>(
     metered(statement, context, || {
         let (mut bound, value) = binder::bind_in_routine(statement, purpose, context, variables)?;
         let (mut keys, mut options) = (Vec::new(), options);
-        if let (Purpose::Cursor, Bound::Query(query)) = (purpose, &mut bound.bound) {
+        if let (SqlPurpose::Cursor, BoundPlan::Query(query)) = (purpose, &mut bound.bound) {
             options.is_cursor = true;
             let width = query.columns.len();
             match binder::add_keys(query) {

@@ -1,8 +1,8 @@
 //! Work on a store that needs no cluster: list, verify, expire.
 
 use super::format::archive::{Archive, PIECES};
-use super::format::chain::{Chain, Link};
-use super::format::manifest::Piece;
+use super::format::chain::{BackupChain, ManifestName};
+use super::format::manifest::DataFile;
 use super::read::{MANIFESTS_AHEAD, missing_manifest, read_piece};
 use super::{Expiry, Verification, Window};
 use crate::error::{Error, Result, SqlState};
@@ -13,11 +13,11 @@ use std::sync::Arc;
 use std::time::{Duration, UNIX_EPOCH};
 
 /// The age in microseconds from which a piece without a manifest cannot belong to a backup that is still being written.
-const ORPHANED: u64 = 2 * 86_400_000_000;
+const ORPHAN_AGE_MICROS: u64 = 2 * 86_400_000_000;
 
 /// The intervals that can be restored, the oldest first.
 pub(crate) async fn list(archive: &Archive) -> Result<Vec<Window>> {
-    let (mut windows, time) = (Vec::new(), |link: Link| UNIX_EPOCH + Duration::from_micros(link.time));
+    let (mut windows, time) = (Vec::new(), |link: ManifestName| UNIX_EPOCH + Duration::from_micros(link.time));
     for (source, chain) in archive.chains().await? {
         windows.extend(chain.runs().into_iter().map(|run| Window {
             source: source.clone(),
@@ -69,7 +69,7 @@ pub(crate) async fn verify(archive: &Arc<Archive>, progress: &(dyn Fn(u64, u64) 
 
 /// Fails unless the manifests on the path to a backup are intact, and their pieces exist. The pieces are not read.
 #[crate::boxed]
-pub(super) async fn audit(archive: &Archive, source: &str, path: Vec<Link>) -> Result<()> {
+pub(super) async fn audit(archive: &Archive, source: &str, path: Vec<ManifestName>) -> Result<()> {
     let stored = archive.list(&format!("{source}/{PIECES}")).await?;
     let reads: Vec<_> = path.into_iter().map(|link| archive.manifest(source, link)).collect();
     let mut manifests = futures::stream::iter(reads).buffered(MANIFESTS_AHEAD);
@@ -111,7 +111,7 @@ pub(crate) async fn expire(archive: &Archive, keep: Duration) -> Result<Expiry> 
 pub(super) async fn expire_source(
     archive: &Archive,
     source: &str,
-    chain: &Chain,
+    chain: &BackupChain,
     keep: Option<Duration>,
     seek_orphans: bool,
 ) -> Result<Expiry> {
@@ -126,12 +126,12 @@ pub(super) async fn expire_source(
     if expired.is_empty() && !seek_orphans {
         return Ok(expiry);
     }
-    let ends = |link: &Link| (link.upto, link.after);
+    let ends = |link: &ManifestName| (link.upto, link.after);
     let gone: BTreeSet<_> = expired.iter().map(ends).collect();
     let kept: BTreeSet<_> = archive.chain(source).await?.links.iter().map(ends).collect();
     for name in archive.list(&format!("{source}/{PIECES}")).await? {
-        let Some((of, begun)) = Piece::origin(&name).filter(|(of, _)| !kept.contains(of)) else { continue };
-        if gone.contains(&of) || now.saturating_sub(begun) > ORPHANED {
+        let Some((of, begun)) = DataFile::origin(&name).filter(|(of, _)| !kept.contains(of)) else { continue };
+        if gone.contains(&of) || now.saturating_sub(begun) > ORPHAN_AGE_MICROS {
             archive.delete(&format!("{source}/{PIECES}/{name}")).await?;
             expiry.pieces += 1;
         }

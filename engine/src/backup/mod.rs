@@ -44,11 +44,11 @@ pub(super) mod statement;
 mod store;
 mod take;
 
-pub(crate) use format::archive::{Access, Archive};
+pub(crate) use format::archive::{Archive, ArchiveAccess};
 pub(crate) use format::chain::successor_of;
 pub use options::{BackupOptions, BackupReport, Expiry, RestoreOptions, RestoreReport, Store, Verification, Window};
-pub(crate) use series::{Series, Taken};
+pub(crate) use series::{BackupResult, SeriesWriter};
 pub(crate) use store::objects::{StoreLocation, shown_url};
 #[doc(hidden)]
 pub use store::relay::RelayClient;
-pub(crate) use store::relay::Relays;
+pub(crate) use store::relay::StoreRelays;

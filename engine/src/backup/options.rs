@@ -1,6 +1,6 @@
 //! The public types of backups, and the statements that they stand for.
 
-use super::format::archive::{Access, Archive};
+use super::format::archive::{Archive, ArchiveAccess};
 use super::inspect;
 use super::store::objects::invalid;
 use crate::error::Result;
@@ -8,7 +8,7 @@ use quorate_exec::backup::records::NamedStore;
 use quorate_net::Runtime;
 use quorate_planner::catalog::parse_qualified;
 use quorate_planner::catalog::stored::quoted;
-use quorate_planner::parser::maintenance::{Credentials, Secret, StoreSpec};
+use quorate_planner::parser::maintenance::{S3Credentials, Secret, StoreSpec};
 use std::path::{Path, PathBuf};
 use std::sync::Arc;
 use std::time::{Duration, SystemTime};
@@ -50,14 +50,15 @@ impl Store {
     /// The access key that signs requests, with the session token of a temporary one.
     #[must_use]
     pub fn credentials(self, key_id: impl Into<String>, secret: impl Into<String>, token: Option<String>) -> Store {
-        let keys = Credentials::Keys { user: key_id.into(), password: Secret(secret.into()), token: token.map(Secret) };
+        let keys =
+            S3Credentials::Keys { user: key_id.into(), password: Secret(secret.into()), token: token.map(Secret) };
         Store(StoreSpec { credentials: Some(keys), ..self.0 })
     }
 
     /// Takes credentials from the machine's metadata service: at this address, or else at EC2's.
     #[must_use]
     pub fn instance_credentials(self, service: Option<String>) -> Store {
-        Store(StoreSpec { credentials: Some(Credentials::Instance(service)), ..self.0 })
+        Store(StoreSpec { credentials: Some(S3Credentials::Instance(service)), ..self.0 })
     }
 
     /// Declares that all nodes see the same directory, so that any of them may continue a job.
@@ -72,7 +73,7 @@ impl Store {
     /// The location is not a store, or cannot be read.
     #[crate::boxed]
     pub async fn list(&self) -> Result<Vec<Window>> {
-        inspect::list(&*self.open(Access::Names).await?).await
+        inspect::list(&*self.open(ArchiveAccess::Names).await?).await
     }
 
     /// Reads all objects and checks their checksums and their chain. `progress` is called with the bytes done and the
@@ -82,7 +83,7 @@ impl Store {
     /// The location is not a store or cannot be read, or the key is wrong. Damage is not an error: see
     /// [`Verification::problems`].
     pub async fn verify(&self, progress: impl Fn(u64, u64) + Sync) -> Result<Verification> {
-        inspect::verify(&self.open(Access::Read).await?, &progress).await
+        inspect::verify(&self.open(ArchiveAccess::Read).await?, &progress).await
     }
 
     /// Deletes everything that is needed neither to restore the last `keep` nor for the newest backup. It needs no key.
@@ -90,10 +91,10 @@ impl Store {
     /// # Errors
     /// The location is not a store, or refuses a request.
     pub async fn expire(&self, keep: Duration) -> Result<Expiry> {
-        inspect::expire(&*self.open(Access::Names).await?, keep).await
+        inspect::expire(&*self.open(ArchiveAccess::Names).await?, keep).await
     }
 
-    async fn open(&self, access: Access) -> Result<Arc<Archive>> {
+    async fn open(&self, access: ArchiveAccess) -> Result<Arc<Archive>> {
         let store = NamedStore { name: String::new(), spec: self.0.clone(), id: None, node: None };
         Archive::open(&store, access, &Runtime::real(), None).await
     }
@@ -105,7 +106,7 @@ impl Store {
         sql += if *shared { " SHARED" } else { "" };
         let secret = |word, secret: &Option<Secret>| clause(word, &secret.clone().map(|secret| secret.0));
         match credentials {
-            Some(Credentials::Keys { user, password, token }) => {
+            Some(S3Credentials::Keys { user, password, token }) => {
                 sql += &format!(
                     " USER {} PASSWORD {}{}",
                     quoted(user),
@@ -113,7 +114,7 @@ impl Store {
                     secret("TOKEN PASSWORD", token)
                 );
             }
-            Some(Credentials::Instance(service)) => {
+            Some(S3Credentials::Instance(service)) => {
                 sql += &format!(" INSTANCE CREDENTIALS {}", service.as_deref().map(quoted).unwrap_or_default());
             }
             None => {}

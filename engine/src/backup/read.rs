@@ -1,15 +1,15 @@
 //! The state that a restore brings back: from a store, or from the history of this cluster.
 
 use super::format::archive::{Archive, interrupted};
-use super::format::chain::{Chain, Link, are_related, database_of, escaped, successor_of, writer_of};
-use super::format::manifest::{Piece, versions};
+use super::format::chain::{BackupChain, ManifestName, are_related, database_of, escaped, successor_of, writer_of};
+use super::format::manifest::{DataFile, versions};
 use crate::error::{Error, Result, SqlState};
-use crate::job::Job;
+use crate::job::OwnedJob;
 use async_trait::async_trait;
 use bytes::Bytes;
 use futures::StreamExt;
-use quorate_exec::backup::image::{Image, counters_span, read_spans, saved_spans};
-use quorate_exec::backup::records::{Moment, Newest};
+use quorate_exec::backup::image::{CatalogImage, counters_span, read_spans, saved_spans};
+use quorate_exec::backup::records::{NewestSeries, PointInTime};
 use quorate_exec::{IndexKey, RowSource, wall_to_pg};
 use quorate_sort::IndirectSort;
 use quorate_storage::Span;
@@ -25,27 +25,27 @@ use tokio_util::task::AbortOnDropHandle;
 pub(super) const MANIFESTS_AHEAD: usize = 8;
 const PIECES_AHEAD: usize = 2;
 /// Maximum number of intervals that an error lists.
-const MOST_LISTED: usize = 5;
+const MAX_LISTED: usize = 5;
 
 /// The state of a cluster at one moment.
-pub(crate) struct State<'a> {
+pub(crate) struct ClusterState<'a> {
     pub id: u64,
     /// In microseconds since 1970, if it is known.
     pub time: Option<u64>,
     /// The greatest ID of the backups that the state comes from.
     pub newest_id: u64,
-    pub image: Image,
+    pub image: CatalogImage,
     pub settings: Vec<(String, String)>,
     /// The series that a cluster restored from this store continues there.
-    pub series: Option<Newest>,
+    pub series: Option<NewestSeries>,
     pub rows: Box<dyn RowSource + 'a>,
 }
 
 /// The ID of a moment in the history of this cluster.
-pub(crate) async fn id_of(client: &Client, moment: Moment) -> Result<TxnId> {
+pub(crate) async fn id_of(client: &Client, moment: PointInTime) -> Result<TxnId> {
     match moment {
-        Moment::Id(id) => Ok(TxnId(id)),
-        Moment::Time(time) => client.oracle().read_id_at(time).await?.ok_or_else(|| {
+        PointInTime::Id(id) => Ok(TxnId(id)),
+        PointInTime::Time(time) => client.oracle().read_id_at(time).await?.ok_or_else(|| {
             Error::new(SqlState::SNAPSHOT_TOO_OLD, "no state of that time is kept")
                 .with_hint("The history reaches as far back as the retention. RESTORE ... FROM reads a backup.")
         }),
@@ -53,15 +53,15 @@ pub(crate) async fn id_of(client: &Client, moment: Moment) -> Result<TxnId> {
 }
 
 /// The state of this cluster at an ID, which the job holds.
-pub(crate) async fn from_history(job: &Job, id: TxnId, time: Option<u64>) -> Result<State<'_>> {
+pub(crate) async fn from_history(job: &OwnedJob, id: TxnId, time: Option<u64>) -> Result<ClusterState<'_>> {
     let mut txn = job.client.begin_as_of(id).await?;
     let rows = read_spans(&mut txn, saved_spans()).await?;
-    let (image, rows) = (Image::new(&rows, Some(id))?, Box::new(History { job, txn, spans: Vec::new() }));
-    Ok(State { id: id.0, time, newest_id: id.0, image, settings: Vec::new(), series: None, rows })
+    let (image, rows) = (CatalogImage::new(&rows, Some(id))?, Box::new(History { job, txn, spans: Vec::new() }));
+    Ok(ClusterState { id: id.0, time, newest_id: id.0, image, settings: Vec::new(), series: None, rows })
 }
 
 struct History<'a> {
-    job: &'a Job,
+    job: &'a OwnedJob,
     txn: Transaction,
     /// The remaining spans, with the next one last.
     spans: Vec<Span>,
@@ -77,7 +77,7 @@ impl RowSource for History<'_> {
         let Some(span) = self.spans.pop() else { return Ok(None) };
         let page = self.txn.scan(Scan::all(span)).await?;
         self.spans.extend(page.resume);
-        self.job.report(|pulse| pulse.rows_written += page.pairs.len() as u64);
+        self.job.report(|heartbeat| heartbeat.rows_written += page.pairs.len() as u64);
         Ok(Some(page.pairs.into_iter().map(|(key, value)| (key, Some(value))).collect()))
     }
 
@@ -91,17 +91,21 @@ impl RowSource for History<'_> {
 }
 
 /// The part of a store that a restore asks for.
-pub(crate) struct Wanted<'a> {
+pub(crate) struct RestoreScope<'a> {
     pub source: Option<&'a str>,
     /// `None` for a whole cluster.
     pub database: Option<&'a str>,
     /// `None` for the newest.
-    pub moment: Option<Moment>,
+    pub moment: Option<PointInTime>,
 }
 
 /// Opens the wanted state in a store.
 #[crate::boxed]
-pub(crate) async fn from_store<'a>(job: &'a Job, archive: Arc<Archive>, wanted: Wanted<'a>) -> Result<State<'a>> {
+pub(crate) async fn from_store<'a>(
+    job: &'a OwnedJob,
+    archive: Arc<Archive>,
+    wanted: RestoreScope<'a>,
+) -> Result<ClusterState<'a>> {
     job.watch(archive.trouble());
     let chains = archive.chains().await?;
     let (source, chain, last) = choose(&archive, &chains, &wanted)?;
@@ -135,20 +139,24 @@ pub(crate) async fn from_store<'a>(job: &'a Job, archive: Arc<Archive>, wanted: 
     drop(manifests);
     later.retain(|_| !planted("restore-counters-stale"));
     let rows: Vec<(Bytes, Bytes)> = catalog.into_iter().chain(later).map(|(key, it)| (key.into(), it.into())).collect();
-    let (image, newest_id) = (Image::new(&rows, None)?, chain.tip().map_or(id, |tip| tip.upto));
+    let (image, newest_id) = (CatalogImage::new(&rows, None)?, chain.tip().map_or(id, |tip| tip.upto));
     let writer = writer_of(source).map(|writer| successor_of(writer, job.runtime.random_u64()));
-    let series =
-        writer.map(|writer| Newest { store_id: archive.id, store: archive.url.clone(), writer, ..Newest::default() });
+    let series = writer.map(|writer| NewestSeries {
+        store_id: archive.id,
+        store: archive.url.clone(),
+        writer,
+        ..NewestSeries::default()
+    });
     let ((reading, indexes, last), is_base, source) = (Default::default(), last.is_base(), source.to_owned());
     let rows = Box::new(Pieces { job, archive, source, id, is_base, pieces, reading, indexes, last, total: 0 });
-    Ok(State { id, time, newest_id, image, settings, series, rows })
+    Ok(ClusterState { id, time, newest_id, image, settings, series, rows })
 }
 
 /// The ID and time of a moment inside a link. A time is rounded down.
-fn resolve(link: Link, marks: &[(u64, u64)], moment: Option<Moment>) -> (u64, Option<u64>) {
+fn resolve(link: ManifestName, marks: &[(u64, u64)], moment: Option<PointInTime>) -> (u64, Option<u64>) {
     match moment {
-        Some(Moment::Id(id)) if id < link.upto => (id, marks.iter().find(|mark| mark.1 >= id).map(|mark| mark.0)),
-        Some(Moment::Time(time)) if time < link.time => {
+        Some(PointInTime::Id(id)) if id < link.upto => (id, marks.iter().find(|mark| mark.1 >= id).map(|mark| mark.0)),
+        Some(PointInTime::Time(time)) if time < link.time => {
             let id = marks.iter().rfind(|mark| mark.0 <= time).map_or(link.after, |mark| mark.1);
             (id.clamp(link.after, link.upto), Some(time))
         }
@@ -157,11 +165,11 @@ fn resolve(link: Link, marks: &[(u64, u64)], moment: Option<Moment>) -> (u64, Op
 }
 
 /// The link of a series that covers a moment; a complete one if there is any, and a base before a layer.
-fn find(chain: &Chain, moment: Option<Moment>) -> Option<Link> {
+fn find(chain: &BackupChain, moment: Option<PointInTime>) -> Option<ManifestName> {
     let Some(moment) = moment else { return chain.tip() };
-    let has = |link: &&Link| match moment {
-        Moment::Id(id) => id == link.upto || !link.is_base() && link.after < id && id < link.upto,
-        Moment::Time(time) => {
+    let has = |link: &&ManifestName| match moment {
+        PointInTime::Id(id) => id == link.upto || !link.is_base() && link.after < id && id < link.upto,
+        PointInTime::Time(time) => {
             time == link.time || time < link.time && chain.before(link).is_some_and(|before| before.time < time)
         }
     };
@@ -169,7 +177,7 @@ fn find(chain: &Chain, moment: Option<Moment>) -> Option<Link> {
 }
 
 /// The series that may have what a restore asks for.
-fn fitting<'c>(chains: &'c [(String, Chain)], wanted: &Wanted<'_>) -> Vec<&'c (String, Chain)> {
+fn fitting<'c>(chains: &'c [(String, BackupChain)], wanted: &RestoreScope<'_>) -> Vec<&'c (String, BackupChain)> {
     let has_cluster = chains.iter().any(|(source, chain)| database_of(source).is_none() && !chain.links.is_empty());
     let fits = |source: &str| match (wanted.source, database_of(source), wanted.database) {
         (Some(named), ..) => named == source,
@@ -180,7 +188,7 @@ fn fitting<'c>(chains: &'c [(String, Chain)], wanted: &Wanted<'_>) -> Vec<&'c (S
     chains.iter().filter(|(source, _)| fits(source)).collect()
 }
 
-fn ambiguous(archive: &Archive, chains: &[(String, Chain)], reason: &str) -> Error {
+fn ambiguous(archive: &Archive, chains: &[(String, BackupChain)], reason: &str) -> Error {
     let tips = chains.iter().filter_map(|(source, chain)| Some((source, chain.tip()?)));
     let ends: Vec<String> = tips.map(|(source, tip)| format!("Source {source} ends at {}.", point(tip))).collect();
     let message = format!("{} has backups from several sources, and {reason}", archive.url);
@@ -191,9 +199,9 @@ fn ambiguous(archive: &Archive, chains: &[(String, Chain)], reason: &str) -> Err
 
 fn choose<'c>(
     archive: &Archive,
-    chains: &'c [(String, Chain)],
-    wanted: &Wanted<'_>,
-) -> Result<(&'c str, &'c Chain, Link)> {
+    chains: &'c [(String, BackupChain)],
+    wanted: &RestoreScope<'_>,
+) -> Result<(&'c str, &'c BackupChain, ManifestName)> {
     let fitting = fitting(chains, wanted);
     let found = fitting.iter().copied();
     let found: Vec<_> =
@@ -202,7 +210,7 @@ fn choose<'c>(
         return Err(not_covered(archive, &fitting, wanted));
     };
     let begun = chain.links.first().map_or(0, |first| first.time);
-    let is_rival = |other: &str, last: &Link| {
+    let is_rival = |other: &str, last: &ManifestName| {
         let overlaps = wanted.moment.is_some() || last.time >= begun;
         writer_of(other) != writer_of(source) && overlaps
             || wanted.database.is_none() && database_of(other) != database_of(source)
@@ -211,7 +219,7 @@ fn choose<'c>(
         return Err(ambiguous(archive, chains, &format!("both {source} and {rival} have that time")));
     }
     // An empty replacement must not hide the backups of the cluster that was lost.
-    let is_hidden = |(other, chain): &&&(String, Chain)| {
+    let is_hidden = |(other, chain): &&&(String, BackupChain)| {
         writer_of(other).zip(writer_of(source)).is_some_and(|(other, own)| !are_related(other, own))
             && chain.links.first().is_some_and(|first| first.time <= link.time)
     };
@@ -229,10 +237,10 @@ pub(super) fn missing_manifest(archive: &Archive, source: &str, id: u64) -> Erro
     archive.damaged(&format!("the manifest {source}/manifests/{id:020}-*"), "is missing")
 }
 
-fn not_covered(archive: &Archive, chains: &[&(String, Chain)], wanted: &Wanted<'_>) -> Error {
+fn not_covered(archive: &Archive, chains: &[&(String, BackupChain)], wanted: &RestoreScope<'_>) -> Error {
     let what = match (wanted.moment.filter(|_| !chains.is_empty()), wanted.source, wanted.database) {
-        (Some(Moment::Id(id)), ..) => format!(" as of ID {id}"),
-        (Some(Moment::Time(time)), ..) => format!(" as of {}", shown_time(time)),
+        (Some(PointInTime::Id(id)), ..) => format!(" as of ID {id}"),
+        (Some(PointInTime::Time(time)), ..) => format!(" as of {}", shown_time(time)),
         (None, Some(source), _) => format!(" from source {source}"),
         (None, None, Some(database)) => format!(" of database \"{database}\""),
         (None, None, None) => String::new(),
@@ -242,10 +250,10 @@ fn not_covered(archive: &Archive, chains: &[&(String, Chain)], wanted: &Wanted<'
 }
 
 /// The newest intervals that can be restored, in words.
-fn intervals(chains: &[&(String, Chain)]) -> String {
+fn intervals(chains: &[&(String, BackupChain)]) -> String {
     let mut runs: Vec<_> = chains.iter().flat_map(|(_, chain)| chain.runs()).collect();
     runs.indirect_sort_by_key(|run| std::cmp::Reverse(run.last.time));
-    let shown = runs.iter().take(MOST_LISTED).map(|run| match run.layers {
+    let shown = runs.iter().take(MAX_LISTED).map(|run| match run.layers {
         0 => point(run.base),
         _ => format!("{} to {}", point(run.base), point(run.last)),
     });
@@ -255,7 +263,7 @@ fn intervals(chains: &[&(String, Chain)]) -> String {
     }
 }
 
-fn point(link: Link) -> String {
+fn point(link: ManifestName) -> String {
     format!("{} (ID {})", shown_time(link.time), link.upto)
 }
 
@@ -266,19 +274,19 @@ fn shown_time(time: u64) -> String {
 type Versions = Vec<(Bytes, u64, Option<Bytes>)>;
 
 /// The versions of a piece.
-pub(super) async fn read_piece(archive: Arc<Archive>, source: String, piece: Piece) -> Result<Versions> {
+pub(super) async fn read_piece(archive: Arc<Archive>, source: String, piece: DataFile) -> Result<Versions> {
     let read = versions(archive.piece(&source, &piece).await?).filter(|read| read.len() as u64 == piece.versions);
     read.ok_or_else(|| archive.damaged(&piece.path(&source), "is damaged: its rows cannot be read"))
 }
 
 /// The rows of a base and its layers up to one ID.
 struct Pieces<'a> {
-    job: &'a Job,
+    job: &'a OwnedJob,
     archive: Arc<Archive>,
     source: String,
     id: u64,
     is_base: bool,
-    pieces: VecDeque<Piece>,
+    pieces: VecDeque<DataFile>,
     reading: VecDeque<AbortOnDropHandle<Result<Versions>>>,
     indexes: BTreeSet<IndexKey>,
     /// The key and ID of the last version returned. Older versions of the key follow it, and are skipped.
@@ -313,7 +321,7 @@ impl RowSource for Pieces<'_> {
                 writes.push((key, value));
             }
         }
-        self.job.report(|pulse| pulse.rows_written += writes.len() as u64);
+        self.job.report(|heartbeat| heartbeat.rows_written += writes.len() as u64);
         Ok(Some(writes))
     }
 

@@ -11,15 +11,15 @@
 //! cluster.
 
 use super::format::archive::Archive;
-use super::format::chain::{Chain, Link, are_related, source_name, successor_of, writer_of};
+use super::format::chain::{BackupChain, ManifestName, are_related, source_name, successor_of, writer_of};
 use super::inspect;
 use super::read::id_of;
-use super::take::{MARK_SPACING, Taking};
+use super::take::{BackupTask, MARK_SPACING};
 use crate::error::{Error, Result, SqlState};
-use crate::job::{Job, Tenure};
+use crate::job::{JobOwnership, OwnedJob};
 use parking_lot::Mutex;
 use quorate_exec::backup::image::saved_spans;
-use quorate_exec::backup::records::{self, BackupWork, Moment, Newest, Stored};
+use quorate_exec::backup::records::{self, BackupWork, NewestSeries, PointInTime, StoredRecord};
 use quorate_exec::catalog::detached::detached_span;
 use quorate_exec::catalog::store::descriptor_key;
 use quorate_exec::cluster::ClusterInfo;
@@ -38,26 +38,26 @@ use std::time::Duration;
 use tokio::sync::Notify;
 
 /// The age of the ID at which a backup ends, so that few writers have to draw a new one.
-const SETTLING: Duration = Duration::from_millis(20);
+const SETTLE_TIME: Duration = Duration::from_millis(20);
 /// How often the frontier is checked before the read itself waits for undecided writers.
-const LOOKS: usize = 10;
+const FRONTIER_POLLS: usize = 10;
 /// An idle cluster writes an empty layer this often, and at least twice per retention, so that the store shows how far
 /// it reaches.
 const IDLE_LAYERS: Duration = Duration::from_secs(60);
 /// Small layers are replaced by one when there are this many, or when they span this many microseconds.
-const MOST_SMALL: usize = 120;
+const MAX_SMALL: usize = 120;
 const SMALL_TIME: u64 = 3_600_000_000;
 /// Layers with fewer bytes than this never trigger a new base.
-const LEAST_WEIGHT: u64 = 64 << 20;
+const MIN_WEIGHT: u64 = 64 << 20;
 /// How often a continuous backup checks that the objects that it builds on still exist.
-const AUDITS: Duration = Duration::from_secs(600);
+const AUDIT_INTERVAL: Duration = Duration::from_secs(600);
 /// Maximum number of remembered marks of unfinished attempts, and of stores whose series are remembered.
-const MOST_MARKS: usize = 32;
-const MOST_SERIES: usize = 64;
+const MAX_MARKS: usize = 32;
+const MAX_SERIES: usize = 64;
 
 /// The result of one backup.
 #[derive(Clone, Copy, Debug)]
-pub(crate) struct Taken {
+pub(crate) struct BackupResult {
     pub is_full: bool,
     pub id: u64,
     /// In microseconds since 1970.
@@ -67,8 +67,8 @@ pub(crate) struct Taken {
 }
 
 /// The writer of one job.
-pub(crate) struct Series<'a> {
-    job: &'a Job,
+pub(crate) struct SeriesWriter<'a> {
+    job: &'a OwnedJob,
     archive: &'a Arc<Archive>,
     work: &'a BackupWork,
     cluster: &'a Weak<dyn ClusterInfo>,
@@ -76,20 +76,20 @@ pub(crate) struct Series<'a> {
     audited: Mutex<Option<Instant>>,
 }
 
-impl<'a> Series<'a> {
+impl<'a> SeriesWriter<'a> {
     pub(crate) fn new(
-        job: &'a Job,
+        job: &'a OwnedJob,
         archive: &'a Arc<Archive>,
         work: &'a BackupWork,
         cluster: &'a Weak<dyn ClusterInfo>,
-    ) -> Series<'a> {
+    ) -> SeriesWriter<'a> {
         job.watch(archive.trouble());
-        Series { job, archive, work, cluster, audited: Mutex::default() }
+        SeriesWriter { job, archive, work, cluster, audited: Mutex::default() }
     }
 
     /// Adds a layer if its history is still available, and else a base.
     #[crate::boxed]
-    pub(crate) async fn back_up(&self, full: bool, even_empty: bool) -> Result<Taken> {
+    pub(crate) async fn back_up(&self, full: bool, even_empty: bool) -> Result<BackupResult> {
         loop {
             if let Some(taken) = self.attempt(full, even_empty).await? {
                 return Ok(taken);
@@ -99,7 +99,7 @@ impl<'a> Series<'a> {
 
     /// Tries one backup; `None` if another job has advanced meanwhile and released the history that this one began at.
     #[crate::boxed]
-    async fn attempt(&self, full: bool, even_empty: bool) -> Result<Option<Taken>> {
+    async fn attempt(&self, full: bool, even_empty: bool) -> Result<Option<BackupResult>> {
         self.archive.confirm().await?;
         let (series, chain) = self.own_series().await?;
         let (upto, time) = self.end().await?;
@@ -131,12 +131,17 @@ impl<'a> Series<'a> {
                 let tenure = self.job.tenure;
                 retry(&self.job.client, |txn| Box::pin(hold_from(txn, tenure, TxnId(tip.upto), false))).await?;
             }
-            return Ok(Some(Taken { is_full: tip.is_base(), id: tip.upto, time: tip.time, rows: 0, bytes: 0 }));
+            return Ok(Some(BackupResult { is_full: tip.is_base(), id: tip.upto, time: tip.time, rows: 0, bytes: 0 }));
         }
         let same_point = tip.filter(|tip| tip.upto == upto).map(|tip| tip.mark);
-        let base = Link { upto, time, mark: same_point.unwrap_or(self.job.runtime.random_u64()), ..Link::default() };
+        let base = ManifestName {
+            upto,
+            time,
+            mark: same_point.unwrap_or(self.job.runtime.random_u64()),
+            ..ManifestName::default()
+        };
         if let Some(tip) = tip.filter(|tip| !full && tip.upto < upto) {
-            let layer = Link { after: tip.upto, parent: tip.mark, time: time.max(tip.time), ..base };
+            let layer = ManifestName { after: tip.upto, parent: tip.mark, time: time.max(tip.time), ..base };
             let retention = self.job.client.participants().retention().unwrap_or(Duration::MAX);
             let is_due = Duration::from_micros(time.saturating_sub(tip.time)) >= IDLE_LAYERS.min(retention / 2);
             let added = self.add(&series, layer, even_empty || is_due).await;
@@ -161,9 +166,15 @@ impl<'a> Series<'a> {
 
     /// The newest backup, unless it can no longer be restored. In that case a base at `upto` replaces it, and must be
     /// newer.
-    async fn audited(&self, series: &Newest, chain: &Chain, tip: Link, upto: u64) -> Result<Option<Link>> {
+    async fn audited(
+        &self,
+        series: &NewestSeries,
+        chain: &BackupChain,
+        tip: ManifestName,
+        upto: u64,
+    ) -> Result<Option<ManifestName>> {
         let now = self.job.runtime.now();
-        if self.audited.lock().is_some_and(|at| now.saturating_duration_since(at) < AUDITS) {
+        if self.audited.lock().is_some_and(|at| now.saturating_duration_since(at) < AUDIT_INTERVAL) {
             return Ok(Some(tip));
         }
         match inspect::audit(self.archive, &source(series), chain.path(tip)).await {
@@ -180,10 +191,11 @@ impl<'a> Series<'a> {
     }
 
     /// The series of this cluster in the store; a new one if a copy of the cluster has written into the old one.
-    async fn own_series(&self) -> Result<(Newest, Chain)> {
+    async fn own_series(&self) -> Result<(NewestSeries, BackupChain)> {
         let mut series = self.series(None).await?;
         let mut chain = self.archive.chain(&source(&series)).await?;
-        let is_foreign = |series: &Newest, tip: Link| !series.marks.contains(&tip.mark) && tip.upto >= series.id;
+        let is_foreign =
+            |series: &NewestSeries, tip: ManifestName| !series.marks.contains(&tip.mark) && tip.upto >= series.id;
         if let Some(tip) = chain.tip().filter(|tip| is_foreign(&series, *tip)) {
             // Another job of this cluster may have written it since the row was read.
             series = self.series(None).await?;
@@ -193,14 +205,14 @@ impl<'a> Series<'a> {
                 let (url, new) = (&self.archive.url, source(&series));
                 self.job
                     .warn(format!("a copy of this cluster writes source {old} in {url}; this one begins source {new}"));
-                chain = Chain::new(Vec::new());
+                chain = BackupChain::new(Vec::new());
             }
         }
         Ok((series, chain))
     }
 
     /// Reads or creates the row of the series. A row whose writer is `given_up` is replaced.
-    async fn series(&self, given_up: Option<u64>) -> Result<Newest> {
+    async fn series(&self, given_up: Option<u64>) -> Result<NewestSeries> {
         let (store_id, store, database) = (self.archive.id, self.work.store.name.clone(), self.work.database);
         let random = self.job.runtime.random_u64();
         let fresh = given_up.map_or(random, |writer| successor_of(writer, random));
@@ -211,21 +223,20 @@ impl<'a> Series<'a> {
                     Some(id) => Some((id, database_name(txn, id).await?)),
                     None => None,
                 };
-                let mut all: Vec<Newest> = records::all(txn).await?;
+                let mut all: Vec<NewestSeries> = records::all(txn).await?;
                 let of_store = || all.iter().filter(|it| it.store_id == store_id && Some(it.writer) != given_up);
                 if let Some(known) = of_store().find(|known| known.database == database) {
-                    return Ok(Newest { store, ..known.clone() });
+                    return Ok(NewestSeries { store, ..known.clone() });
                 }
                 let writer = of_store().next().filter(|_| given_up.is_none()).map_or(fresh, |sibling| sibling.writer);
-                let series = Newest { store_id, store, database, writer, ..Newest::default() };
+                let series = NewestSeries { store_id, store, database, writer, ..NewestSeries::default() };
                 all.indirect_sort_by_key(|known| std::cmp::Reverse(known.time));
-                let is_replaced = |known: &Newest| known.store == series.store && known.store_id != store_id;
-                for (_, old) in
-                    all.iter().enumerate().filter(|(at, known)| *at + 1 >= MOST_SERIES || is_replaced(known))
+                let is_replaced = |known: &NewestSeries| known.store == series.store && known.store_id != store_id;
+                for (_, old) in all.iter().enumerate().filter(|(at, known)| *at + 1 >= MAX_SERIES || is_replaced(known))
                 {
-                    txn.delete(Newest::key(&old.suffix()));
+                    txn.delete(NewestSeries::key(&old.suffix()));
                 }
-                txn.put(Newest::key(&series.suffix()), series.to_bytes());
+                txn.put(NewestSeries::key(&series.suffix()), series.to_bytes());
                 Ok(series)
             })
         })
@@ -236,16 +247,16 @@ impl<'a> Series<'a> {
     async fn end(&self) -> Result<(u64, u64)> {
         let (client, runtime) = (&self.job.client, &self.job.runtime);
         let (upto, time) = match self.work.as_of {
-            Some(moment @ Moment::Time(time)) => (id_of(client, moment).await?, time),
-            Some(Moment::Id(id)) => (TxnId(id), self.time_of(TxnId(id)).await?),
+            Some(moment @ PointInTime::Time(time)) => (id_of(client, moment).await?, time),
+            Some(PointInTime::Id(id)) => (TxnId(id), self.time_of(TxnId(id)).await?),
             None => {
                 let time = runtime.wall();
                 (client.oracle().read_id().await?.read_id, time)
             }
         };
         let spans = [saved_spans(), vec![Span::prefix(&[USER_PREFIX])]].concat();
-        for _ in 0..LOOKS {
-            runtime.sleep(SETTLING).await;
+        for _ in 0..FRONTIER_POLLS {
+            runtime.sleep(SETTLE_TIME).await;
             let frontier = client.frontier(&spans, upto).await?;
             if frontier.reached >= upto {
                 break;
@@ -288,19 +299,19 @@ impl<'a> Series<'a> {
         Ok(before.map_or_else(|| self.job.runtime.wall(), |(time, _)| *time))
     }
 
-    async fn add(&self, series: &Newest, link: Link, even_empty: bool) -> Result<Taken> {
+    async fn add(&self, series: &NewestSeries, link: ManifestName, even_empty: bool) -> Result<BackupResult> {
         let (tenure, suffix) = (self.job.tenure, series.suffix());
         retry(&self.job.client, |txn| Box::pin(announce(txn, tenure, suffix.clone(), link))).await?;
         let written = self.taking(&source(series)).take(link, even_empty).await?;
         let announced = link.mark;
-        let link = written.as_ref().map_or(Link { upto: link.after, mark: link.parent, ..link }, |it| it.link);
+        let link = written.as_ref().map_or(ManifestName { upto: link.after, mark: link.parent, ..link }, |it| it.link);
         retry(&self.job.client, |txn| Box::pin(record(txn, series.clone(), link, announced))).await?;
         let rows = written.iter().flat_map(|manifest| &manifest.pieces).map(|piece| piece.versions).sum();
-        Ok(Taken { is_full: link.is_base(), id: link.upto, time: link.time, rows, bytes: link.bytes })
+        Ok(BackupResult { is_full: link.is_base(), id: link.upto, time: link.time, rows, bytes: link.bytes })
     }
 
-    fn taking<'t>(&'t self, source: &'t str) -> Taking<'t> {
-        Taking { job: self.job, archive: self.archive, source, database: self.work.database, cluster: self.cluster }
+    fn taking<'t>(&'t self, source: &'t str) -> BackupTask<'t> {
+        BackupTask { job: self.job, archive: self.archive, source, database: self.work.database, cluster: self.cluster }
     }
 
     /// Adds a layer after each pause, and maintains the series meanwhile. Failures are shown and retried.
@@ -342,15 +353,15 @@ impl<'a> Series<'a> {
         let Some(held) = hold.filter(|hold| !hold.lost && hold.id.0 <= tip.upto) else { return Ok(()) };
         let path = chain.path(tip);
         let Some((base, layers)) = path.split_first() else { return Ok(()) };
-        let small: Vec<&Link> = layers.iter().filter(|layer| layer.after >= held.id.0).collect();
-        let is_heavy = layers.iter().map(|layer| layer.bytes).sum::<u64>() > base.bytes.max(LEAST_WEIGHT);
+        let small: Vec<&ManifestName> = layers.iter().filter(|layer| layer.after >= held.id.0).collect();
+        let is_heavy = layers.iter().map(|layer| layer.bytes).sum::<u64>() > base.bytes.max(MIN_WEIGHT);
         // Expiry can only remove what a newer base has replaced.
         let is_old =
             self.work.keep.is_some_and(|keep| u128::from(tip.time.saturating_sub(base.time)) > keep.as_micros() / 2);
         let due = match small.first() {
-            _ if is_heavy || is_old => Some(Link { after: 0, parent: 0, ..tip }),
-            Some(first) if small.len() >= MOST_SMALL || tip.time.saturating_sub(first.time) >= SMALL_TIME => {
-                Some(Link { after: first.after, parent: first.parent, ..tip })
+            _ if is_heavy || is_old => Some(ManifestName { after: 0, parent: 0, ..tip }),
+            Some(first) if small.len() >= MAX_SMALL || tip.time.saturating_sub(first.time) >= SMALL_TIME => {
+                Some(ManifestName { after: first.after, parent: first.parent, ..tip })
             }
             _ => None,
         };
@@ -366,7 +377,7 @@ impl<'a> Series<'a> {
     }
 }
 
-fn source(series: &Newest) -> String {
+fn source(series: &NewestSeries) -> String {
     source_name(series.writer, series.database.as_ref())
 }
 
@@ -378,7 +389,7 @@ async fn database_name(txn: &mut Transaction, id: u32) -> Result<String> {
 }
 
 /// Holds the history from an ID on. An existing hold below that ID stays where it is, unless `moved` is set.
-async fn hold_from(txn: &mut Transaction, tenure: Tenure, from: TxnId, moved: bool) -> Result<()> {
+async fn hold_from(txn: &mut Transaction, tenure: JobOwnership, from: TxnId, moved: bool) -> Result<()> {
     tenure.fence(txn).await?;
     let held = holds::get(txn, &tenure.hold()).await?.filter(|hold| !hold.lost && hold.id <= from);
     if held.is_none() || moved {
@@ -388,9 +399,9 @@ async fn hold_from(txn: &mut Transaction, tenure: Tenure, from: TxnId, moved: bo
 }
 
 /// Holds the history that `link` needs, and notes its mark before the store can have it.
-async fn announce(txn: &mut Transaction, tenure: Tenure, suffix: Vec<u8>, link: Link) -> Result<()> {
+async fn announce(txn: &mut Transaction, tenure: JobOwnership, suffix: Vec<u8>, link: ManifestName) -> Result<()> {
     hold_from(txn, tenure, TxnId(if link.is_base() { link.upto } else { link.after }), link.is_base()).await?;
-    let Some(mut series) = records::get::<Newest>(txn, &suffix).await? else {
+    let Some(mut series) = records::get::<NewestSeries>(txn, &suffix).await? else {
         return Err(TxnError::Retry(quorate_txn::RetryReason::ReadConflict).into());
     };
     // The first mark is that of the newest backup. The others are ordered by last use, since concurrent jobs may rely
@@ -401,26 +412,26 @@ async fn announce(txn: &mut Transaction, tenure: Tenure, suffix: Vec<u8>, link: 
             series.marks.insert(series.marks.len().min(1), mark);
         }
     }
-    series.marks.truncate(MOST_MARKS);
-    txn.put(Newest::key(&suffix), series.to_bytes());
+    series.marks.truncate(MAX_MARKS);
+    txn.put(NewestSeries::key(&suffix), series.to_bytes());
     Ok(())
 }
 
 /// Notes that the store reaches up to `link`. Drops the `announced` mark of an empty layer, so that it displaces no
 /// other.
-async fn record(txn: &mut Transaction, series: Newest, link: Link, announced: u64) -> Result<()> {
-    let stored = records::get::<Newest>(txn, &series.suffix()).await?;
+async fn record(txn: &mut Transaction, series: NewestSeries, link: ManifestName, announced: u64) -> Result<()> {
+    let stored = records::get::<NewestSeries>(txn, &series.suffix()).await?;
     let Some(mut known) = stored.filter(|known| known.writer == series.writer && known.id <= link.upto) else {
         return Ok(());
     };
     known.marks.retain(|mark| ![link.mark, announced].contains(mark));
     known.marks.insert(0, link.mark);
-    let newest = Newest { id: link.upto, time: link.time.max(known.time), store: series.store, ..known };
-    txn.put(Newest::key(&newest.suffix()), newest.to_bytes());
+    let newest = NewestSeries { id: link.upto, time: link.time.max(known.time), store: series.store, ..known };
+    txn.put(NewestSeries::key(&newest.suffix()), newest.to_bytes());
     Ok(())
 }
 
-async fn move_hold(txn: &mut Transaction, tenure: Tenure, to: TxnId) -> Result<()> {
+async fn move_hold(txn: &mut Transaction, tenure: JobOwnership, to: TxnId) -> Result<()> {
     tenure.fence(txn).await?;
     if holds::get(txn, &tenure.hold()).await?.is_some_and(|hold| hold.id < to) {
         holds::set(txn, &tenure.hold(), to).await?;

@@ -4,10 +4,10 @@
 //! rows of CREATE TABLE AS, of rewrites and of restores have lower IDs, perhaps those of an earlier layer.
 
 use super::format::archive::Archive;
-use super::format::chain::Link;
+use super::format::chain::ManifestName;
 use super::format::manifest::{Manifest, PieceWriter};
 use crate::error::Result;
-use crate::job::Job;
+use crate::job::OwnedJob;
 use quorate_exec::IndexKey;
 use quorate_exec::backup::image::{SavedKey, counters_span, read_spans, saved_spans};
 use quorate_exec::backup::records::reading;
@@ -17,7 +17,7 @@ use quorate_planner::catalog::{Descriptor, id_within};
 use quorate_sort::IndirectSort;
 use quorate_storage::Span;
 use quorate_storage::mutation::planted;
-use quorate_txn::history::{ChangeScan, Interval};
+use quorate_txn::history::{ChangeInterval, ChangeScan};
 use quorate_txn::{ReadSpan, Scan, TxnId};
 use quorate_types::row::{TableKey, plain_row};
 use std::collections::{BTreeMap, BTreeSet};
@@ -27,7 +27,7 @@ use std::time::Duration;
 /// The precision with which a time is turned into an ID.
 pub(super) const MARK_SPACING: Duration = Duration::from_millis(100);
 /// Maximum number of parents between an object and its database.
-const MOST_ANCESTORS: usize = 8;
+const MAX_ANCESTORS: usize = 8;
 
 /// Decides which rows of the catalog, and which tables, belong in a backup.
 #[derive(Default)]
@@ -59,7 +59,7 @@ impl Contents {
     }
 
     fn has_object(&self, id: u32) -> bool {
-        let ancestors = || std::iter::successors(Some(id), |id| self.parents.get(id).copied()).take(MOST_ANCESTORS);
+        let ancestors = || std::iter::successors(Some(id), |id| self.parents.get(id).copied()).take(MAX_ANCESTORS);
         let is_inside = |database| self.roles.contains(&id) || ancestors().any(|id| id == database);
         self.database.is_none_or(is_inside) && !ancestors().any(|id| self.temporary.contains(&id))
     }
@@ -85,18 +85,18 @@ impl Contents {
 }
 
 /// The destination and the scope of one base or layer.
-pub(super) struct Taking<'a> {
-    pub job: &'a Job,
+pub(super) struct BackupTask<'a> {
+    pub job: &'a OwnedJob,
     pub archive: &'a Arc<Archive>,
     pub source: &'a str,
     pub database: Option<u32>,
     pub cluster: &'a Weak<dyn ClusterInfo>,
 }
 
-impl Taking<'_> {
+impl BackupTask<'_> {
     /// Writes the base or layer of `link`. Returns `None`, and writes nothing, if `even_empty` is false and nothing has changed.
     #[crate::boxed]
-    pub async fn take(&self, link: Link, even_empty: bool) -> Result<Option<Manifest>> {
+    pub async fn take(&self, link: ManifestName, even_empty: bool) -> Result<Option<Manifest>> {
         let mut pieces = PieceWriter::new(self.archive, self.source, &link);
         let mut manifest = match self.read(link, &mut pieces).await {
             Ok(manifest) => manifest,
@@ -116,7 +116,7 @@ impl Taking<'_> {
         Ok(Some(manifest))
     }
 
-    async fn read(&self, link: Link, pieces: &mut PieceWriter) -> Result<Manifest> {
+    async fn read(&self, link: ManifestName, pieces: &mut PieceWriter) -> Result<Manifest> {
         let (client, first) = (&self.job.client, if link.is_base() { link.upto } else { link.after });
         let start = read_spans(&mut client.begin_as_of(TxnId(first)).await?, saved_spans()).await?;
         let mut contents = Contents { database: self.database, ..Contents::default() };
@@ -147,9 +147,9 @@ impl Taking<'_> {
         Ok(manifest)
     }
 
-    async fn catalog_changes(&self, link: Link) -> Result<Vec<(Vec<u8>, u64, Option<Vec<u8>>)>> {
+    async fn catalog_changes(&self, link: ManifestName) -> Result<Vec<(Vec<u8>, u64, Option<Vec<u8>>)>> {
         let (after, upto) = (TxnId(link.after), TxnId(link.upto));
-        let mut scan = ChangeScan::new(Interval { spans: saved_spans(), after, upto, old_values: false });
+        let mut scan = ChangeScan::new(ChangeInterval { spans: saved_spans(), after, upto, old_values: false });
         let mut changes = Vec::new();
         while let Some(page) = scan.next(&self.job.client).await? {
             changes.extend(page.into_iter().map(|it| (it.key.to_vec(), it.id.0, it.value.map(|value| value.to_vec()))));
@@ -172,24 +172,25 @@ impl Taking<'_> {
                 for (key, value) in &page.pairs {
                     pieces.push(key, id, Some(&plain_row(value, &|_| true)?));
                 }
-                self.job.report(|pulse| pulse.rows_read += page.pairs.len() as u64);
+                self.job.report(|heartbeat| heartbeat.rows_read += page.pairs.len() as u64);
                 pieces.make_room().await?;
                 rest = page.resume;
             }
         }
-        self.job.report(|pulse| pulse.stage = None);
+        self.job.report(|heartbeat| heartbeat.stage = None);
         Ok(())
     }
 
     async fn copy_changes(&self, spans: Vec<Span>, after: u64, upto: u64, pieces: &mut PieceWriter) -> Result<()> {
-        let mut scan = ChangeScan::new(Interval { spans, after: TxnId(after), upto: TxnId(upto), old_values: false });
+        let mut scan =
+            ChangeScan::new(ChangeInterval { spans, after: TxnId(after), upto: TxnId(upto), old_values: false });
         while let Some(page) = scan.next(&self.job.client).await? {
             let saved = page.iter().filter(|it| it.value.is_some() || !planted("backup-skips-deletions"));
             for change in saved {
                 let row = change.value.as_deref().map(|row| plain_row(row, &|_| true)).transpose()?;
                 pieces.push(&change.key, change.id.0, row.as_deref());
             }
-            self.job.report(|pulse| pulse.rows_read += page.len() as u64);
+            self.job.report(|heartbeat| heartbeat.rows_read += page.len() as u64);
             pieces.make_room().await?;
         }
         Ok(())

@@ -1,36 +1,36 @@
-//! One call on a line (a session with its prepared statements), and the methods that [`Database`], [`Transaction`] and
+//! One call on a connection (a session with its prepared statements), and the methods that [`Database`], [`Transaction`] and
 //! [`Session`] share.
 //!
 //! [`Database`]: super::Database
 //! [`Transaction`]: super::Transaction
 //! [`Session`]: super::Session
 
+use super::connection::{Connection, ConnectionState};
 use super::from_row::FromRow;
-use super::line::{Inner, Line};
-use super::outcome::Outcome;
+use super::outcome::StatementOutcome;
 use super::params::Params;
-use super::pool::Pool;
+use super::pool::ConnectionPool;
 use super::rows::Rows;
-use super::statement::Source;
+use super::statement::StatementSource;
 use crate::error::{Error, Result, SqlState};
 use crate::session::TransactionStatus;
 use std::pin::pin;
 use std::sync::Arc;
 use tokio::sync::MutexGuard;
 
-/// One use of a line.
-pub(super) struct Call {
-    pub(super) line: Arc<Line>,
-    /// The pool to which the line returns after the call, if it came from one.
-    pub(super) home: Option<Arc<Pool>>,
+/// One use of a connection.
+pub(super) struct ConnectionCall {
+    pub(super) connection: Arc<Connection>,
+    /// The pool to which the connection returns after the call, if it came from one.
+    pub(super) home: Option<Arc<ConnectionPool>>,
     /// Whether it belongs to a transaction, outside of which it must not run.
     pub(super) in_transaction: bool,
 }
 
-impl Call {
-    /// Waits for the line, to run a text on it.
-    pub(super) async fn lock(&self, sql: &str) -> Result<MutexGuard<'_, Inner>> {
-        let inner = self.line.lock().await?;
+impl ConnectionCall {
+    /// Waits for the connection, to run a text on it.
+    pub(super) async fn lock(&self, sql: &str) -> Result<MutexGuard<'_, ConnectionState>> {
+        let inner = self.connection.lock().await?;
         if self.in_transaction && inner.status() == TransactionStatus::Idle && !begins_block(sql) {
             return Err(ended());
         }
@@ -40,22 +40,23 @@ impl Call {
     /// Runs a statement to its end, and returns what `read` makes of its result.
     pub(super) async fn run<T>(
         self,
-        source: Source<'_>,
+        source: StatementSource<'_>,
         params: impl Params,
-        read: fn(&mut Outcome) -> Result<T>,
+        read: fn(&mut StatementOutcome) -> Result<T>,
     ) -> Result<T> {
-        let mut buffers = self.line.buffers(params);
+        let mut buffers = self.connection.buffers(params);
         let mut inner = self.lock(source.sql).await?;
-        let ran = inner.run(&self.line.watch, source, &mut buffers).await.and_then(|()| self.check_pooled(&inner));
+        let ran =
+            inner.run(&self.connection.watch, source, &mut buffers).await.and_then(|()| self.check_pooled(&inner));
         drop(inner);
         let result = ran.and_then(|()| read(&mut buffers.outcome));
-        self.line.keep(buffers);
+        self.connection.keep(buffers);
         self.end();
         result
     }
 
-    /// Refuses statements that change their session on a pooled line, since the next call may get another line.
-    fn check_pooled(&self, inner: &Inner) -> Result<()> {
+    /// Refuses statements that change their session on a pooled connection, since the next call may get another connection.
+    fn check_pooled(&self, inner: &ConnectionState) -> Result<()> {
         if self.home.is_some() && inner.status() != TransactionStatus::Idle {
             return Err(open_block());
         }
@@ -73,7 +74,7 @@ impl Call {
     #[crate::boxed]
     pub(super) async fn batch(self, sql: &str) -> Result<()> {
         let mut inner = self.lock(sql).await?;
-        let outcome = self.line.watch.run(pin!(inner.batch(sql))).await;
+        let outcome = self.connection.watch.run(pin!(inner.batch(sql))).await;
         let open = self.home.is_some() && inner.status() != TransactionStatus::Idle;
         drop(inner);
         self.end();
@@ -81,13 +82,13 @@ impl Call {
     }
 
     /// Starts a statement whose rows come later.
-    pub(super) async fn stream<T: FromRow>(self, source: Source<'_>, params: impl Params) -> Result<Rows<T>> {
-        let mut buffers = self.line.buffers(params);
+    pub(super) async fn stream<T: FromRow>(self, source: StatementSource<'_>, params: impl Params) -> Result<Rows<T>> {
+        let mut buffers = self.connection.buffers(params);
         let mut inner = self.lock(source.sql).await?;
-        let started = inner.start(&self.line.watch, source, &mut buffers.arguments).await;
+        let started = inner.start(&self.connection.watch, source, &mut buffers.arguments).await;
         let context = started.as_ref().ok().and_then(|execution| inner.text_context(execution));
         drop(inner);
-        self.line.keep(buffers);
+        self.connection.keep(buffers);
         match started {
             Ok(execution) => Rows::new(self, execution, context),
             Err(error) => {
@@ -97,10 +98,10 @@ impl Call {
         }
     }
 
-    /// Ends the call, and returns a pooled line to its pool.
+    /// Ends the call, and returns a pooled connection to its pool.
     pub(super) fn end(self) {
         if let Some(pool) = self.home {
-            pool.give_back(self.line);
+            pool.give_back(self.connection);
         }
     }
 }
@@ -130,7 +131,7 @@ macro_rules! statement_methods {
             /// # Errors
             /// The statement failed, or its parameters do not fit.
             pub async fn execute(&self, sql: impl ToStatement, params: impl Params) -> Result<u64> {
-                self.call().await?.run(Source::of(&sql), params, |outcome| Ok(outcome.affected)).await
+                self.call().await?.run(StatementSource::of(&sql), params, |outcome| Ok(outcome.affected)).await
             }
 
             /// Starts a query whose rows are streamed. Dropping them cancels the query.
@@ -138,7 +139,7 @@ macro_rules! statement_methods {
             /// # Errors
             /// The query failed, its parameters do not fit, or its columns are not those of `T`.
             pub async fn query<T: FromRow>(&self, sql: impl ToStatement, params: impl Params) -> Result<Rows<T>> {
-                self.call().await?.stream(Source::of(&sql), params).await
+                self.call().await?.stream(StatementSource::of(&sql), params).await
             }
 
             /// Runs a query and returns all of its rows.
@@ -146,7 +147,7 @@ macro_rules! statement_methods {
             /// # Errors
             /// As for `query`; [`ErrorKind::Decode`](crate::error::ErrorKind::Decode) if a value does not fit.
             pub async fn query_all<T: FromRow>(&self, sql: impl ToStatement, params: impl Params) -> Result<Vec<T>> {
-                self.call().await?.run(Source::of(&sql), params, Outcome::all).await
+                self.call().await?.run(StatementSource::of(&sql), params, StatementOutcome::all).await
             }
 
             /// Runs a query and returns its only row.
@@ -155,7 +156,7 @@ macro_rules! statement_methods {
             /// As for `query_all`; [`ErrorKind::NoRows`](crate::error::ErrorKind::NoRows),
             /// [`ErrorKind::TooManyRows`](crate::error::ErrorKind::TooManyRows).
             pub async fn query_one<T: FromRow>(&self, sql: impl ToStatement, params: impl Params) -> Result<T> {
-                self.call().await?.run(Source::of(&sql), params, Outcome::one).await
+                self.call().await?.run(StatementSource::of(&sql), params, StatementOutcome::one).await
             }
 
             /// Runs a query and returns its only row, if it has one.
@@ -163,7 +164,7 @@ macro_rules! statement_methods {
             /// # Errors
             /// As for `query_all`; [`ErrorKind::TooManyRows`](crate::error::ErrorKind::TooManyRows).
             pub async fn query_opt<T: FromRow>(&self, sql: impl ToStatement, params: impl Params) -> Result<Option<T>> {
-                self.call().await?.run(Source::of(&sql), params, Outcome::optional).await
+                self.call().await?.run(StatementSource::of(&sql), params, StatementOutcome::optional).await
             }
 
             /// Runs a text of several statements, without parameters, as one transaction unless it says otherwise.
@@ -182,8 +183,8 @@ macro_rules! statement_methods {
             /// The statement is invalid.
             pub async fn prepare(&self, sql: &str) -> Result<Statement> {
                 let call = self.call().await?;
-                let numbered = super::named::Numbered::of(sql);
-                let prepared = call.line.lock().await?.prepare(&numbered.sql).await;
+                let numbered = super::named::NumberedSql::of(sql);
+                let prepared = call.connection.lock().await?.prepare(&numbered.sql).await;
                 call.end();
                 prepared.map(|prepared| Statement::new(sql, prepared))
             }

@@ -13,7 +13,7 @@ const WAIT: &str = "SELECT quorate.wait_for_changes($1)";
 const LOOK: &str = "SELECT quorate.wait_for_changes($1, '0')";
 const ADVANCE: &str = "SELECT quorate.advance_cursor($1, $2)";
 /// How often a cursor advances over commits that hold nothing for its reader, so that quiet tables keep no history.
-const FOLLOW: Duration = Duration::from_secs(10);
+const ADVANCE_INTERVAL: Duration = Duration::from_secs(10);
 
 /// The position at which a feed begins. A `&str` converts to a name, a `u64` to an ID.
 #[derive(Clone, Debug, PartialEq, Eq)]
@@ -219,7 +219,7 @@ impl Changes {
         if let Some(commit) = self.read().await? {
             return Ok(Some(commit));
         }
-        let is_due = self.db.pool.runtime.now() - self.advanced >= FOLLOW;
+        let is_due = self.db.pool.runtime.now() - self.advanced >= ADVANCE_INTERVAL;
         if is_due
             && self.name.is_some()
             && !self.is_pending

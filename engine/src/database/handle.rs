@@ -1,15 +1,15 @@
 //! [`Database`]: the entry point of the embedded API.
 
 use super::builder::Builder;
-use super::call::{Call, statement_methods};
+use super::call::{ConnectionCall, statement_methods};
 use super::from_row::FromRow;
-use super::outcome::Outcome;
+use super::outcome::StatementOutcome;
 use super::params::Params;
-use super::pool::Pool;
+use super::pool::ConnectionPool;
 use super::retry::TxOptions;
 use super::rows::Rows;
 use super::session::Session;
-use super::statement::{Source, Statement, ToStatement};
+use super::statement::{Statement, StatementSource, ToStatement};
 use super::transaction::Transaction;
 use crate::error::Result;
 use crate::node::Node;
@@ -33,7 +33,7 @@ use std::sync::Arc;
 /// ```
 #[derive(Clone)]
 pub struct Database {
-    pub(super) pool: Arc<Pool>,
+    pub(super) pool: Arc<ConnectionPool>,
 }
 
 impl Database {
@@ -60,7 +60,7 @@ impl Database {
 
     /// A handle that owns its node (`owned`) or borrows it.
     pub(super) fn on(node: &Node, owned: bool, user: String, database: String) -> Database {
-        Database { pool: Arc::new(Pool::new(node, owned, user, database)) }
+        Database { pool: Arc::new(ConnectionPool::new(node, owned, user, database)) }
     }
 
     /// A handle on this database with the rights of another role, which must exist and have LOGIN. Nothing that runs on
@@ -135,8 +135,8 @@ impl Database {
         self.pool.close().await
     }
 
-    pub(super) async fn call(&self) -> Result<Call> {
-        Ok(Call { line: self.pool.take().await?, home: Some(self.pool.clone()), in_transaction: false })
+    pub(super) async fn call(&self) -> Result<ConnectionCall> {
+        Ok(ConnectionCall { connection: self.pool.take().await?, home: Some(self.pool.clone()), in_transaction: false })
     }
 }
 

@@ -1,24 +1,24 @@
 //! The embedded API: SQL in the caller's process and tokio runtime, without a socket.
 //!
 //! ```text
-//!  Database ──► pool of lines ──► Line ──► session::Session         one call = one statement in its own transaction
+//!  Database ──► ConnectionPool ──► Connection ──► session::Session    one call = one statement in its own transaction
 //!     │ begin, transaction            ▲
-//!     ├──► Transaction ───────────────┤      a line of its own until commit
-//!     ├──► Session ───────────────────┘      a line of its own, for SET and temporary state
-//!     └──► Rows ──────────────────────┘      keeps its line until the last row, or cancels the query when dropped
+//!     ├──► Transaction ───────────────┤      a connection of its own until commit
+//!     ├──► Session ───────────────────┘      a connection of its own, for SET and temporary state
+//!     └──► Rows ──────────────────────┘      keeps its connection until the last row, or cancels the query when dropped
 //!
 //!  parameters   Params (tuples, arrays, slices, ()) ─► Value ─► fitted to the types that the statement wants
 //!  rows         Row, tuples, scalars, #[derive(FromRow)]    columns are looked up once per result
 //! ```
 //!
-//! A line is a session with the statements that it has prepared, by text. Lines are pooled; a call takes one, and
-//! returns it when it is outside of a transaction. Point statements run on the caller's task from end to end. The line keeps
+//! A connection is a session with the statements that it has prepared, by text. Connections are pooled; a call takes one, and
+//! returns it when it is outside of a transaction. Point statements run on the caller's task from end to end. The connection keeps
 //! the lists for parameters and rows, and a future is boxed only for a step that must wait.
 //!
 //! | files | job |
 //! |---|---|
 //! | `builder`, `node`, `handle`, `session`, `transaction`, `statement` | the handles, and how they are opened |
-//! | `pool`, `line`, `call` | the sessions behind them, and one call on a session |
+//! | `pool`, `connection`, `call` | the sessions behind them, and one call on a session |
 //! | `retry`, `nested` | transaction closures: running them again; calls that would wait for their own closure |
 //! | `into_value`, `params`, `named` | Rust values as parameters |
 //! | `outcome`, `rows`, `row`, `from_row`, `from_value` | results as Rust values |
@@ -27,7 +27,7 @@
 //! | `convert` | types of other crates, both ways |
 //! | `blocking` | all of it without `async` |
 //!
-//! **Cancelling.** Dropping the future of a call cancels the statement: a pooled line is thrown away, which rolls back; a
+//! **Cancelling.** Dropping the future of a call cancels the statement: a pooled connection is thrown away, which rolls back; a
 //! [`Transaction`] can only be rolled back after it.
 //!
 //! **Retries.** [`Database::transaction`] runs its closure again after SQLSTATE 40001, 40P01 and the like; single
@@ -36,7 +36,7 @@
 //! unless [`TxOptions::idempotent`] allows it.
 //!
 //! Invariant: nothing global; two databases in one process know nothing of each other.
-//! Invariant: a line in the pool is outside of a transaction, with its settings as they were at its start.
+//! Invariant: a connection in the pool is outside of a transaction, with its settings as they were at its start.
 //! Invariant: nothing of an earlier attempt of a transaction closure is left when the next begins.
 
 mod backup;
@@ -45,12 +45,12 @@ pub mod blocking;
 mod builder;
 mod call;
 mod changes;
+mod connection;
 mod convert;
 mod from_row;
 mod from_value;
 mod handle;
 mod into_value;
-mod line;
 mod named;
 mod nested;
 mod node;

@@ -9,7 +9,7 @@ use super::into_value::IntoValue;
 use super::params::Params;
 use crate::error::{Error, ErrorKind, Result};
 use crate::sql::types::Value;
-use quorate_planner::parser::{Lexeme, LexemeKind, Lexer, Rare, parse};
+use quorate_planner::parser::{Lexeme, LexemeKind, Lexer, RareToken, parse};
 use std::borrow::Cow;
 
 /// Parameters by name, for a statement that calls them `:name`. A variable alone is short for `name: name`.
@@ -59,7 +59,7 @@ impl Params for NamedParams {
 
 /// A text with numbers in place of its names.
 #[derive(Debug, Default)]
-pub(super) struct Numbered {
+pub(super) struct NumberedSql {
     pub(super) sql: String,
     /// The names of `$1`, `$2`, ...
     names: Vec<String>,
@@ -67,14 +67,14 @@ pub(super) struct Numbered {
     had_numbers: bool,
 }
 
-impl Numbered {
+impl NumberedSql {
     /// Numbers the names in the order of their first use. A text that cannot be tokenized is left to the parser.
-    pub(super) fn of(sql: &str) -> Numbered {
+    pub(super) fn of(sql: &str) -> NumberedSql {
         let mut tokens: Vec<Lexeme> = Lexer::new(sql).collect();
-        if tokens.last().is_some_and(|last| matches!(last.token, LexemeKind::Other(Rare::Unterminated(_)))) {
+        if tokens.last().is_some_and(|last| matches!(last.token, LexemeKind::Other(RareToken::Unterminated(_)))) {
             tokens.clear();
         }
-        let (mut numbered, mut copied) = (Numbered::default(), 0);
+        let (mut numbered, mut copied) = (NumberedSql::default(), 0);
         // For each open bracket, whether it is a subscript. A colon directly inside one belongs to a slice.
         let mut subscripts = Vec::new();
         let mut after_array = false;
@@ -90,7 +90,10 @@ impl Numbered {
                     numbered.push_parameter(&sql[name.start..name.end]);
                     copied = name.end;
                 }
-                _ => numbered.had_numbers |= text.starts_with('$') && token.token != LexemeKind::Other(Rare::Dollars),
+                _ => {
+                    numbered.had_numbers |=
+                        text.starts_with('$') && token.token != LexemeKind::Other(RareToken::Dollars)
+                }
             }
             after_array = text.eq_ignore_ascii_case("array") || matches!(text, "[" | ",");
         }
@@ -153,7 +156,7 @@ mod tests {
             ),
             (":a, 'open", ":a, 'open"),
         ] {
-            assert_eq!(Numbered::of(text).sql, numbered);
+            assert_eq!(NumberedSql::of(text).sql, numbered);
         }
     }
 }

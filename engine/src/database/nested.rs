@@ -6,14 +6,14 @@
 //!       db.execute("UPDATE t ...")      another transaction: waits for the row, so the closure never returns
 //! ```
 //! The deadlock detector sees only one of the two waits; the other is in the program. So the task remembers which
-//! closures it is inside, and a slow call on another line inspects the locks. A timer only starts that check; the locks
+//! closures it is inside, and a slow call on another connection inspects the locks. A timer only starts that check; the locks
 //! decide.
 
 use crate::error::{Error, Result, SqlState};
 use crate::session::{CancelHandle, Gateway};
 use futures::future::{Either, select};
 use quorate_txn::Attempt;
-use quorate_txn::inspect::Locked;
+use quorate_txn::inspect::LockEntry;
 use smallvec::SmallVec;
 use std::collections::BTreeSet;
 use std::pin::Pin;
@@ -38,19 +38,19 @@ tokio::task_local! {
     static ENCLOSING: Sessions;
 }
 
-/// Watches the calls of one line.
-pub(super) struct Watch {
+/// Watches the calls of one connection.
+pub(super) struct NestedCallDetector {
     id: SessionId,
     gateway: Arc<Gateway>,
     cancel: CancelHandle,
 }
 
-impl Watch {
-    pub(super) fn new(gateway: Arc<Gateway>, process_id: i32, cancel: CancelHandle) -> Watch {
-        Watch { id: SessionId { incarnation: gateway.client.incarnation(), process_id }, gateway, cancel }
+impl NestedCallDetector {
+    pub(super) fn new(gateway: Arc<Gateway>, process_id: i32, cancel: CancelHandle) -> NestedCallDetector {
+        NestedCallDetector { id: SessionId { incarnation: gateway.client.incarnation(), process_id }, gateway, cancel }
     }
 
-    /// Runs the closure of this line's transaction, both the call and the future that it returns.
+    /// Runs the closure of this connection's transaction, both the call and the future that it returns.
     pub(super) fn enclose<F: Future>(&self, closure: impl FnOnce() -> F) -> TaskLocalFuture<Sessions, F> {
         let mut sessions = ENCLOSING.try_with(Sessions::clone).unwrap_or_default();
         sessions.push(self.id);
@@ -58,7 +58,7 @@ impl Watch {
         ENCLOSING.scope(sessions, future)
     }
 
-    /// Runs a call of this line; cancels it if it waits for a transaction that encloses it.
+    /// Runs a call of this connection; cancels it if it waits for a transaction that encloses it.
     pub(super) async fn run<T>(&self, call: Pin<&mut impl Future<Output = Result<T>>>) -> Result<T> {
         let others = |sessions: &Sessions| sessions.iter().copied().filter(|id| *id != self.id).collect();
         let enclosing: Sessions = ENCLOSING.try_with(others).unwrap_or_default();
@@ -84,7 +84,7 @@ impl Watch {
         }
     }
 
-    /// Whether this line waits for one of the sessions, directly or through other transactions.
+    /// Whether this connection waits for one of the sessions, directly or through other transactions.
     async fn waits_for(&self, sessions: &[SessionId]) -> bool {
         let nodes = self.gateway.client.inspect().await;
         let attempts = |wanted: &[SessionId]| -> Vec<Attempt> {
@@ -95,7 +95,7 @@ impl Watch {
             .map(|work| work.attempt)
             .collect()
         };
-        let locks: Vec<&Locked> = nodes.iter().flat_map(|(_, node)| &node.locks).collect();
+        let locks: Vec<&LockEntry> = nodes.iter().flat_map(|(_, node)| &node.locks).collect();
         let (mut next, mut reached) = (attempts(&[self.id]), BTreeSet::new());
         while let Some(attempt) = next.pop() {
             next.extend(blockers(&locks, attempt).filter(|blocker| reached.insert(*blocker)));
@@ -105,7 +105,7 @@ impl Watch {
 }
 
 /// The attempts that block `waiter`. The list has the holders of each key, then its queue in order.
-fn blockers(locks: &[&Locked], waiter: Attempt) -> impl Iterator<Item = Attempt> {
+fn blockers(locks: &[&LockEntry], waiter: Attempt) -> impl Iterator<Item = Attempt> {
     let waits = locks.iter().enumerate().filter(move |(_, lock)| lock.attempt == waiter && !lock.granted);
     waits.flat_map(|(at, wait)| {
         let before = locks[..at].iter().rev().take_while(move |lock| lock.key == wait.key);

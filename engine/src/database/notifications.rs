@@ -4,7 +4,7 @@ use super::{Database, Session};
 use crate::error::Result;
 use crate::session::Notification;
 use futures::Stream;
-use quorate_exec::notify::Inbox;
+use quorate_exec::notify::NotificationInbox;
 use quorate_types::identifier::quote_ident;
 use std::sync::Arc;
 use std::time::Duration;
@@ -17,7 +17,7 @@ pub struct Notifications {
     db: Database,
     runtime: quorate_net::Runtime,
     session: Session,
-    inbox: Arc<Inbox>,
+    inbox: Arc<NotificationInbox>,
 }
 
 impl Database {

@@ -13,7 +13,7 @@ use std::sync::Arc;
 
 /// Everything that a statement returned.
 #[derive(Default)]
-pub(super) struct Outcome {
+pub(super) struct StatementOutcome {
     pub(super) columns: Option<Arc<[ColumnDesc]>>,
     pub(super) context: TextContext,
     /// The number of rows that it changed.
@@ -25,7 +25,7 @@ pub(super) struct Outcome {
     pub(super) undecoded: Option<UndecodedRows>,
 }
 
-impl Outcome {
+impl StatementOutcome {
     /// Adds a batch, before the next is fetched or with `is_last`.
     pub(super) fn push(&mut self, mut rows: Vec<Row>, is_last: bool) {
         let width = self.width();

@@ -6,7 +6,7 @@ use crate::sql::types::{Array, CastKind, Type, TypeContext, Value, can_cast, cas
 use std::borrow::Cow;
 use std::sync::Arc;
 
-/// A line keeps room for so many parameters between calls.
+/// A connection keeps room for so many parameters between calls.
 const KEPT_VALUES: usize = 64;
 
 /// The parameters of a statement: `()`, tuples of up to 16, arrays, slices, vectors, and [`params!`](crate::params) for names.

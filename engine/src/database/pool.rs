@@ -1,6 +1,6 @@
-//! The pool of a database's lines, and the parts from which new ones are made.
+//! The pool of a database's connections, and the parts from which new ones are made.
 
-use super::line::Line;
+use super::connection::Connection;
 use crate::error::{Error, ErrorKind, Result};
 use crate::node::Node;
 use crate::session::{Gateway, Session, StartupParams};
@@ -8,11 +8,11 @@ use parking_lot::Mutex;
 use quorate_net::runtime::Runtime;
 use std::sync::{Arc, Weak};
 
-/// Maximum number of idle lines that are kept.
+/// Maximum number of idle connections that are kept.
 const KEEP_LINES: usize = 64;
 
 /// The state that all clones of a [`super::Database`] share.
-pub(super) struct Pool {
+pub(super) struct ConnectionPool {
     pub(super) runtime: Runtime,
     user: String,
     database: String,
@@ -28,25 +28,25 @@ struct State {
     node: Option<Node>,
     /// The node, also if it does not belong to this database.
     host: Option<Node>,
-    idle: Vec<Arc<Line>>,
+    idle: Vec<Arc<Connection>>,
     /// The pools of this database for other roles; they close with this one.
-    of_roles: Vec<Weak<Pool>>,
+    of_roles: Vec<Weak<ConnectionPool>>,
 }
 
-impl Pool {
+impl ConnectionPool {
     /// `owned`: the node stops with the database.
-    pub(super) fn new(node: &Node, owned: bool, user: String, database: String) -> Pool {
+    pub(super) fn new(node: &Node, owned: bool, user: String, database: String) -> ConnectionPool {
         let gateway = node.gateway();
         let runtime = gateway.runtime.clone();
         let (host, node) = (Some(node.clone()), owned.then(|| node.clone()));
         let state = Mutex::new(State { gateway: Some(gateway), node, host, ..State::default() });
-        Pool { runtime, user, database, state }
+        ConnectionPool { runtime, user, database, state }
     }
 
     /// A pool for another role on the same node, which it does not own.
-    pub(super) fn of_role(&self, user: String) -> Arc<Pool> {
+    pub(super) fn of_role(&self, user: String) -> Arc<ConnectionPool> {
         let mut state = self.state.lock();
-        let pool = Arc::new(Pool {
+        let pool = Arc::new(ConnectionPool {
             runtime: self.runtime.clone(),
             user,
             database: self.database.clone(),
@@ -57,17 +57,17 @@ impl Pool {
         pool
     }
 
-    /// A clean line, used before or new.
-    pub(super) async fn take(&self) -> Result<Arc<Line>> {
+    /// A clean connection, used before or new.
+    pub(super) async fn take(&self) -> Result<Arc<Connection>> {
         let idle = self.state.lock().idle.pop();
         match idle {
-            Some(line) => Ok(line),
+            Some(connection) => Ok(connection),
             None => self.connect().await,
         }
     }
 
     #[crate::boxed]
-    async fn connect(&self) -> Result<Arc<Line>> {
+    async fn connect(&self) -> Result<Arc<Connection>> {
         let gateway = self.gateway()?;
         let params = StartupParams {
             user: self.user.clone(),
@@ -77,7 +77,7 @@ impl Pool {
         };
         let mut session = Session::new(gateway.clone(), params);
         session.start().await?;
-        Ok(Arc::new(Line::new(session, gateway)))
+        Ok(Arc::new(Connection::new(session, gateway)))
     }
 
     /// The gateway from which this database's sessions are made.
@@ -85,18 +85,18 @@ impl Pool {
         self.state.lock().gateway.clone().ok_or_else(closed)
     }
 
-    /// Takes a line back if it is clean; otherwise drops it, which rolls back its transaction.
-    pub(super) fn give_back(&self, mut line: Arc<Line>) {
-        if !Arc::get_mut(&mut line).is_some_and(Line::recycle) {
+    /// Takes a connection back if it is clean; otherwise drops it, which rolls back its transaction.
+    pub(super) fn give_back(&self, mut connection: Arc<Connection>) {
+        if !Arc::get_mut(&mut connection).is_some_and(Connection::recycle) {
             return;
         }
         let mut state = self.state.lock();
         if state.gateway.is_some() && state.idle.len() < KEEP_LINES {
-            state.idle.push(line);
+            state.idle.push(connection);
         }
     }
 
-    /// Drops all lines, and stops the node if the database owns it. A second call does nothing.
+    /// Drops all connections, and stops the node if the database owns it. A second call does nothing.
     #[crate::boxed]
     pub(super) async fn close(&self) -> Result<()> {
         let (node, gateway, idle, of_roles) = {

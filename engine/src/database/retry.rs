@@ -14,7 +14,7 @@
 //! never are, and its error is returned to the caller only after those reads are confirmed. The exception is a call
 //! that the closure dropped halfway, after which its session answers nothing.
 //!
-//! If a commit's outcome is unknown, the deciding ranges are asked by its token until they answer, for [`RESOLVING`] at
+//! If a commit's outcome is unknown, the deciding ranges are asked by its token until they answer, for [`RESOLVE_TIMEOUT`] at
 //! most. A committed attempt is done; an aborted one is run again.
 
 use super::handle::Database;
@@ -26,10 +26,10 @@ use quorate_txn::{CommitToken, Error as TxnError, TxnStatus};
 use std::sync::Arc;
 use std::time::Duration;
 
-const BACKOFF: Backoff = Backoff::new(Duration::from_millis(1), LONGEST_PAUSE);
-const LONGEST_PAUSE: Duration = Duration::from_millis(100);
+const BACKOFF: Backoff = Backoff::new(Duration::from_millis(1), MAX_PAUSE);
+const MAX_PAUSE: Duration = Duration::from_millis(100);
 /// How long the unknown outcome of a commit is looked up.
-const RESOLVING: Duration = Duration::from_secs(20);
+const RESOLVE_TIMEOUT: Duration = Duration::from_secs(20);
 /// The number of retries that is worth a warning.
 const MANY_ATTEMPTS: u32 = 5;
 
@@ -264,7 +264,7 @@ impl Database {
         let Some(Ok(token)) = unknown.txn_token().map(str::parse::<CommitToken>) else { return Err(unknown) };
         // A database that was closed meanwhile cannot be asked.
         let (Ok(gateway), runtime) = (self.pool.gateway(), &self.pool.runtime) else { return Err(unknown) };
-        let until = runtime.now() + RESOLVING;
+        let until = runtime.now() + RESOLVE_TIMEOUT;
         loop {
             match gateway.client.status(&token).await {
                 Ok(TxnStatus::Committed(_)) => return Ok(()),
@@ -272,7 +272,7 @@ impl Database {
                     let message = "the transaction was aborted while its commit was under way";
                     return Err(Error::new(SqlState::SERIALIZATION_FAILURE, message).with_source(unknown));
                 }
-                Err(TxnError::Ambiguous) if runtime.now() < until => runtime.sleep(LONGEST_PAUSE).await,
+                Err(TxnError::Ambiguous) if runtime.now() < until => runtime.sleep(MAX_PAUSE).await,
                 Ok(TxnStatus::Expired) | Err(_) => return Err(unknown),
             }
         }

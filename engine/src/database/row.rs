@@ -4,11 +4,11 @@ use super::from_value::{FromValue, describe};
 use crate::error::{Error, ErrorKind, Result};
 use crate::session::ColumnDesc;
 use crate::sql::types::{TypeContext, Value};
-use quorate_exec::{Cell, RowReader};
+use quorate_exec::{RowReader, UndecodedCell};
 use std::sync::Arc;
 
 /// Maximum characters of a value that an error shows.
-const SHOWN: usize = 100;
+const MAX_SHOWN_CHARS: usize = 100;
 
 /// One row: values, and the columns that they belong to.
 #[derive(Clone, Debug)]
@@ -145,8 +145,8 @@ impl<'a> Fields<'a> {
             Source::Stored(reader) => {
                 let at = find(&index, columns, columns.len())?;
                 let read = match reader.cell(at)? {
-                    Cell::Text(text) => T::from_text(text, &columns[at].ty, context),
-                    Cell::Value(value) => T::from_column(value, &columns[at].ty, context),
+                    UndecodedCell::Text(text) => T::from_text(text, &columns[at].ty, context),
+                    UndecodedCell::Value(value) => T::from_column(value, &columns[at].ty, context),
                 };
                 match read {
                     Some(read) => Ok(read),
@@ -185,7 +185,7 @@ fn misfit(value: &Value, column: &ColumnDesc, context: Option<&TypeContext>, wan
     let message = format!("column \"{}\" is {shown}, which is no {wanted}", column.name);
     let error = Error::of_kind(ErrorKind::Decode, message).with_column(&*column.name);
     match String::from_column(value.clone(), &column.ty, context) {
-        Some(text) => error.with_detail(format!("The value is \"{text:.SHOWN$}\".")),
+        Some(text) => error.with_detail(format!("The value is \"{text:.MAX_SHOWN_CHARS$}\".")),
         None => error.with_hint(format!("Read it as Option<{wanted}>.")),
     }
 }

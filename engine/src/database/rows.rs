@@ -1,6 +1,6 @@
 //! Rows that are streamed.
 
-use super::call::Call;
+use super::call::ConnectionCall;
 use super::from_row::{ColumnMap, FromRow};
 use super::row::{Fields, Row, TextContext};
 use crate::error::Result;
@@ -37,12 +37,12 @@ pub struct Rows<T = Row> {
 
 /// The part of the result that is not fetched yet.
 struct Rest {
-    call: Call,
+    call: ConnectionCall,
     execution: Execution,
 }
 
 impl<T: FromRow> Rows<T> {
-    pub(super) fn new(call: Call, execution: Execution, context: TextContext) -> Result<Rows<T>> {
+    pub(super) fn new(call: ConnectionCall, execution: Execution, context: TextContext) -> Result<Rows<T>> {
         let columns: Arc<[ColumnDesc]> = execution.columns().cloned().unwrap_or_else(|| Arc::from([]));
         let mut rows = Rows {
             columns,
@@ -74,8 +74,8 @@ impl<T: FromRow> Rows<T> {
     /// Fetches a batch; `false` if the result had already ended.
     async fn fetch(&mut self) -> Result<bool> {
         let Some(rest) = &mut self.rest else { return Ok(false) };
-        let mut inner = rest.call.line.lock().await?;
-        let fetched = rest.call.line.watch.run(pin!(inner.fetch(&mut rest.execution, 0))).await;
+        let mut inner = rest.call.connection.lock().await?;
+        let fetched = rest.call.connection.watch.run(pin!(inner.fetch(&mut rest.execution, 0))).await;
         drop(inner);
         let ended = !matches!(&fetched, Ok(fetch) if !fetch.done);
         if ended && let Some(rest) = self.rest.take() {
@@ -105,7 +105,7 @@ impl<T> Drop for Rows<T> {
         if let Some(Rest { call, execution }) = self.rest.take() {
             match call.home {
                 Some(_) => drop(execution),
-                None => call.line.abandon(execution),
+                None => call.connection.abandon(execution),
             }
         }
     }

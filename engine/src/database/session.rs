@@ -1,12 +1,12 @@
 //! [`Session`]: a dedicated session, outside of the pool.
 
-use super::call::{Call, statement_methods};
+use super::call::{ConnectionCall, statement_methods};
+use super::connection::Connection;
 use super::from_row::FromRow;
-use super::line::Line;
-use super::outcome::Outcome;
+use super::outcome::StatementOutcome;
 use super::params::Params;
 use super::rows::Rows;
-use super::statement::{Source, Statement, ToStatement};
+use super::statement::{Statement, StatementSource, ToStatement};
 use crate::error::Result;
 use crate::session::{CancelHandle, Notice, TransactionStatus};
 use std::sync::Arc;
@@ -14,18 +14,18 @@ use std::sync::Arc;
 /// A session: its calls share settings, prepared statements and the transaction block, and take turns. Dropping it rolls
 /// back what is open.
 pub struct Session {
-    line: Arc<Line>,
+    connection: Arc<Connection>,
 }
 
 impl Session {
-    pub(super) fn new(line: Arc<Line>) -> Session {
-        Session { line }
+    pub(super) fn new(connection: Arc<Connection>) -> Session {
+        Session { connection }
     }
 
     /// A handle that cancels the session's running statement from another task.
     #[must_use]
     pub fn cancel_handle(&self) -> CancelHandle {
-        self.line.cancel_handle()
+        self.connection.cancel_handle()
     }
 
     /// The notices raised since the last call of this method, including those of `batch`.
@@ -33,7 +33,7 @@ impl Session {
     /// # Errors
     /// A call was cancelled halfway.
     pub async fn notices(&self) -> Result<Vec<Notice>> {
-        Ok(self.line.lock().await?.notices())
+        Ok(self.connection.lock().await?.notices())
     }
 
     /// The state of the session's transaction.
@@ -41,15 +41,15 @@ impl Session {
     /// # Errors
     /// A call was cancelled halfway.
     pub async fn transaction_status(&self) -> Result<TransactionStatus> {
-        Ok(self.line.lock().await?.status())
+        Ok(self.connection.lock().await?.status())
     }
 
-    pub(super) async fn inbox(&self) -> Result<Arc<quorate_exec::notify::Inbox>> {
-        Ok(self.line.lock().await?.inbox())
+    pub(super) async fn inbox(&self) -> Result<Arc<quorate_exec::notify::NotificationInbox>> {
+        Ok(self.connection.lock().await?.inbox())
     }
 
-    async fn call(&self) -> Result<Call> {
-        Ok(Call { line: self.line.clone(), home: None, in_transaction: false })
+    async fn call(&self) -> Result<ConnectionCall> {
+        Ok(ConnectionCall { connection: self.connection.clone(), home: None, in_transaction: false })
     }
 }
 

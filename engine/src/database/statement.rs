@@ -50,18 +50,18 @@ pub trait ToStatement: Send + Sync {
 
 /// A [`ToStatement`] without its Rust type.
 #[derive(Clone, Copy)]
-pub(super) struct Source<'a> {
+pub(super) struct StatementSource<'a> {
     pub(super) sql: &'a str,
     pub(super) statement: Option<&'a Statement>,
 }
 
-impl<'a> Source<'a> {
-    pub(super) fn of(given: &'a impl ToStatement) -> Source<'a> {
-        Source { sql: given.sql(), statement: given.as_prepared() }
+impl<'a> StatementSource<'a> {
+    pub(super) fn of(given: &'a impl ToStatement) -> StatementSource<'a> {
+        StatementSource { sql: given.sql(), statement: given.as_prepared() }
     }
 
-    pub(super) fn text(sql: &'a str) -> Source<'a> {
-        Source { sql, statement: None }
+    pub(super) fn text(sql: &'a str) -> StatementSource<'a> {
+        StatementSource { sql, statement: None }
     }
 }
 

@@ -1,7 +1,7 @@
-//! A transaction on a line of its own.
+//! A transaction on a connection of its own.
 //!
 //! ```text
-//!  begin ─► open ── commit ──► committed (the line goes back to its pool)
+//!  begin ─► open ── commit ──► committed (the connection goes back to its pool)
 //!            │  ╲── rollback, drop ──► rolled back
 //!            ├ a statement fails: nothing but rollback is left, or ROLLBACK TO a savepoint, after which it is open again;
 //!            │ a failure that the caller swallowed still decides whether the transaction is run again
@@ -10,21 +10,21 @@
 //! Invariant: only the session knows whether the transaction is open, failed or over; no copy of that state is kept
 //! here.
 
-use super::call::{Call, ended, statement_methods};
+use super::call::{ConnectionCall, ended, statement_methods};
 use super::from_row::FromRow;
-use super::nested::Watch;
-use super::outcome::Outcome;
+use super::nested::NestedCallDetector;
+use super::outcome::StatementOutcome;
 use super::params::Params;
 use super::retry::TxOptions;
 use super::rows::Rows;
-use super::statement::{Source, Statement, ToStatement};
+use super::statement::{Statement, StatementSource, ToStatement};
 use crate::error::{Error, Result};
 use crate::session::TransactionStatus;
 
 /// A transaction. Its calls take turns; it ends with [`Transaction::commit`] or [`Transaction::rollback`], and dropping it
 /// rolls back.
 pub struct Transaction {
-    call: Call,
+    call: ConnectionCall,
     attempt: u32,
     guard: Guard,
 }
@@ -36,19 +36,19 @@ struct Guard {
 
 impl Transaction {
     #[crate::boxed]
-    pub(super) async fn begin(call: Call, options: &TxOptions, attempt: u32) -> Result<Transaction> {
-        call.line.lock().await?.command(options.begin_statement()).await?;
+    pub(super) async fn begin(call: ConnectionCall, options: &TxOptions, attempt: u32) -> Result<Transaction> {
+        call.connection.lock().await?.command(options.begin_statement()).await?;
         Ok(Transaction { call, attempt, guard: Guard { over: false } })
     }
 
-    pub(super) fn watch(&self) -> &Watch {
-        &self.call.line.watch
+    pub(super) fn watch(&self) -> &NestedCallDetector {
+        &self.call.connection.watch
     }
 
     /// A second handle for statements; ending the transaction is left to the first.
     #[cfg(feature = "blocking")]
     pub(super) fn share(&self) -> Transaction {
-        let call = Call { line: self.call.line.clone(), home: None, in_transaction: true };
+        let call = ConnectionCall { connection: self.call.connection.clone(), home: None, in_transaction: true };
         Transaction { call, attempt: self.attempt, guard: Guard { over: true } }
     }
 
@@ -83,7 +83,7 @@ impl Transaction {
     }
 
     async fn try_rollback(&self) -> Result<()> {
-        let mut inner = self.call.line.lock().await?;
+        let mut inner = self.call.connection.lock().await?;
         match inner.status() {
             TransactionStatus::Idle if inner.has_kept_block() => Err(ended()),
             TransactionStatus::Idle => Ok(()),
@@ -94,7 +94,7 @@ impl Transaction {
     /// Allows speculative reads: nothing read may leave the closure before the commit or [`Transaction::confirm`] has
     /// succeeded.
     pub(super) async fn speculate(&self) -> Result<()> {
-        self.call.line.lock().await?.speculate();
+        self.call.connection.lock().await?.speculate();
         Ok(())
     }
 
@@ -102,7 +102,7 @@ impl Transaction {
     /// checked.
     #[crate::boxed]
     pub(super) async fn confirm(&self) -> Result<()> {
-        match self.call.line.lock().await {
+        match self.call.connection.lock().await {
             Ok(mut inner) => inner.confirm().await,
             Err(_) => Ok(()),
         }
@@ -110,19 +110,19 @@ impl Transaction {
 
     /// The failure for which the whole transaction should be run again, if the caller swallowed or wrapped it.
     pub(super) async fn decisive_failure(&self) -> Option<Error> {
-        self.call.line.decisive_failure().await
+        self.call.connection.decisive_failure().await
     }
 
     /// Whether a COMMIT or PREPARE TRANSACTION of the caller's own has ended it.
     pub(super) async fn is_kept(&self) -> bool {
-        match self.call.line.lock().await {
+        match self.call.connection.lock().await {
             Ok(inner) => inner.status() == TransactionStatus::Idle && inner.has_kept_block(),
             Err(_) => false,
         }
     }
 
     async fn try_commit(&self) -> Result<()> {
-        let mut inner = self.call.line.lock().await?;
+        let mut inner = self.call.connection.lock().await?;
         match inner.status() {
             TransactionStatus::Open => inner.command("COMMIT").await,
             TransactionStatus::Failed => {
@@ -137,8 +137,8 @@ impl Transaction {
         }
     }
 
-    async fn call(&self) -> Result<Call> {
-        Ok(Call { line: self.call.line.clone(), home: None, in_transaction: true })
+    async fn call(&self) -> Result<ConnectionCall> {
+        Ok(ConnectionCall { connection: self.call.connection.clone(), home: None, in_transaction: true })
     }
 }
 

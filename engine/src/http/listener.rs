@@ -1,14 +1,14 @@
 //! Accepts HTTP connections and gives each a task.
 
 use super::console::Demo;
-use super::logins::Logins;
-use super::probes::Probes;
-use super::routes::{self, Visitor};
-use super::slots::{Slot, Slots};
+use super::logins::ConsoleLogins;
+use super::probes::HealthProbes;
+use super::routes::{self, HttpPeer};
+use super::slots::{ConnectionSlot, ConnectionSlots};
 use super::ticket::ConsoleKey;
 use crate::error::{Error, ErrorKind, Result};
 use crate::node::Node;
-use crate::server::{Certificates, ServerOptions};
+use crate::server::{ServerCertificates, ServerOptions};
 use hyper::server::conn::http1;
 use hyper::service::service_fn;
 use hyper_util::rt::{TokioIo, TokioTimer};
@@ -25,7 +25,7 @@ use tokio_util::either::Either;
 use tokio_util::sync::{CancellationToken, DropGuard};
 
 /// How long a client may take for its handshake, and for the head of each request.
-const PATIENCE: Duration = Duration::from_secs(10);
+const HEADER_TIMEOUT: Duration = Duration::from_secs(10);
 /// Pause after the system refused a connection.
 const ACCEPT_PAUSE: Duration = Duration::from_millis(50);
 /// The first byte of TLS.
@@ -49,7 +49,7 @@ pub struct HttpListener {
 }
 
 /// The node that pages come from.
-pub(super) enum Host {
+pub(super) enum HostNode {
     Node(Node),
     /// Any node of the demo that runs, so that the console outlives each of them.
     Demo(Arc<dyn Demo>),
@@ -58,23 +58,23 @@ pub(super) enum Host {
 }
 
 /// The state that the connections of a listener share.
-pub(super) struct Site {
+pub(super) struct SiteState {
     pub(super) runtime: Runtime,
-    pub(super) host: Host,
+    pub(super) host: HostNode,
     /// Host names by which visitors may come.
     pub(super) names: Vec<String>,
     pub(super) is_loopback: bool,
-    pub(super) logins: Logins,
-    pub(super) probes: Probes,
-    certificates: Option<Certificates>,
+    pub(super) logins: ConsoleLogins,
+    pub(super) probes: HealthProbes,
+    certificates: Option<ServerCertificates>,
 }
 
-impl Site {
+impl SiteState {
     pub(super) fn node(&self) -> Option<Node> {
         match &self.host {
-            Host::Node(node) => Some(node.clone()),
-            Host::Demo(demo) => demo.node(),
-            Host::Starting => None,
+            HostNode::Node(node) => Some(node.clone()),
+            HostNode::Demo(demo) => demo.node(),
+            HostNode::Starting => None,
         }
     }
 }
@@ -87,12 +87,12 @@ impl HttpListener {
     /// is taken.
     #[crate::boxed]
     pub async fn bind(address: SocketAddr, node: &Node, options: &ServerOptions) -> Result<HttpListener> {
-        let certificates = Certificates::new(&node.gateway(), options).await?;
+        let certificates = ServerCertificates::new(&node.gateway(), options).await?;
         if !address.ip().to_canonical().is_loopback() && certificates.is_none() {
             let message = format!("cannot listen on {address}: other machines need TLS, and there is no certificate");
             return Err(Error::of_kind(ErrorKind::Config, message));
         }
-        HttpListener::start(address, Host::Node(node.clone()), options.names.clone(), certificates).await
+        HttpListener::start(address, HostNode::Node(node.clone()), options.names.clone(), certificates).await
     }
 
     /// The console of `quorate demo`, on loopback.
@@ -102,7 +102,7 @@ impl HttpListener {
     #[doc(hidden)]
     #[crate::boxed]
     pub async fn bind_demo(port: u16, demo: Arc<dyn Demo>) -> Result<HttpListener> {
-        HttpListener::start((Ipv4Addr::LOCALHOST, port).into(), Host::Demo(demo), Vec::new(), None).await
+        HttpListener::start((Ipv4Addr::LOCALHOST, port).into(), HostNode::Demo(demo), Vec::new(), None).await
     }
 
     /// Answers health checks for a node that is still starting: it lives, and is not ready. The port is free again as soon as
@@ -112,15 +112,15 @@ impl HttpListener {
     /// [`ErrorKind::Io`] if the port is taken.
     #[crate::boxed]
     pub async fn while_starting(address: SocketAddr) -> Result<Infallible> {
-        let (socket, site, _) = HttpListener::open(address, Host::Starting, Vec::new(), None).await?;
+        let (socket, site, _) = HttpListener::open(address, HostNode::Starting, Vec::new(), None).await?;
         Ok(accept_all(socket, site).await)
     }
 
     async fn start(
         address: SocketAddr,
-        host: Host,
+        host: HostNode,
         names: Vec<String>,
-        certificates: Option<Certificates>,
+        certificates: Option<ServerCertificates>,
     ) -> Result<HttpListener> {
         let (socket, site, key) = HttpListener::open(address, host, names, certificates).await?;
         let (address, runtime, stop) = (socket.local_addr()?, site.runtime.clone(), CancellationToken::new());
@@ -130,18 +130,18 @@ impl HttpListener {
 
     async fn open(
         address: SocketAddr,
-        host: Host,
+        host: HostNode,
         names: Vec<String>,
-        certificates: Option<Certificates>,
-    ) -> Result<(TcpListener, Arc<Site>, ConsoleKey)> {
+        certificates: Option<ServerCertificates>,
+    ) -> Result<(TcpListener, Arc<SiteState>, ConsoleKey)> {
         let socket = TcpListener::bind(address).await.map_err(|error| {
             Error::of_kind(ErrorKind::Io, format!("cannot listen for HTTP on {address}: {error}")).with_source(error)
         })?;
         let (address, runtime) = (socket.local_addr()?, Runtime::real());
         let key = ConsoleKey::new(local_url(address), runtime.random_bytes());
-        let site = Arc::new(Site {
-            logins: Logins::new(runtime.clone(), key.clone(), address.port()),
-            probes: Probes::default(),
+        let site = Arc::new(SiteState {
+            logins: ConsoleLogins::new(runtime.clone(), key.clone(), address.port()),
+            probes: HealthProbes::default(),
             is_loopback: address.ip().to_canonical().is_loopback(),
             runtime,
             host,
@@ -176,8 +176,8 @@ fn local_url(address: SocketAddr) -> String {
 }
 
 /// Connections are tasks, so that a page which is being made delays no health check. They end with this one.
-async fn accept_all(socket: TcpListener, site: Arc<Site>) -> Infallible {
-    let (slots, stop) = (Slots::default(), CancellationToken::new());
+async fn accept_all(socket: TcpListener, site: Arc<SiteState>) -> Infallible {
+    let (slots, stop) = (ConnectionSlots::default(), CancellationToken::new());
     let _stop = stop.clone().drop_guard();
     loop {
         match socket.accept().await {
@@ -198,13 +198,13 @@ async fn accept_all(socket: TcpListener, site: Arc<Site>) -> Infallible {
     }
 }
 
-async fn serve(socket: TcpStream, from: SocketAddr, site: Arc<Site>, slot: Slot) {
-    let stream = match site.runtime.timeout(PATIENCE, secure(socket, &site)).await {
+async fn serve(socket: TcpStream, from: SocketAddr, site: Arc<SiteState>, slot: ConnectionSlot) {
+    let stream = match site.runtime.timeout(HEADER_TIMEOUT, secure(socket, &site)).await {
         Some(Ok(stream)) => stream,
         Some(Err(error)) => return tracing::debug!(%from, %error, "an HTTP client got no TLS"),
         None => return,
     };
-    let visitor = Visitor { from: from.ip().to_canonical(), uses_tls: matches!(stream, Either::Right(_)) };
+    let visitor = HttpPeer { from: from.ip().to_canonical(), uses_tls: matches!(stream, Either::Right(_)) };
     let service = service_fn(|request| async {
         slot.set_busy(true);
         let answer = routes::answer(&site, visitor, request).await;
@@ -212,7 +212,7 @@ async fn serve(socket: TcpStream, from: SocketAddr, site: Arc<Site>, slot: Slot)
         Ok::<_, Infallible>(answer)
     });
     let mut builder = http1::Builder::new();
-    builder.timer(TokioTimer::new()).header_read_timeout(PATIENCE).max_buf_size(64 << 10);
+    builder.timer(TokioTimer::new()).header_read_timeout(HEADER_TIMEOUT).max_buf_size(64 << 10);
     if let Err(error) = builder.serve_connection(TokioIo::new(stream), service).await {
         tracing::debug!(%from, %error, "an HTTP connection ended");
     }
@@ -222,7 +222,7 @@ async fn serve(socket: TcpStream, from: SocketAddr, site: Arc<Site>, slot: Slot)
 /// HTTP.
 async fn secure(
     socket: TcpStream,
-    site: &Site,
+    site: &SiteState,
 ) -> io::Result<Either<TcpStream, tokio_rustls::server::TlsStream<TcpStream>>> {
     socket.set_nodelay(true)?;
     let mut first = [0];

@@ -2,8 +2,8 @@
 //!
 //! Without a quorum, roles are those of the newest catalog that the node has seen.
 
-use super::ticket::{ConsoleKey, Ticket, hex};
-use crate::server::Attempts;
+use super::ticket::{ConsoleKey, LoginTicket, hex};
+use crate::server::FailedLogins;
 use crate::session::Gateway;
 use lru::LruCache;
 use parking_lot::Mutex;
@@ -18,15 +18,15 @@ use std::sync::Arc;
 use std::time::Duration;
 
 /// Maximum number of logins; the least recently used is evicted.
-const MOST: NonZeroUsize = NonZeroUsize::MIN.saturating_add(999);
+const MAX_LOGINS: NonZeroUsize = NonZeroUsize::MIN.saturating_add(999);
 /// How long a login lasts.
-const LIFE: Duration = Duration::from_hours(12);
+const LOGIN_TTL: Duration = Duration::from_hours(12);
 /// How long the newest catalog is waited for.
-const PATIENCE: Duration = Duration::from_secs(1);
+const CATALOG_TIMEOUT: Duration = Duration::from_secs(1);
 
 /// A visitor who has logged in.
 #[derive(Clone)]
-pub(super) struct Login {
+pub(super) struct ConsoleLogin {
     pub(super) cookie: String,
     pub(super) role: String,
     pub(super) database: String,
@@ -39,22 +39,22 @@ pub(super) struct Login {
     pub(super) outcome: Option<Result<String, String>>,
 }
 
-pub(super) struct Logins {
+pub(super) struct ConsoleLogins {
     runtime: Runtime,
     key: ConsoleKey,
     /// Browsers share cookies between ports, so the name has the port in it.
     pub(super) cookie_name: String,
-    attempts: Attempts,
+    attempts: FailedLogins,
     /// By cookie. Held for one look-up.
-    known: Mutex<LruCache<String, Login>>,
+    known: Mutex<LruCache<String, ConsoleLogin>>,
     /// The tickets that have been used and have not expired. Held for one look-up.
-    used: Mutex<BTreeSet<Ticket>>,
+    used: Mutex<BTreeSet<LoginTicket>>,
 }
 
-impl Logins {
-    pub(super) fn new(runtime: Runtime, key: ConsoleKey, port: u16) -> Logins {
-        let (attempts, known) = (Attempts::new(runtime.clone()), Mutex::new(LruCache::new(MOST)));
-        Logins { runtime, key, cookie_name: format!("quorate_{port}"), attempts, known, used: Mutex::default() }
+impl ConsoleLogins {
+    pub(super) fn new(runtime: Runtime, key: ConsoleKey, port: u16) -> ConsoleLogins {
+        let (attempts, known) = (FailedLogins::new(runtime.clone()), Mutex::new(LruCache::new(MAX_LOGINS)));
+        ConsoleLogins { runtime, key, cookie_name: format!("quorate_{port}"), attempts, known, used: Mutex::default() }
     }
 
     /// The cookie of a new login as `root`, if the ticket is good and unused.
@@ -114,14 +114,14 @@ impl Logins {
 
     fn open(&self, role: &str, database: &str, verifier: Option<String>) -> String {
         let [cookie, token] = [(); 2].map(|()| hex(&self.runtime.random_bytes::<16>()));
-        let (role, database, until) = (role.to_owned(), database.to_owned(), self.runtime.now() + LIFE);
-        let login = Login { cookie: cookie.clone(), role, database, token, verifier, until, outcome: None };
+        let (role, database, until) = (role.to_owned(), database.to_owned(), self.runtime.now() + LOGIN_TTL);
+        let login = ConsoleLogin { cookie: cookie.clone(), role, database, token, verifier, until, outcome: None };
         self.known.lock().put(cookie.clone(), login);
         cookie
     }
 
     /// The login of a request with this Cookie header. A login by password ends when that password would be refused.
-    pub(super) async fn find(&self, header: &str, gateway: Option<&Gateway>) -> Option<Login> {
+    pub(super) async fn find(&self, header: &str, gateway: Option<&Gateway>) -> Option<ConsoleLogin> {
         let mut cookies = header.split(';').filter_map(|pair| pair.trim().split_once('='));
         let (_, cookie) = cookies.find(|(name, _)| *name == self.cookie_name)?;
         let login = self.known.lock().get(cookie).filter(|login| login.until > self.runtime.now()).cloned()?;
@@ -135,18 +135,18 @@ impl Logins {
         Some(login)
     }
 
-    pub(super) fn set_outcome(&self, login: &Login, outcome: Option<Result<String, String>>) {
+    pub(super) fn set_outcome(&self, login: &ConsoleLogin, outcome: Option<Result<String, String>>) {
         if let Some(login) = self.known.lock().get_mut(&login.cookie) {
             login.outcome = outcome;
         }
     }
 
-    pub(super) fn end(&self, login: &Login) {
+    pub(super) fn end(&self, login: &ConsoleLogin) {
         self.known.lock().pop(&login.cookie);
     }
 }
 
 async fn catalog(gateway: &Gateway) -> Option<Arc<CatalogView>> {
     let newest = async { gateway.current_catalog().await.ok() };
-    gateway.runtime.timeout(PATIENCE, newest).await.flatten().or_else(|| gateway.catalog.latest())
+    gateway.runtime.timeout(CATALOG_TIMEOUT, newest).await.flatten().or_else(|| gateway.catalog.latest())
 }

@@ -1,34 +1,34 @@
 //! The answers for machines: `/livez`, `/readyz` and `/metrics`.
 
-use super::listener::Site;
-use super::routes::{Answer, Visitor, plain, with_header, with_type};
+use super::listener::SiteState;
+use super::routes::{HttpPeer, HttpResponse, plain, with_header, with_type};
 use crate::node::Node;
 use hyper::StatusCode;
 use hyper::header::WWW_AUTHENTICATE;
 use parking_lot::Mutex;
 use quorate_function::encode::base64_decode;
 use quorate_net::runtime::Instant;
-use quorate_planner::catalog::{Actor, DatabaseId};
+use quorate_planner::catalog::{ActingRole, DatabaseId};
 use std::time::Duration;
 
 /// How long one check waits for the oracle, and for the node to catch up.
-const ASKING: Duration = Duration::from_millis(500);
+const REQUEST_TIMEOUT: Duration = Duration::from_millis(500);
 /// A node stays ready for this long without the oracle, so that an election takes no node out of a load balancer.
-const GRACE: Duration = Duration::from_secs(10);
+const GRACE_PERIOD: Duration = Duration::from_secs(10);
 
 /// When the oracle last answered a check. The mutex is held for one copy.
 #[derive(Default)]
-pub(super) struct Probes(Mutex<Option<Instant>>);
+pub(super) struct HealthProbes(Mutex<Option<Instant>>);
 
 /// Checks only this process and its disk: an orchestrator that restarted nodes for lack of a quorum would stop the
 /// survivors.
-pub(super) fn live(node: &Node) -> Answer {
+pub(super) fn live(node: &Node) -> HttpResponse {
     verdict(node.failure().map(|failure| failure.message().to_owned()).into_iter().collect())
 }
 
 /// With `caught-up` in the `query`, the node must also have caught up once since its start. Rollouts wait for that, and load
 /// balancers need not.
-pub(super) async fn ready(site: &Site, node: &Node, query: &str) -> Answer {
+pub(super) async fn ready(site: &SiteState, node: &Node, query: &str) -> HttpResponse {
     let mut reasons: Vec<String> = node.failure().map(|failure| failure.message().to_owned()).into_iter().collect();
     if node.is_draining() {
         reasons.push("the node is draining".to_owned());
@@ -39,35 +39,35 @@ pub(super) async fn ready(site: &Site, node: &Node, query: &str) -> Answer {
         return verdict(reasons);
     }
     let client = node.gateway().client.clone();
-    if let Some(Ok(_)) = site.runtime.timeout(ASKING, client.oracle().read_id()).await {
+    if let Some(Ok(_)) = site.runtime.timeout(REQUEST_TIMEOUT, client.oracle().read_id()).await {
         *site.probes.0.lock() = Some(site.runtime.now());
     }
-    if site.probes.0.lock().is_none_or(|answered| site.runtime.now() - answered > GRACE) {
+    if site.probes.0.lock().is_none_or(|answered| site.runtime.now() - answered > GRACE_PERIOD) {
         reasons.push("no transaction can begin: the oracle does not answer".to_owned());
         reasons.extend(node.outage().map(|outage| outage.to_string()));
     }
     if form_urlencoded::parse(query.as_bytes()).any(|(name, _)| name == "caught-up") {
-        reasons.extend(node.backlog(ASKING).await);
+        reasons.extend(node.backlog(REQUEST_TIMEOUT).await);
     }
     verdict(reasons)
 }
 
 /// The answer of a node that has not started yet, for any path.
-pub(super) fn starting(path: &str) -> Answer {
+pub(super) fn starting(path: &str) -> HttpResponse {
     match path {
         "/livez" | "/healthz" => verdict(Vec::new()),
         _ => verdict(vec!["the node is starting, or waits for its cluster".to_owned()]),
     }
 }
 
-fn verdict(reasons: Vec<String>) -> Answer {
+fn verdict(reasons: Vec<String>) -> HttpResponse {
     let status = if reasons.is_empty() { StatusCode::OK } else { StatusCode::SERVICE_UNAVAILABLE };
     let body = serde_json::json!({"ok": reasons.is_empty(), "reasons": reasons});
     with_type(status, "application/json", format!("{body}\n"))
 }
 
 /// `authorization` is the header of that name.
-pub(super) async fn metrics(site: &Site, node: &Node, visitor: Visitor, authorization: &str) -> Answer {
+pub(super) async fn metrics(site: &SiteState, node: &Node, visitor: HttpPeer, authorization: &str) -> HttpResponse {
     if !site.is_loopback {
         let given =
             authorization.strip_prefix("Basic ").and_then(base64_decode).and_then(|it| String::from_utf8(it).ok());
@@ -79,7 +79,7 @@ pub(super) async fn metrics(site: &Site, node: &Node, visitor: Visitor, authoriz
             let refusal = plain(StatusCode::UNAUTHORIZED, "Give the name and the password of a member of pg_monitor.");
             return with_header(refusal, WWW_AUTHENTICATE, "Basic realm=\"quorate\"");
         };
-        if !Actor::new(&view, DatabaseId::default(), role.id).sees_others() {
+        if !ActingRole::new(&view, DatabaseId::default(), role.id).sees_others() {
             return plain(StatusCode::FORBIDDEN, "This role is no member of pg_monitor.");
         }
     }

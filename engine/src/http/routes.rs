@@ -1,8 +1,8 @@
 //! From a request to its answer: the checks that every request passes, and the paths.
 
-use super::console::{self, Fields};
-use super::listener::{Host, Site};
-use super::logins::Login;
+use super::console::{self, FormFields};
+use super::listener::{HostNode, SiteState};
+use super::logins::ConsoleLogin;
 use super::probes;
 use bytes::Bytes;
 use futures::future::BoxFuture;
@@ -19,7 +19,7 @@ use std::time::Duration;
 /// Maximum bytes of a form.
 const FORM_BYTES: usize = 64 << 10;
 /// How long a client may take to send a form.
-const SENDING: Duration = Duration::from_secs(10);
+const FORM_TIMEOUT: Duration = Duration::from_secs(10);
 
 /// The headers of every answer.
 const HEADERS: [(HeaderName, &str); 4] = [
@@ -32,29 +32,29 @@ const HEADERS: [(HeaderName, &str); 4] = [
     (header::CACHE_CONTROL, "no-store"),
 ];
 
-pub(super) type Answer = Response<Full<Bytes>>;
+pub(super) type HttpResponse = Response<Full<Bytes>>;
 
 /// The other end of a connection.
 #[derive(Clone, Copy)]
-pub(super) struct Visitor {
+pub(super) struct HttpPeer {
     pub(super) from: IpAddr,
     pub(super) uses_tls: bool,
 }
 
-pub(super) fn answer(site: &Site, visitor: Visitor, request: Request<Incoming>) -> BoxFuture<'_, Answer> {
+pub(super) fn answer(site: &SiteState, visitor: HttpPeer, request: Request<Incoming>) -> BoxFuture<'_, HttpResponse> {
     Box::pin(async move {
         let answer = route(site, visitor, request).await;
         HEADERS.into_iter().fold(answer, |answer, (name, value)| with_header(answer, name, value))
     })
 }
 
-async fn route(site: &Site, visitor: Visitor, request: Request<Incoming>) -> Answer {
+async fn route(site: &SiteState, visitor: HttpPeer, request: Request<Incoming>) -> HttpResponse {
     let (head, body) = request.into_parts();
     let (path, node) = (head.uri.path(), site.node());
     match (path, &node) {
         ("/livez" | "/healthz", Some(node)) => return probes::live(node),
         ("/readyz", Some(node)) => return probes::ready(site, node, head.uri.query().unwrap_or_default()).await,
-        _ if matches!(site.host, Host::Starting) => return probes::starting(path),
+        _ if matches!(site.host, HostNode::Starting) => return probes::starting(path),
         _ => {}
     }
     if !visitor.uses_tls && !visitor.from.is_loopback() {
@@ -78,7 +78,7 @@ async fn route(site: &Site, visitor: Visitor, request: Request<Incoming>) -> Ans
     }
 }
 
-async fn get(site: &Site, head: &Parts, login: Option<Login>) -> Answer {
+async fn get(site: &SiteState, head: &Parts, login: Option<ConsoleLogin>) -> HttpResponse {
     let path = head.uri.path();
     if let Some((kind, content)) = console::asset(path) {
         return with_type(StatusCode::OK, kind, content);
@@ -86,20 +86,26 @@ async fn get(site: &Site, head: &Parts, login: Option<Login>) -> Answer {
     if path == "/login" {
         return html(StatusCode::OK, console::login_page(None));
     }
-    let Some(page) = console::Kind::at(path) else { return plain(StatusCode::NOT_FOUND, "There is no such page.") };
+    let Some(page) = console::PageKind::at(path) else { return plain(StatusCode::NOT_FOUND, "There is no such page.") };
     let Some(login) = login else { return see("/login") };
-    let fields = Fields::parse(head.uri.query().unwrap_or_default().as_bytes());
+    let fields = FormFields::parse(head.uri.query().unwrap_or_default().as_bytes());
     site.logins.set_outcome(&login, None);
     html(StatusCode::OK, console::page(site, page, &login, fields).await)
 }
 
-async fn post(site: &Site, visitor: Visitor, head: &Parts, body: Incoming, login: Option<Login>) -> Answer {
+async fn post(
+    site: &SiteState,
+    visitor: HttpPeer,
+    head: &Parts,
+    body: Incoming,
+    login: Option<ConsoleLogin>,
+) -> HttpResponse {
     // The scheme may differ behind a proxy that ends TLS.
     if field(head, header::ORIGIN).split_once("://").map(|(_, host)| host) != Some(field(head, header::HOST)) {
         return plain(StatusCode::FORBIDDEN, "This request does not come from the console's own pages.");
     }
-    let form = match site.runtime.timeout(SENDING, Limited::new(body, FORM_BYTES).collect()).await {
-        Some(Ok(form)) => Fields::parse(&form.to_bytes()),
+    let form = match site.runtime.timeout(FORM_TIMEOUT, Limited::new(body, FORM_BYTES).collect()).await {
+        Some(Ok(form)) => FormFields::parse(&form.to_bytes()),
         _ => return plain(StatusCode::PAYLOAD_TOO_LARGE, "The form is too large, or did not arrive."),
     };
     if head.uri.path() == "/login" {
@@ -113,16 +119,16 @@ async fn post(site: &Site, visitor: Visitor, head: &Parts, body: Incoming, login
             site.logins.end(&login);
             see("/login")
         }
-        "/plan" => html(StatusCode::OK, console::page(site, console::Kind::Plan, &login, form).await),
+        "/plan" => html(StatusCode::OK, console::page(site, console::PageKind::Plan, &login, form).await),
         "/action" => {
             site.logins.set_outcome(&login, Some(console::act(site, &login, &form).await));
-            see(console::Kind::at(form.get("back")).unwrap_or(console::Kind::Overview).path())
+            see(console::PageKind::at(form.get("back")).unwrap_or(console::PageKind::Overview).path())
         }
         _ => plain(StatusCode::NOT_FOUND, "There is no such action."),
     }
 }
 
-async fn log_in(site: &Site, visitor: Visitor, form: &Fields) -> Answer {
+async fn log_in(site: &SiteState, visitor: HttpPeer, form: &FormFields) -> HttpResponse {
     let (cookie, refusal) = match (form.get("ticket"), site.node()) {
         ("", Some(node)) => {
             let given = ["role", "database", "password"].map(|name| form.get(name));
@@ -155,25 +161,25 @@ fn field(head: &Parts, name: HeaderName) -> &str {
     head.headers.get(name).and_then(|value| value.to_str().ok()).unwrap_or_default()
 }
 
-pub(super) fn with_type(status: StatusCode, kind: &str, body: impl Into<Bytes>) -> Answer {
+pub(super) fn with_type(status: StatusCode, kind: &str, body: impl Into<Bytes>) -> HttpResponse {
     let mut answer = Response::new(Full::new(body.into()));
     *answer.status_mut() = status;
     with_header(answer, header::CONTENT_TYPE, kind)
 }
 
-pub(super) fn with_header(mut answer: Answer, name: HeaderName, value: &str) -> Answer {
+pub(super) fn with_header(mut answer: HttpResponse, name: HeaderName, value: &str) -> HttpResponse {
     answer.headers_mut().extend(HeaderValue::from_str(value).ok().map(|value| (name, value)));
     answer
 }
 
-pub(super) fn plain(status: StatusCode, text: &str) -> Answer {
+pub(super) fn plain(status: StatusCode, text: &str) -> HttpResponse {
     with_type(status, "text/plain; charset=utf-8", format!("{text}\n"))
 }
 
-fn html(status: StatusCode, page: Markup) -> Answer {
+fn html(status: StatusCode, page: Markup) -> HttpResponse {
     with_type(status, "text/html; charset=utf-8", page.into_string())
 }
 
-fn see(path: &str) -> Answer {
+fn see(path: &str) -> HttpResponse {
     with_header(plain(StatusCode::SEE_OTHER, path), header::LOCATION, path)
 }

@@ -7,11 +7,11 @@ use std::sync::Arc;
 use tokio_util::sync::CancellationToken;
 
 /// Maximum number of concurrent connections.
-pub(super) const CONNECTIONS: usize = 128;
+pub(super) const MAX_CONNECTIONS: usize = 128;
 
 /// The mutex is held for one pass over the connections.
 #[derive(Clone, Default)]
-pub(super) struct Slots(Arc<Mutex<Open>>);
+pub(super) struct ConnectionSlots(Arc<Mutex<Open>>);
 
 #[derive(Default)]
 struct Open {
@@ -28,18 +28,18 @@ struct Entry {
 }
 
 /// The slot of one connection, until it is dropped.
-pub(super) struct Slot {
-    slots: Slots,
+pub(super) struct ConnectionSlot {
+    slots: ConnectionSlots,
     id: u64,
 }
 
-impl Slots {
+impl ConnectionSlots {
     /// A slot for a new connection; `close` is cancelled when the slot is needed for another.
-    pub(super) fn take(&self, close: CancellationToken) -> Slot {
+    pub(super) fn take(&self, close: CancellationToken) -> ConnectionSlot {
         let mut open = self.0.lock();
-        if open.by_id.len() >= CONNECTIONS {
+        if open.by_id.len() >= MAX_CONNECTIONS {
             // Busy connections are spared only while they are few, or they would leave a new one no time for its request.
-            let spares_busy = open.by_id.values().filter(|entry| entry.is_busy).count() <= CONNECTIONS / 2;
+            let spares_busy = open.by_id.values().filter(|entry| entry.is_busy).count() <= MAX_CONNECTIONS / 2;
             let oldest = open.by_id.iter().min_by_key(|(_, entry)| (spares_busy && entry.is_busy, entry.used));
             if let Some(entry) = oldest.map(|(id, _)| *id).and_then(|id| open.by_id.remove(&id)) {
                 entry.close.cancel();
@@ -48,11 +48,11 @@ impl Slots {
         open.clock += 1;
         let id = open.clock;
         open.by_id.insert(id, Entry { used: id, is_busy: false, close });
-        Slot { slots: self.clone(), id }
+        ConnectionSlot { slots: self.clone(), id }
     }
 }
 
-impl Slot {
+impl ConnectionSlot {
     /// Notes that the answer to a request has begun, or is ready.
     pub(super) fn set_busy(&self, is_busy: bool) {
         let Open { clock, by_id } = &mut *self.slots.0.lock();
@@ -63,7 +63,7 @@ impl Slot {
     }
 }
 
-impl Drop for Slot {
+impl Drop for ConnectionSlot {
     fn drop(&mut self) {
         self.slots.0.lock().by_id.remove(&self.id);
     }

@@ -125,7 +125,7 @@ async fn silent_and_slow_clients_make_room_for_health_checks() {
     let unfinished = "POST /login HTTP/1.1\r\nHost: localhost\r\nOrigin: http://localhost\r\nContent-Length: 9\r\n\r\n";
     for sent in ["", "GET /livez HT", unfinished] {
         let mut held = Vec::new();
-        for _ in 0..super::slots::CONNECTIONS {
+        for _ in 0..super::slots::MAX_CONNECTIONS {
             held.push(tokio::net::TcpStream::connect(listener.local_addr()).await.unwrap());
             held.last_mut().unwrap().write_all(sent.as_bytes()).await.unwrap();
         }

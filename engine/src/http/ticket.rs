@@ -13,7 +13,7 @@ use std::fmt;
 use std::str::FromStr;
 
 /// Seconds for which an address is valid.
-const VALIDITY: u32 = 600;
+const VALIDITY_SECONDS: u32 = 600;
 
 /// The address of a console, and the secret that opens it. Its text form holds the secret.
 #[derive(Clone)]
@@ -24,7 +24,7 @@ pub struct ConsoleKey {
 
 /// A ticket that is genuine and has not expired. Tickets sort by their expiry.
 #[derive(Clone, Copy, Debug, PartialEq, Eq, PartialOrd, Ord)]
-pub(super) struct Ticket([u8; 8]);
+pub(super) struct LoginTicket([u8; 8]);
 
 impl ConsoleKey {
     pub(super) fn new(url: String, secret: [u8; 32]) -> ConsoleKey {
@@ -41,16 +41,16 @@ impl ConsoleKey {
     #[must_use]
     pub fn login_url(&self) -> String {
         let runtime = Runtime::real();
-        let ticket = [(seconds(&runtime) + VALIDITY).to_be_bytes(), runtime.random_bytes()].concat();
+        let ticket = [(seconds(&runtime) + VALIDITY_SECONDS).to_be_bytes(), runtime.random_bytes()].concat();
         format!("{}/login#{}{}", self.url, hex(&ticket), hex(&self.tag(&ticket)))
     }
 
-    pub(super) fn check(&self, text: &str, runtime: &Runtime) -> Option<Ticket> {
+    pub(super) fn check(&self, text: &str, runtime: &Runtime) -> Option<LoginTicket> {
         let bytes = from_hex(text)?;
         let (ticket, tag) = bytes.split_first_chunk()?;
         // Compare the HMACs of both tags, so that the time taken reveals nothing.
         hmac::verify(&self.hmac(), tag, hmac::sign(&self.hmac(), &self.tag(ticket)).as_ref()).ok()?;
-        Some(Ticket(*ticket)).filter(|ticket| !ticket.is_over(runtime))
+        Some(LoginTicket(*ticket)).filter(|ticket| !ticket.is_over(runtime))
     }
 
     fn hmac(&self) -> hmac::Key {
@@ -62,14 +62,14 @@ impl ConsoleKey {
     }
 }
 
-impl Ticket {
+impl LoginTicket {
     pub(super) fn is_over(self, runtime: &Runtime) -> bool {
         self.0[..4] < seconds(runtime).to_be_bytes()[..]
     }
 }
 
 fn seconds(runtime: &Runtime) -> u32 {
-    u32::try_from(runtime.wall() / 1_000_000).unwrap_or(u32::MAX - VALIDITY)
+    u32::try_from(runtime.wall() / 1_000_000).unwrap_or(u32::MAX - VALIDITY_SECONDS)
 }
 
 pub(super) fn hex(bytes: &[u8]) -> String {

@@ -12,13 +12,13 @@
 
 mod runner;
 
-pub(crate) use runner::{Jobs, run_jobs};
+pub(crate) use runner::{JobRunner, run_jobs};
 
 use crate::error::{Error, Result, SqlState};
 use crate::session::Gateway;
 use parking_lot::Mutex;
-use quorate_exec::backup::records::{self, LastJob, Pulse, Stored, StoredJob, Work};
-use quorate_exec::subscription::Activity;
+use quorate_exec::backup::records::{self, JobHeartbeat, JobState, LastJob, StoredJob, StoredRecord};
+use quorate_exec::subscription::SubscriptionActivity;
 use quorate_exec::{Broadcast, Notice, retry};
 use quorate_net::Runtime;
 use quorate_txn::history::holds;
@@ -28,26 +28,26 @@ use std::sync::atomic::{AtomicBool, Ordering};
 use std::time::Duration;
 
 /// The silence after which another node takes a job over.
-const SILENCE: Duration = Duration::from_secs(10);
+const TAKEOVER_TIMEOUT: Duration = Duration::from_secs(10);
 /// The pause between two heartbeats while the progress changes, and the number of such pauses if it does not.
-const BEAT: Duration = Duration::from_millis(500);
+const HEARTBEAT_INTERVAL: Duration = Duration::from_millis(500);
 const IDLE_BEATS: u32 = 5;
 /// The number of pauses after which all nodes are reminded that there are jobs.
-const REMINDER: u32 = 40;
+const REMINDER_PERIODS: u32 = 40;
 /// Maximum number of jobs that ended without a client and are still shown.
-const MOST_ENDED: usize = 20;
+const MAX_ENDED: usize = 20;
 
 /// A store's error while a request waits to be retried. The lock is held for one access.
-pub(crate) type Trouble = Arc<Mutex<Option<String>>>;
+pub(crate) type TransientError = Arc<Mutex<Option<String>>>;
 
 /// One node's ownership of a job.
 #[derive(Clone, Copy, Debug)]
-pub(crate) struct Tenure {
+pub(crate) struct JobOwnership {
     pub id: u64,
     epoch: u64,
 }
 
-impl Tenure {
+impl JobOwnership {
     /// The name of the job's hold on history.
     pub(crate) fn hold(self) -> String {
         hold_of(self.id)
@@ -65,13 +65,13 @@ impl Tenure {
         }
     }
 
-    /// Whether an error of [`Tenure::fence`] says that the job is no longer ours.
+    /// Whether an error of [`JobOwnership::fence`] says that the job is no longer ours.
     pub(crate) fn is_over(error: &Error) -> bool {
         error.is(SqlState::QUERY_CANCELED) || error.is(SqlState::OBJECT_IN_USE)
     }
 
     /// Ends the job with the commit of `txn`. `outcome` is kept for SHOW JOBS.
-    pub(crate) async fn end(self, txn: &mut Transaction, outcome: Option<Work>) -> Result<()> {
+    pub(crate) async fn end(self, txn: &mut Transaction, outcome: Option<JobState>) -> Result<()> {
         let job = self.fence(txn).await?;
         let Some(work) = outcome else {
             remove(txn, self.id);
@@ -84,28 +84,28 @@ impl Tenure {
 }
 
 /// A job that this node owns.
-pub(crate) struct Job {
+pub(crate) struct OwnedJob {
     pub client: Client,
     pub runtime: Runtime,
-    pub tenure: Tenure,
+    pub tenure: JobOwnership,
     /// Whether a client waits for the job. If its statement is dropped, the job is cancelled.
     is_attended: AtomicBool,
     /// Shows the node's runner that a session still has the job.
     presence: Arc<()>,
     /// The locks are held for one change.
-    pulse: Mutex<Pulse>,
+    heartbeat: Mutex<JobHeartbeat>,
     /// The report of a subscription, which is written with each heartbeat.
-    activity: Mutex<Option<Activity>>,
+    activity: Mutex<Option<SubscriptionActivity>>,
     notices: Mutex<Vec<Notice>>,
-    trouble: Mutex<Option<Trouble>>,
+    trouble: Mutex<Option<TransientError>>,
 }
 
-impl Job {
+impl OwnedJob {
     /// Stores a new job, which the statement of `session` runs.
-    pub(crate) async fn create(gateway: &Gateway, job: StoredJob, session: i32) -> Result<Job> {
+    pub(crate) async fn create(gateway: &Gateway, job: StoredJob, session: i32) -> Result<OwnedJob> {
         let client = &gateway.client;
         let created = retry(client, |txn| Box::pin(insert(txn, job.clone(), Some(session)))).await;
-        let job = created.map(|created| Job::new(client, &created, Some(session)));
+        let job = created.map(|created| OwnedJob::new(client, &created, Some(session)));
         if let Ok(job) = &job {
             gateway.jobs.note_attended(job);
         }
@@ -114,7 +114,7 @@ impl Job {
     }
 
     /// Takes a job over, unless its row has changed since it was `seen`.
-    pub(crate) async fn claim(client: &Client, seen: &StoredJob) -> Result<Option<Job>> {
+    pub(crate) async fn claim(client: &Client, seen: &StoredJob) -> Result<Option<OwnedJob>> {
         let (node, incarnation) = (client.router().node().0, Some(client.incarnation()));
         let claimed = StoredJob { epoch: seen.epoch + 1, node, incarnation, ..seen.clone() };
         let is_ours = retry(client, |txn| {
@@ -127,17 +127,17 @@ impl Job {
                 Ok(is_unchanged)
             })
         });
-        Ok(is_ours.await?.then(|| Job::new(client, &claimed, None)))
+        Ok(is_ours.await?.then(|| OwnedJob::new(client, &claimed, None)))
     }
 
-    fn new(client: &Client, job: &StoredJob, session: Option<i32>) -> Job {
-        Job {
+    fn new(client: &Client, job: &StoredJob, session: Option<i32>) -> OwnedJob {
+        OwnedJob {
             client: client.clone(),
             runtime: client.router().runtime().clone(),
-            tenure: Tenure { id: job.id, epoch: job.epoch },
+            tenure: JobOwnership { id: job.id, epoch: job.epoch },
             is_attended: AtomicBool::new(session.is_some()),
             presence: Arc::default(),
-            pulse: Mutex::new(Pulse { job: job.id, session, ..Pulse::default() }),
+            heartbeat: Mutex::new(JobHeartbeat { job: job.id, session, ..JobHeartbeat::default() }),
             activity: Mutex::default(),
             notices: Mutex::default(),
             trouble: Mutex::default(),
@@ -145,25 +145,25 @@ impl Job {
     }
 
     /// Changes the progress that SHOW JOBS shows.
-    pub(crate) fn report(&self, change: impl FnOnce(&mut Pulse)) {
-        change(&mut self.pulse.lock());
+    pub(crate) fn report(&self, change: impl FnOnce(&mut JobHeartbeat)) {
+        change(&mut self.heartbeat.lock());
     }
 
     /// Changes the report that the views on subscriptions show.
-    pub(crate) fn show(&self, change: impl FnOnce(&mut Activity)) {
+    pub(crate) fn show(&self, change: impl FnOnce(&mut SubscriptionActivity)) {
         change(self.activity.lock().get_or_insert_default());
     }
 
     /// Shows the job as retrying whenever a request to its store waits for a retry.
-    pub(crate) fn watch(&self, trouble: Option<Trouble>) {
+    pub(crate) fn watch(&self, trouble: Option<TransientError>) {
         *self.trouble.lock() = trouble;
     }
 
     pub(crate) fn stage(&self, done: usize, total: usize, unit: &str) {
-        self.report(|pulse| pulse.stage = Some((done as u64, total as u64, unit.to_owned())));
+        self.report(|heartbeat| heartbeat.stage = Some((done as u64, total as u64, unit.to_owned())));
     }
 
-    /// Keeps a notice for the client, or for [`Job::attempted`].
+    /// Keeps a notice for the client, or for [`OwnedJob::attempted`].
     pub(crate) fn tell(&self, notice: Notice) {
         self.notices.lock().push(notice);
     }
@@ -180,7 +180,7 @@ impl Job {
     pub(crate) fn attempted(&self, error: Option<Error>) {
         let warning = self.take_notices().pop().map(|notice| notice.message);
         let trouble = error.map(|error| error.message().to_owned()).or(warning);
-        let before = std::mem::replace(&mut self.pulse.lock().error, trouble.clone());
+        let before = std::mem::replace(&mut self.heartbeat.lock().error, trouble.clone());
         if let Some(trouble) = trouble.filter(|trouble| before.as_ref() != Some(trouble)) {
             tracing::warn!(job = self.tenure.id, "{trouble}");
         }
@@ -197,40 +197,42 @@ impl Job {
 
     #[crate::boxed]
     async fn beat(&self) -> Error {
-        let (tenure, mut written, mut pauses) = (self.tenure, Pulse::default(), 0u32);
+        let (tenure, mut written, mut pauses) = (self.tenure, JobHeartbeat::default(), 0u32);
         loop {
-            self.runtime.sleep(BEAT).await;
+            self.runtime.sleep(HEARTBEAT_INTERVAL).await;
             pauses = pauses.wrapping_add(1);
-            let mut pulse = self.pulse.lock().clone();
-            pulse.error = self.trouble.lock().as_ref().and_then(|trouble| trouble.lock().clone()).or(pulse.error);
-            if pulse == written && pauses % IDLE_BEATS != 0 {
+            let mut heartbeat = self.heartbeat.lock().clone();
+            heartbeat.error =
+                self.trouble.lock().as_ref().and_then(|trouble| trouble.lock().clone()).or(heartbeat.error);
+            if heartbeat == written && pauses % IDLE_BEATS != 0 {
                 continue;
             }
-            let bytes = Pulse { beat: self.runtime.wall(), ..pulse.clone() }.to_bytes();
-            let activity = self.activity.lock().clone().map(|it| Activity { time: self.runtime.wall(), ..it });
+            let bytes = JobHeartbeat { beat: self.runtime.wall(), ..heartbeat.clone() }.to_bytes();
+            let activity =
+                self.activity.lock().clone().map(|it| SubscriptionActivity { time: self.runtime.wall(), ..it });
             let beaten = retry(&self.client, |txn| {
                 let (bytes, activity) = (bytes.clone(), activity.clone());
                 Box::pin(async move {
                     tenure.fence(txn).await?;
-                    txn.put(Pulse::key(&tenure.id.to_be_bytes()), bytes);
+                    txn.put(JobHeartbeat::key(&tenure.id.to_be_bytes()), bytes);
                     activity.iter().for_each(|activity| activity.put(txn));
                     Ok(())
                 })
             });
             match beaten.await {
-                Ok(()) => written = pulse,
-                Err(error) if Tenure::is_over(&error) => return error,
+                Ok(()) => written = heartbeat,
+                Err(error) if JobOwnership::is_over(&error) => return error,
                 Err(error) => tracing::debug!(job = tenure.id, %error, "a heartbeat was not written"),
             }
-            if pauses % REMINDER == 0 {
+            if pauses % REMINDER_PERIODS == 0 {
                 Broadcast::Jobs.tell(&self.client).await;
             }
         }
     }
 
-    fn outcome(&self, error: Option<&Error>) -> Option<Work> {
-        let ended = || Work::Ended(self.runtime.wall(), error.map(|error| error.message().to_owned()));
-        self.pulse.lock().session.is_none().then(ended)
+    fn outcome(&self, error: Option<&Error>) -> Option<JobState> {
+        let ended = || JobState::Ended(self.runtime.wall(), error.map(|error| error.message().to_owned()));
+        self.heartbeat.lock().session.is_none().then(ended)
     }
 
     /// Ends the job with the commit of `txn`, as a success.
@@ -265,7 +267,7 @@ impl Job {
     }
 }
 
-impl Drop for Job {
+impl Drop for OwnedJob {
     fn drop(&mut self) {
         if *self.is_attended.get_mut() {
             self.runtime.try_spawn(end(self.client.clone(), self.tenure, None));
@@ -273,7 +275,7 @@ impl Drop for Job {
     }
 }
 
-async fn end(client: Client, tenure: Tenure, outcome: Option<Work>) {
+async fn end(client: Client, tenure: JobOwnership, outcome: Option<JobState>) {
     if let Err(error) = retry(&client, |txn| Box::pin(tenure.end(txn, outcome.clone()))).await {
         tracing::debug!(job = tenure.id, %error, "the job has ended already, or is left to another node");
     }
@@ -288,11 +290,14 @@ async fn insert(txn: &mut Transaction, job: StoredJob, session: Option<i32>) -> 
     let id = records::get::<LastJob>(txn, &[]).await?.unwrap_or_default().0 + 1;
     txn.put(LastJob::key(&[]), LastJob(id).to_bytes());
     let known = records::all::<StoredJob>(txn).await?;
-    let ended = known.iter().rev().filter(|known| matches!(known.work, Work::Ended(..)));
-    ended.skip(MOST_ENDED).for_each(|old| remove(txn, old.id));
+    let ended = known.iter().rev().filter(|known| matches!(known.work, JobState::Ended(..)));
+    ended.skip(MAX_ENDED).for_each(|old| remove(txn, old.id));
     let job = StoredJob { id, ..job };
     put(txn, &job);
-    txn.put(Pulse::key(&id.to_be_bytes()), Pulse { job: id, session, ..Pulse::default() }.to_bytes());
+    txn.put(
+        JobHeartbeat::key(&id.to_be_bytes()),
+        JobHeartbeat { job: id, session, ..JobHeartbeat::default() }.to_bytes(),
+    );
     Ok(job)
 }
 
@@ -307,6 +312,6 @@ fn put(txn: &mut Transaction, job: &StoredJob) {
 /// Removes a job with its hold. Its owner notices at the next heartbeat.
 pub(crate) fn remove(txn: &mut Transaction, id: u64) {
     txn.delete(StoredJob::key(&id.to_be_bytes()));
-    txn.delete_any(Pulse::key(&id.to_be_bytes()));
+    txn.delete_any(JobHeartbeat::key(&id.to_be_bytes()));
     holds::release(txn, &hold_of(id));
 }

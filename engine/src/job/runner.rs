@@ -4,20 +4,20 @@
 //! owner only starts a takeover; the epoch in the job's row decides who may commit. A node never takes a job from one of
 //! its own sessions: it knows that the session lives, however late the heartbeats are.
 
-use super::{Job, SILENCE};
-use crate::backup::Relays;
+use super::{OwnedJob, TAKEOVER_TIMEOUT};
+use crate::backup::StoreRelays;
 use crate::backup::statement::work::{self, store_of};
 use crate::error::Result;
-use crate::session::cancel::Stop;
+use crate::session::cancel::StopHandle;
 use crate::session::cancel::unless_stopped;
 use crate::session::{ClusterInfo, Gateway};
 use futures::StreamExt;
 use futures::future::BoxFuture;
 use futures::stream::FuturesUnordered;
 use parking_lot::Mutex;
-use quorate_exec::backup::records::{self, Pulse, StoredJob, Work};
+use quorate_exec::backup::records::{self, JobHeartbeat, JobState, StoredJob};
 use quorate_net::runtime::Instant;
-use quorate_pgclient::{Dial, Tcp};
+use quorate_pgclient::{SocketDialer, TcpDialer};
 use quorate_txn::Client;
 use std::collections::{BTreeMap, BTreeSet};
 use std::sync::atomic::{AtomicU32, Ordering};
@@ -26,31 +26,31 @@ use std::time::Duration;
 use tokio::sync::Notify;
 
 /// The pause between two polls of the jobs, and between two attempts at one.
-const PAUSE: Duration = Duration::from_secs(2);
+const POLL_INTERVAL: Duration = Duration::from_secs(2);
 /// Attempts at a job that no client waits for, while ranges are unavailable.
-const ATTEMPTS: u32 = 30;
+const MAX_ATTEMPTS: u32 = 30;
 /// The polls for a job that a statement has announced before its commit.
 const EXPECTED_POLLS: u32 = 15;
 
 /// The part of a gateway that concerns durable jobs.
 #[derive(Default)]
-pub(crate) struct Jobs {
+pub(crate) struct JobRunner {
     /// Notified when there may be a job.
     pub(crate) wake: Notify,
     /// Notifies all waiters when statements may have replaced the jobs of subscriptions.
     pub(crate) changed: Notify,
     /// Cloned by each job while it holds the gateway for an unlimited time.
     pub(crate) holders: Arc<()>,
-    pub(crate) relays: Relays,
+    pub(crate) relays: StoreRelays,
     /// The jobs that this node's sessions have created. Held for one lookup or change.
     attended: Mutex<BTreeMap<u64, Weak<()>>>,
     /// The polls that are left even if no job is found.
     expected: AtomicU32,
     /// The way to the sources of subscriptions, unless it is TCP. Held for a copy.
-    dial: Mutex<Option<Arc<dyn Dial>>>,
+    dial: Mutex<Option<Arc<dyn SocketDialer>>>,
 }
 
-impl Jobs {
+impl JobRunner {
     /// Acts on the news that a statement changes subscriptions.
     pub(crate) fn expect_subscriptions(&self) {
         self.expected.store(EXPECTED_POLLS, Ordering::Relaxed);
@@ -58,7 +58,7 @@ impl Jobs {
         self.wake.notify_one();
     }
 
-    pub(super) fn note_attended(&self, job: &Job) {
+    pub(super) fn note_attended(&self, job: &OwnedJob) {
         let mut attended = self.attended.lock();
         attended.retain(|_, presence| presence.strong_count() > 0);
         attended.insert(job.tenure.id, Arc::downgrade(&job.presence));
@@ -73,18 +73,18 @@ impl Jobs {
         self.expected.load(Ordering::Relaxed) > 0 && self.expected.fetch_sub(1, Ordering::Relaxed) > 0
     }
 
-    pub(crate) fn dial(&self) -> Arc<dyn Dial> {
-        self.dial.lock().clone().unwrap_or_else(|| Arc::new(Tcp))
+    pub(crate) fn dial(&self) -> Arc<dyn SocketDialer> {
+        self.dial.lock().clone().unwrap_or_else(|| Arc::new(TcpDialer))
     }
 
-    pub(crate) fn dial_through(&self, dial: Arc<dyn Dial>) {
+    pub(crate) fn dial_through(&self, dial: Arc<dyn SocketDialer>) {
         *self.dial.lock() = Some(dial);
     }
 }
 
-impl Stop {
+impl StopHandle {
     /// Runs work of a job until it is done, the statement is cancelled, or the job is no longer ours.
-    pub(crate) async fn watch<T>(&mut self, job: &Job, work: BoxFuture<'_, Result<T>>) -> Result<T> {
+    pub(crate) async fn watch<T>(&mut self, job: &OwnedJob, work: BoxFuture<'_, Result<T>>) -> Result<T> {
         unless_stopped(&self.cancel, &job.runtime, &mut self.left, std::pin::pin!(job.supervise(work))).await
     }
 }
@@ -102,7 +102,7 @@ pub(crate) async fn run_jobs(gateway: Weak<Gateway>) {
         let (runtime, skipped, polls) = (runner.client.router().runtime(), owned.clone(), has_jobs);
         let look = async {
             if polls {
-                runtime.timeout(PAUSE, jobs.wake.notified()).await;
+                runtime.timeout(POLL_INTERVAL, jobs.wake.notified()).await;
             } else {
                 jobs.wake.notified().await;
             }
@@ -137,7 +137,7 @@ struct Runner {
     client: Client,
     gateway: Weak<Gateway>,
     cluster: Weak<dyn ClusterInfo>,
-    jobs: Arc<Jobs>,
+    jobs: Arc<JobRunner>,
 }
 
 /// For each job, its epoch and heartbeat, and when this node first saw them.
@@ -145,14 +145,14 @@ type Heard = BTreeMap<u64, ((u64, u64), Instant)>;
 
 impl Runner {
     /// Claims the jobs that need an owner; `None` if no job is running anywhere.
-    async fn look(&self, owned: &BTreeSet<u64>, heard: &mut Heard) -> Result<Option<Vec<(Job, StoredJob)>>> {
+    async fn look(&self, owned: &BTreeSet<u64>, heard: &mut Heard) -> Result<Option<Vec<(OwnedJob, StoredJob)>>> {
         let mut jobs = records::jobs(&self.client).await?;
-        jobs.retain(|(job, _)| !matches!(job.work, Work::Ended(..)));
+        jobs.retain(|(job, _)| !matches!(job.work, JobState::Ended(..)));
         heard.retain(|id, _| jobs.iter().any(|(job, _)| job.id == *id));
         let mut claimed = Vec::new();
-        for (job, pulse) in &jobs {
-            if !owned.contains(&job.id) && self.is_due(job, pulse, heard) {
-                match Job::claim(&self.client, job).await {
+        for (job, heartbeat) in &jobs {
+            if !owned.contains(&job.id) && self.is_due(job, heartbeat, heard) {
+                match OwnedJob::claim(&self.client, job).await {
                     Ok(ours) => claimed.extend(ours.map(|ours| (ours, job.clone()))),
                     Err(error) => tracing::debug!(job = job.id, %error, "a job was not taken over"),
                 }
@@ -161,23 +161,23 @@ impl Runner {
         Ok((!jobs.is_empty()).then_some(claimed))
     }
 
-    fn is_due(&self, job: &StoredJob, pulse: &Pulse, heard: &mut Heard) -> bool {
+    fn is_due(&self, job: &StoredJob, heartbeat: &JobHeartbeat, heard: &mut Heard) -> bool {
         let router = self.client.router();
-        let (now, here, sign) = (router.runtime().now(), router.node().0, (job.epoch, pulse.beat));
+        let (now, here, sign) = (router.runtime().now(), router.node().0, (job.epoch, heartbeat.beat));
         let since = heard.get(&job.id).filter(|(known, _)| *known == sign).map_or(now, |(_, since)| *since);
         heard.insert(job.id, (sign, since));
         let is_orphan = job.node == here && job.incarnation != Some(self.client.incarnation());
         let is_reachable =
             job.needs_client || store_of(job).and_then(|store| store.node).is_none_or(|node| node == here);
-        let is_abandoned = now.saturating_duration_since(since) >= SILENCE && !self.jobs.is_attended(job.id);
+        let is_abandoned = now.saturating_duration_since(since) >= TAKEOVER_TIMEOUT && !self.jobs.is_attended(job.id);
         is_reachable && (is_orphan || is_abandoned)
     }
 
     /// Runs a job to its end, and returns its number.
     #[crate::boxed]
-    async fn run(&self, job: Job, stored: StoredJob) -> u64 {
+    async fn run(&self, job: OwnedJob, stored: StoredJob) -> u64 {
         tracing::info!(job = stored.id, statement = stored.statement, "this node goes on with a job");
-        if let Work::Subscription(work) = &stored.work {
+        if let JobState::Subscription(work) = &stored.work {
             crate::subscription::run(&self.gateway, &self.jobs, &job, work).await;
             return stored.id;
         }
@@ -185,9 +185,9 @@ impl Runner {
         let outcome = loop {
             attempt += 1;
             match work::attempt(&self.gateway, &self.cluster, &job, &stored).await {
-                Err(error) if attempt < ATTEMPTS && (error.is_retryable() || error.is_ambiguous()) => {
+                Err(error) if attempt < MAX_ATTEMPTS && (error.is_retryable() || error.is_ambiguous()) => {
                     job.attempted(Some(error));
-                    job.runtime.sleep(PAUSE).await;
+                    job.runtime.sleep(POLL_INTERVAL).await;
                 }
                 outcome => break outcome,
             }
@@ -221,15 +221,15 @@ mod tests {
             database: String::new(),
             statement: String::new(),
             created: 0,
-            work: Work::Ended(0, None),
+            work: JobState::Ended(0, None),
         };
-        let job = Job::create(&gateway, stored.clone(), 1).await.unwrap();
+        let job = OwnedJob::create(&gateway, stored.clone(), 1).await.unwrap();
         let stored = StoredJob { id: job.tenure.id, ..stored };
         let runner = Runner { client, gateway: Arc::downgrade(&gateway), cluster, jobs };
-        let mut heard = Heard::from([(stored.id, ((0, 0), gateway.runtime.now() - SILENCE))]);
-        assert!(!runner.is_due(&stored, &Pulse::default(), &mut heard));
+        let mut heard = Heard::from([(stored.id, ((0, 0), gateway.runtime.now() - TAKEOVER_TIMEOUT))]);
+        assert!(!runner.is_due(&stored, &JobHeartbeat::default(), &mut heard));
         drop(job);
-        assert!(runner.is_due(&stored, &Pulse::default(), &mut heard));
+        assert!(runner.is_due(&stored, &JobHeartbeat::default(), &mut heard));
         node.shutdown().await.unwrap();
     }
 }

@@ -1,20 +1,20 @@
-//! Dispatches incoming messages: Raft envelopes to the store, calls to the transaction layer, images.
+//! Dispatches incoming messages: Raft envelopes to the store, calls to the transaction layer, snapshots.
 
 use super::health::lagging::LAGGING;
-use super::health::prober::{PROBE, Prober};
-use super::health::warnings::Stranger;
-use super::health::work::Counters;
-use super::membership::gate::{BULK_RAFT, CONTROL_RAFT, GREET, Gate};
-use super::membership::members::Members;
-use super::placement::Order;
-use super::{Inner, images};
+use super::health::prober::{HealthProber, PROBE};
+use super::health::warnings::ForeignDial;
+use super::health::work::WorkCounters;
+use super::membership::gate::{BULK_RAFT, CONTROL_RAFT, GREET, RaftTrafficGate};
+use super::membership::members::MemberCache;
+use super::placement::PlacementOrder;
+use super::{NodeInner, snapshots};
 use crate::session::Backends;
 use async_trait::async_trait;
 use bytes::Bytes;
 use quorate_net::runtime::Runtime;
-use quorate_net::{ChunkStream, Handler, Message, PeerId, Priority, Versions};
+use quorate_net::{ChunkStream, Handler, Message, PeerId, Priority, ProtocolVersions};
 use quorate_storage::{FIRST_USER_RANGE, Feature, NodeId, StoreHandle, codec};
-use quorate_txn::router::Server;
+use quorate_txn::router::RpcServer;
 use quorate_txn::service::kind;
 use std::net::SocketAddr;
 use std::sync::atomic::Ordering;
@@ -33,9 +33,9 @@ pub(crate) const ORDERS: u16 = 0x0105;
 /// Kind of a call that asks the node to drain; answered by `true`.
 pub(crate) const DRAIN: u16 = 0x0106;
 /// Long enough for the answer to [`DRAIN`] to be sent twice over a distant link.
-const ANSWERING: Duration = Duration::from_secs(1);
+const ANSWER_TIMEOUT: Duration = Duration::from_secs(1);
 
-/// Kind of a call that asks for the gateway's [`quorate_txn::router::Demand`]. Known since `Feature::Demand`.
+/// Kind of a call that asks for the gateway's [`quorate_txn::router::GatewayDemand`]. Known since `Feature::Demand`.
 pub(crate) const DEMAND: u16 = 0x010b;
 /// Kind of a call by which 0.4.0 asks how busy the node is; answered by a `u8`, in percent.
 pub(crate) const LOAD: u16 = 0x010c;
@@ -52,7 +52,7 @@ pub(crate) const KNOWN_VERSION: u16 = 0x010d;
 /// nodes that know this call give out process ids that lead to them, so older nodes never receive it.
 pub(crate) const CANCEL: u16 = 0x0110;
 
-/// Kind of a call with a [`quorate_exec::monitor::Question`]. Known since `Feature::Monitoring`.
+/// Kind of a call with a [`quorate_exec::monitor::MonitorRequest`]. Known since `Feature::Monitoring`.
 pub(crate) const MONITOR: u16 = 0x0130;
 
 /// Kind of a call by which replicas are compared. Known since `Feature::Backups`.
@@ -63,22 +63,22 @@ pub(crate) const DAMAGED: u16 = 0x0160;
 
 /// The receiving half of a node. The transport is bound before the node is complete: until then only the store and the
 /// transaction layer are served. An empty answer means that a call was not handled.
-pub(crate) struct Dispatch {
+pub(crate) struct Dispatcher {
     pub(super) epoch: u64,
-    pub(super) members: Arc<Members>,
-    pub(super) gate: Arc<Gate>,
-    pub(super) prober: Arc<Prober>,
+    pub(super) members: Arc<MemberCache>,
+    pub(super) gate: Arc<RaftTrafficGate>,
+    pub(super) prober: Arc<HealthProber>,
     pub(super) draining: CancellationToken,
-    pub(super) stranger: watch::Sender<Option<Stranger>>,
+    pub(super) stranger: watch::Sender<Option<ForeignDial>>,
     pub(super) runtime: Runtime,
     pub(super) store: StoreHandle,
-    pub(super) server: Server,
-    pub(super) images: images::Receiver,
-    pub(super) counters: Arc<Counters>,
-    pub(super) whole: OnceLock<(Weak<Inner>, Arc<Backends>)>,
+    pub(super) server: RpcServer,
+    pub(super) snapshots: snapshots::SnapshotReceiver,
+    pub(super) counters: Arc<WorkCounters>,
+    pub(super) whole: OnceLock<(Weak<NodeInner>, Arc<Backends>)>,
 }
 
-impl Inner {
+impl NodeInner {
     /// Calls another node; `None` without an answer in time.
     pub(super) async fn call(&self, node: NodeId, kind: u16, payload: Vec<u8>, deadline: Duration) -> Option<Bytes> {
         let message = Message { kind, payload: payload.into() };
@@ -90,14 +90,14 @@ impl Inner {
     /// connection drops what it has not delivered.
     pub(super) async fn let_answer_leave(&self) {
         if self.is_asked_to_drain.load(Ordering::Acquire) {
-            self.runtime.sleep(ANSWERING).await;
+            self.runtime.sleep(ANSWER_TIMEOUT).await;
         }
     }
 }
 
-impl Dispatch {
+impl Dispatcher {
     /// From now on, calls reach the node itself and its sessions.
-    pub(crate) fn complete(&self, node: Weak<Inner>, backends: Arc<Backends>) {
+    pub(crate) fn complete(&self, node: Weak<NodeInner>, backends: Arc<Backends>) {
         assert!(self.whole.set((node, backends)).is_ok(), "a node completes its dispatch once, while it starts");
     }
 
@@ -110,7 +110,7 @@ impl Dispatch {
             LOAD_REPORT => codec::encode(&node.load_report()),
             COPIES => codec::encode(&node.copies_of_planner(node.id).await?),
             ORDERS => {
-                node.carry_out(codec::decode::<Vec<Order>>(&message.payload).ok()?).await;
+                node.carry_out(codec::decode::<Vec<PlacementOrder>>(&message.payload).ok()?).await;
                 Vec::new()
             }
             MONITOR => node.answer(&codec::decode(&message.payload).ok()?).await?,
@@ -141,10 +141,10 @@ impl Dispatch {
 }
 
 #[async_trait]
-impl Handler for Dispatch {
-    fn versions(&self) -> Versions {
+impl Handler for Dispatcher {
+    fn versions(&self) -> ProtocolVersions {
         let version = self.store.version();
-        Versions { known: version.known(), required: version.required(), epoch: self.epoch }
+        ProtocolVersions { known: version.known(), required: version.required(), epoch: self.epoch }
     }
 
     fn priority(&self, kind: u16) -> Option<Priority> {
@@ -167,7 +167,7 @@ impl Handler for Dispatch {
     }
 
     fn on_other_cluster(&self, from: SocketAddr) {
-        let stranger = Stranger { from, at: self.runtime.now() };
+        let stranger = ForeignDial { from, at: self.runtime.now() };
         if !self.stranger.send_replace(Some(stranger)).is_some_and(|before| before.still_dials(stranger.at)) {
             tracing::warn!("{}", stranger.message());
         }
@@ -229,9 +229,9 @@ impl Handler for Dispatch {
     }
 
     async fn on_bulk(&self, from: PeerId, kind: u16, _header: Bytes, chunks: &mut dyn ChunkStream) -> Bytes {
-        if kind != images::IMAGE || self.refusal(from).is_some() {
+        if kind != snapshots::RAFT_SNAPSHOT || self.refusal(from).is_some() {
             return Bytes::new();
         }
-        self.images.receive(from, chunks).await
+        self.snapshots.receive(from, chunks).await
     }
 }

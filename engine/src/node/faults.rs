@@ -8,12 +8,12 @@ use std::time::Duration;
 
 /// The faults of one node. The locks are held for one lookup or change.
 #[derive(Default)]
-pub(super) struct Faults {
+pub(super) struct NodeFaults {
     cut: RwLock<BTreeSet<PeerId>>,
     fsync_delay: RwLock<Duration>,
 }
 
-impl Faults {
+impl NodeFaults {
     pub(super) fn is_cut(&self, peer: PeerId) -> bool {
         self.cut.read().contains(&peer)
     }

@@ -2,8 +2,8 @@
 //!
 //! A session takes the level when it starts, from its node's copy of the settings.
 
-use super::settings::Values;
-use super::{Inner, Node};
+use super::settings::ClusterSettingValues;
+use super::{Node, NodeInner};
 use crate::Isolation;
 use crate::error::{Error, Result, SqlState};
 use quorate_exec::cluster::SettingStatus;
@@ -51,9 +51,9 @@ impl Node {
     }
 }
 
-impl Inner {
+impl NodeInner {
     /// Takes the level from settings that have just been read from the cluster.
-    pub(super) fn adopt_level(&self, stored: &Values) {
+    pub(super) fn adopt_level(&self, stored: &ClusterSettingValues) {
         let mut level = self.default_level.lock();
         // The value is never removed, so a read without one may only be older.
         (level.stored, level.is_read) = (stored.get(NAME).copied().or(level.stored), true);
@@ -87,7 +87,9 @@ impl Inner {
         let Some(own) = own.filter(|_| self.running.store.version().has(Feature::DefaultIsolation)) else {
             return Ok(());
         };
-        let offer = |stored: Values| -> Values { [(NAME.to_owned(), own)].into_iter().chain(stored).collect() };
+        let offer = |stored: ClusterSettingValues| -> ClusterSettingValues {
+            [(NAME.to_owned(), own)].into_iter().chain(stored).collect()
+        };
         self.adopt_level(&self.membership.change_settings(offer).await?);
         self.default_level.lock().own = None;
         let (own, stored) = (show(Some(own)), self.level());

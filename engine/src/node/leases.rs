@@ -3,13 +3,13 @@
 //! The Raft thread only hands notices over; tasks act on them. A participant that learns late of the end of its term
 //! does no harm: it compares the published term and role with its own at every request.
 
-use super::faults::Faults;
-use super::images;
+use super::faults::NodeFaults;
 use super::membership::gate;
-use super::start::running::Tasks;
+use super::snapshots;
+use super::start::running::NodeTasks;
 use quorate_net::runtime::Runtime;
-use quorate_net::{PeerId, Relay, Transport};
-use quorate_storage::store::{EffectSink, Marks, Notice, RaftMessage, Urgency};
+use quorate_net::{PeerId, RelayTransport, Transport};
+use quorate_storage::store::{EffectSink, LogPositions, RaftMessage, StoreNotice, Urgency};
 use quorate_storage::{ClusterVersion, Engine, NodeId, StoreHandle};
 use quorate_txn::participant::Participants;
 use std::collections::BTreeMap;
@@ -18,33 +18,42 @@ use tokio::sync::Semaphore;
 use tokio::sync::mpsc::{UnboundedReceiver, UnboundedSender, unbounded_channel};
 
 /// Receives the store's effects on the Raft thread.
-pub(super) struct Sink {
-    transport: Arc<Relay>,
-    notices: UnboundedSender<Notice>,
-    marks: Arc<Marks>,
+pub(super) struct NodeEffectSink {
+    transport: Arc<RelayTransport>,
+    notices: UnboundedSender<StoreNotice>,
+    positions: Arc<LogPositions>,
     version: ClusterVersion,
-    faults: Arc<Faults>,
+    faults: Arc<NodeFaults>,
 }
 
-impl Sink {
+impl NodeEffectSink {
     pub(super) fn new(
-        transport: Arc<Relay>,
+        transport: Arc<RelayTransport>,
         store: &StoreHandle,
-        faults: Arc<Faults>,
-    ) -> (Sink, UnboundedReceiver<Notice>) {
+        faults: Arc<NodeFaults>,
+    ) -> (NodeEffectSink, UnboundedReceiver<StoreNotice>) {
         let (notices, receiver) = unbounded_channel();
-        (Sink { transport, notices, marks: store.marks().clone(), version: store.version().clone(), faults }, receiver)
+        (
+            NodeEffectSink {
+                transport,
+                notices,
+                positions: store.positions().clone(),
+                version: store.version().clone(),
+                faults,
+            },
+            receiver,
+        )
     }
 }
 
-impl EffectSink for Sink {
+impl EffectSink for NodeEffectSink {
     fn send(&mut self, to: NodeId, urgency: Urgency, messages: Vec<RaftMessage>) {
-        self.transport.send(PeerId(to.0), gate::envelope(to, urgency, &messages, &self.marks, &self.version));
+        self.transport.send(PeerId(to.0), gate::envelope(to, urgency, &messages, &self.positions, &self.version));
     }
 
-    fn notice(&mut self, notice: Notice) {
-        if let Notice::Marked(mark) = notice {
-            return self.marks.publish(mark);
+    fn notice(&mut self, notice: StoreNotice) {
+        if let StoreNotice::LogDurable(position) = notice {
+            return self.positions.publish(position);
         }
         // A node that is stopping has dropped the receiver, and needs no notice.
         drop(self.notices.send(notice));
@@ -56,21 +65,21 @@ impl EffectSink for Sink {
 }
 
 /// Acts on the store's notices.
-pub(super) struct Leases {
+pub(super) struct NoticeHandler {
     pub(super) engine: Arc<dyn Engine>,
     pub(super) monitor: Arc<quorate_exec::monitor::Monitor>,
     pub(super) store: StoreHandle,
-    pub(super) transport: Arc<Relay>,
-    pub(super) tasks: Tasks,
+    pub(super) transport: Arc<RelayTransport>,
+    pub(super) tasks: NodeTasks,
     pub(super) runtime: Runtime,
 }
 
-impl Leases {
-    pub(super) async fn run(self, mut notices: UnboundedReceiver<Notice>, participants: Arc<Participants>) {
+impl NoticeHandler {
+    pub(super) async fn run(self, mut notices: UnboundedReceiver<StoreNotice>, participants: Arc<Participants>) {
         let mut turns = BTreeMap::new();
         while let Some(notice) = notices.recv().await {
             match notice {
-                Notice::Role(change) => {
+                StoreNotice::Role(change) => {
                     tracing::debug!(range = %change.range, term = change.term, role = ?change.role, "role changed");
                     participants.on_role(change.range);
                     if change.role == quorate_storage::Role::Leader {
@@ -78,11 +87,11 @@ impl Leases {
                         self.monitor.history.event("leader", format!("leads {} in term {}", change.range, change.term));
                     }
                 }
-                Notice::ImageWanted(request) => {
+                StoreNotice::SnapshotWanted(request) => {
                     let turns =
-                        turns.entry(request.node).or_insert_with(|| Arc::new(Semaphore::new(images::MOST_IMAGES)));
+                        turns.entry(request.node).or_insert_with(|| Arc::new(Semaphore::new(snapshots::MAX_SNAPSHOTS)));
                     let (engine, store, transport) = (self.engine.clone(), self.store.clone(), self.transport.clone());
-                    self.tasks.spawn(images::send(
+                    self.tasks.spawn(snapshots::send(
                         request,
                         engine,
                         store,
@@ -91,8 +100,8 @@ impl Leases {
                         turns.clone(),
                     ));
                 }
-                Notice::Marked(_) => {}
-                Notice::Removed(range) => {
+                StoreNotice::LogDurable(_) => {}
+                StoreNotice::Removed(range) => {
                     tracing::info!(%range, "a replica was removed");
                     self.monitor.history.event("replica", format!("holds {range} no more"));
                     participants.on_role(range);

@@ -4,13 +4,13 @@
 //! to disk or are refused. No part borrows from another.
 
 use super::start::machine;
-use super::{Inner, Node, NodeOptions};
+use super::{Node, NodeInner, NodeOptions};
 use crate::error::{Error, Result, SqlState};
 use quorate_exec::monitor::MemoryPart;
 
 const MIB: u64 = 1 << 20;
 /// The memory that is not shared out: code, stacks, connections, the catalog and statistics.
-const RESERVE: u64 = 64 * MIB;
+const RESERVED_BYTES: u64 = 64 * MIB;
 /// The memory that the cache leaves of its share to the allocator's free blocks. They are about half as much as the
 /// blocks in use, which a small budget has no other room for.
 const FREE_BLOCKS: u64 = 24 * MIB;
@@ -40,7 +40,7 @@ pub struct MemoryBudget {
 
 impl MemoryBudget {
     /// The smallest budget with which a node starts.
-    pub const LEAST: u64 = 2 * RESERVE;
+    pub const LEAST: u64 = 2 * RESERVED_BYTES;
 
     /// Shares out `total` bytes.
     #[must_use]
@@ -122,10 +122,10 @@ impl MemoryBudget {
 }
 
 fn shared(total: u64) -> u64 {
-    total.saturating_sub(RESERVE)
+    total.saturating_sub(RESERVED_BYTES)
 }
 
-impl Inner {
+impl NodeInner {
     /// The use of memory by part. On Linux the parts add up to the resident size of the process, by the one named `other`.
     pub(super) fn memory_parts(&self) -> Vec<MemoryPart> {
         let (budget, running, engine) = (&self.budget, &self.running, self.engine.memory());

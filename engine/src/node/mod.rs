@@ -9,7 +9,7 @@
 //!     5  network, on threads of its own, then the gateway for sessions
 //!
 //!   raft thread ──Notice──► leases task ──► participants      (a led range and term has one participant)
-//!        ▲                                                     images task per wanted image
+//!        ▲                                                     snapshots task per wanted snapshot
 //!        └── Event ── dispatch ◄── peers
 //! ```
 //! Nodes find each other through the catalog; until they can read it, they use the addresses noted in their own
@@ -20,7 +20,7 @@
 //! | `options.rs` | the options of a node |
 //! | `memory.rs` | the budget of memory, and its use |
 //! | `start/` | opens storage, builds the node, and owns its tasks and threads |
-//! | `dispatch.rs`, `leases.rs`, `images.rs` | incoming messages; the store's notices; transfers of images |
+//! | `dispatch.rs`, `leases.rs`, `snapshots.rs` | incoming messages; the store's notices; transfers of snapshots |
 //! | `membership/` | joining, the cluster version, rejoining after lost data, recovery from a lost quorum |
 //! | `placement/` | moves, splits and merges ranges |
 //! | `health/` | finds sick nodes and cut links; status, metrics and warnings for operators; the scrub and CHECK |
@@ -34,7 +34,6 @@
 mod dispatch;
 mod faults;
 mod health;
-mod images;
 mod isolation;
 mod leases;
 mod membership;
@@ -43,6 +42,7 @@ mod options;
 mod passwords;
 mod placement;
 mod settings;
+mod snapshots;
 mod start;
 mod upkeep;
 
@@ -50,7 +50,6 @@ pub use health::census::Outage;
 pub use health::metrics::Metrics;
 #[doc(hidden)]
 pub use health::{Health, Voters};
-pub use images::RAFT as RAFT_MESSAGE;
 pub use membership::TokenStatus;
 #[doc(hidden)]
 pub use membership::forming::Forming;
@@ -63,6 +62,7 @@ pub use options::{MemoryStorage, Network, NodeOptions, Storage};
 pub use placement::Locality;
 pub use quorate_net::token::JoinToken;
 pub use settings::ClusterSettings;
+pub use snapshots::RAFT as RAFT_MESSAGE;
 #[doc(hidden)]
 pub use start::machine::Process;
 pub use start::simulated::Simulated;
@@ -70,12 +70,12 @@ pub use start::simulated::Simulated;
 use crate::error::{Error, Result};
 use crate::session::Gateway;
 use membership::Membership;
-use membership::members::Members;
+use membership::members::MemberCache;
 use parking_lot::Mutex;
 use quorate_net::runtime::Runtime;
 use quorate_storage::{NodeId, StoreHandle};
 use quorate_txn::router::Router;
-use start::running::Lives;
+use start::running::NodeGuard;
 use std::collections::BTreeMap;
 use std::net::SocketAddr;
 use std::sync::Arc;
@@ -98,13 +98,13 @@ use tokio_util::sync::CancellationToken;
 /// ```
 #[derive(Clone)]
 pub struct Node {
-    inner: Arc<Inner>,
+    inner: Arc<NodeInner>,
     gateway: Arc<Gateway>,
 }
 
 /// The state that the tasks of a node share.
 #[derive(quorate_derive::SendSync)]
-pub(crate) struct Inner {
+pub(crate) struct NodeInner {
     pub(crate) id: NodeId,
     pub(crate) runtime: Runtime,
     pub(crate) router: Arc<Router>,
@@ -117,31 +117,31 @@ pub(crate) struct Inner {
     sql_address: Mutex<Option<String>>,
     cluster_name: Option<String>,
     founded: bool,
-    pub(crate) members: Arc<Members>,
-    gate: Arc<membership::gate::Gate>,
-    prober: Arc<health::prober::Prober>,
-    faults: Arc<faults::Faults>,
+    pub(crate) members: Arc<MemberCache>,
+    gate: Arc<membership::gate::RaftTrafficGate>,
+    prober: Arc<health::prober::HealthProber>,
+    faults: Arc<faults::NodeFaults>,
     /// The values that this node was started with.
     own_settings: ClusterSettings,
     /// The settings in effect. Held for a copy.
     settings: Mutex<ClusterSettings>,
     /// Held for moments only.
-    passwords: Mutex<passwords::Passwords>,
+    passwords: Mutex<passwords::ListenerPasswords>,
     /// Held for a copy.
     default_level: Mutex<isolation::DefaultLevel>,
-    stranger: watch::Receiver<Option<health::warnings::Stranger>>,
+    stranger: watch::Receiver<Option<health::warnings::ForeignDial>>,
     locality: Locality,
     /// See [`NodeOptions::peers`].
     peers: BTreeMap<u64, SocketAddr>,
-    sizes: Arc<placement::Sizes>,
-    loads: placement::Loads,
+    sizes: Arc<placement::RangeSizes>,
+    loads: placement::LoadBalancer,
     scrubber: health::damage::Scrubber,
     #[cfg(feature = "http")]
     catch_up: health::catch_up::CatchUp,
     engine: Arc<dyn quorate_storage::Engine>,
     monitor: Arc<quorate_exec::monitor::Monitor>,
     /// Held for a copy.
-    stored: Mutex<health::metrics::Stored>,
+    stored: Mutex<health::metrics::StoredMetrics>,
     /// Held while the planner's orders are carried out.
     ordered: Arc<tokio::sync::Mutex<()>>,
     budget: MemoryBudget,
@@ -151,7 +151,7 @@ pub(crate) struct Inner {
     draining: CancellationToken,
     /// Whether another node has asked this one to drain, and waits for the answer.
     is_asked_to_drain: AtomicBool,
-    running: Lives,
+    running: NodeGuard,
 }
 
 impl std::fmt::Debug for Node {
@@ -342,7 +342,7 @@ impl Node {
     pub async fn hand_over(&self, range: u64, to: u64) {
         let (range, to) = (quorate_storage::RangeId(range), quorate_storage::NodeId(to));
         if self.inner.running.participants.hand_over(range).await {
-            self.inner.running.store.send(quorate_storage::store::Event::TransferLeader { range, to });
+            self.inner.running.store.send(quorate_storage::store::StoreEvent::TransferLeader { range, to });
         }
     }
 

@@ -1,10 +1,10 @@
 //! The options of a node.
 
 use super::membership::forming::Candidacy;
-use super::membership::rejoin::{Rejoin, Stage};
-use super::membership::version::Noted;
-use super::settings::Values;
-use super::start::storage::Cluster;
+use super::membership::rejoin::{RejoinRecord, RejoinStage};
+use super::membership::version::StoredVersion;
+use super::settings::ClusterSettingValues;
+use super::start::storage::ClusterFacts;
 use super::{ClusterSettings, Locality};
 use parking_lot::Mutex;
 use quorate_net::identity::Identity;
@@ -19,7 +19,7 @@ use std::sync::Arc;
 use std::time::Duration;
 
 /// How long old versions are kept by default.
-pub const RETENTION: Duration = Duration::from_secs(3600);
+pub const DEFAULT_RETENTION: Duration = Duration::from_secs(3600);
 
 /// Where a node keeps its data.
 #[derive(Clone, Debug)]
@@ -38,20 +38,20 @@ pub struct MemoryStorage {
     /// Replaced by a crash only.
     parts: Mutex<(Arc<MemoryEngine>, Arc<MemoryLog>)>,
     /// Held for moments only.
-    pub(super) facts: Mutex<Facts>,
+    pub(super) facts: Mutex<DirectoryFacts>,
 }
 
 /// The facts that a data directory keeps in small files.
 #[derive(Clone, Debug, Default)]
-pub(super) struct Facts {
+pub(super) struct DirectoryFacts {
     pub(super) node: Option<NodeId>,
     pub(super) identity: Option<Identity>,
-    pub(super) cluster: Cluster,
-    pub(super) noted: Option<Noted>,
+    pub(super) cluster: ClusterFacts,
+    pub(super) noted: Option<StoredVersion>,
     pub(super) withheld: u16,
-    pub(super) settings: Values,
-    pub(super) names: super::start::storage::Names,
-    pub(super) rejoin: Rejoin,
+    pub(super) settings: ClusterSettingValues,
+    pub(super) names: super::start::storage::MemberAddresses,
+    pub(super) rejoin: RejoinRecord,
     pub(super) candidacy: Option<Candidacy>,
 }
 
@@ -88,7 +88,7 @@ impl MemoryStorage {
     #[doc(hidden)]
     #[must_use]
     pub fn with_data(&self, node: u64, engine: MemoryEngine, log: MemoryLog) -> MemoryStorage {
-        let facts = Facts { node: Some(NodeId(node)), ..self.facts.lock().clone() };
+        let facts = DirectoryFacts { node: Some(NodeId(node)), ..self.facts.lock().clone() };
         MemoryStorage { parts: Mutex::new((Arc::new(engine), Arc::new(log))), facts: Mutex::new(facts) }
     }
 
@@ -103,7 +103,11 @@ impl MemoryStorage {
     #[doc(hidden)]
     #[must_use]
     pub fn successor(&self) -> Option<u64> {
-        if let Stage::Enrolled { successor, .. } = self.facts.lock().rejoin.stage { Some(successor.0) } else { None }
+        if let RejoinStage::Enrolled { successor, .. } = self.facts.lock().rejoin.stage {
+            Some(successor.0)
+        } else {
+            None
+        }
     }
 
     /// Notes a hold, as [`Node::start_held`](super::Node::start_held) does in a release that knows `version`: for simulated nodes.
@@ -190,7 +194,7 @@ impl NodeOptions {
             network: None,
             join: None,
             cache_bytes: 128 << 20,
-            retention: RETENTION,
+            retention: DEFAULT_RETENTION,
             txn_memory: quorate_txn::transaction::WRITE_MEMORY,
             query_memory: None,
             leases: true,

@@ -1,14 +1,14 @@
 //! `require_password`: the setting that makes every node ask for passwords, and the warning where nodes differ.
 //!
 //! Any node is a way into the whole cluster, so one that trusts its local clients undoes the passwords of all others. Each node
-//! with a listener notes its [`Trust`] in a row of the catalog. The setting is only ever set by an operator.
+//! with a listener notes its [`TrustPolicy`] in a row of the catalog. The setting is only ever set by an operator.
 //!
 //! Invariant: a login reads the setting from the catalog, never from a copy. So it holds on every node once its change has
 //! returned, and on a joiner from its first client on.
 
-use super::Inner;
+use super::NodeInner;
 use crate::error::{Error, Result, SqlState};
-use quorate_exec::cluster::{SettingStatus, Trust};
+use quorate_exec::cluster::{SettingStatus, TrustPolicy};
 use quorate_storage::{Feature, NodeId};
 use std::collections::BTreeMap;
 
@@ -17,9 +17,9 @@ const DESCRIPTION: &str = "Whether every node asks clients for passwords: on or 
 
 /// A node's knowledge of its own listeners.
 #[derive(Debug, Default)]
-pub(super) struct Passwords {
+pub(super) struct ListenerPasswords {
     /// The trust of the most trusting listener; `None` without a listener.
-    trust: Option<Trust>,
+    trust: Option<TrustPolicy>,
     /// The warning that was logged last.
     warned: Option<String>,
 }
@@ -37,9 +37,9 @@ pub(super) fn parse(text: &str) -> Result<Option<u64>> {
 }
 
 /// Names the nodes that admit clients without a password although the setting or other nodes ask for one. `nodes` has each
-/// [`Trust`] as it is stored.
+/// [`TrustPolicy`] as it is stored.
 fn warning(nodes: &BTreeMap<NodeId, u8>, is_required: bool) -> Option<String> {
-    let asks = |trust: u8| trust == Trust::Never as u8 || is_required && trust == Trust::AsTheCluster as u8;
+    let asks = |trust: u8| trust == TrustPolicy::Never as u8 || is_required && trust == TrustPolicy::AsTheCluster as u8;
     let open: Vec<String> = nodes.iter().filter(|(_, it)| !asks(**it)).map(|(node, _)| node.0.to_string()).collect();
     let named = match open.as_slice() {
         [] => return None,
@@ -54,7 +54,7 @@ fn warning(nodes: &BTreeMap<NodeId, u8>, is_required: bool) -> Option<String> {
     Some(format!("{named} local clients to the whole cluster without a password, {remedy}"))
 }
 
-impl Inner {
+impl NodeInner {
     pub(super) async fn password_setting(&self) -> Result<bool> {
         let stored = self.membership.settings().await?;
         // The session that is logging in gets the newest level without a request of its own.
@@ -62,7 +62,7 @@ impl Inner {
         Ok(stored.contains_key(NAME))
     }
 
-    pub(super) fn note_own_listener(&self, trust: Trust) {
+    pub(super) fn note_own_listener(&self, trust: TrustPolicy) {
         let mut passwords = self.passwords.lock();
         passwords.trust = passwords.trust.max(Some(trust));
     }
@@ -111,7 +111,7 @@ impl Inner {
 #[cfg(test)]
 mod tests {
     use super::*;
-    use Trust::{Always, AsTheCluster, Never};
+    use TrustPolicy::{Always, AsTheCluster, Never};
 
     #[test]
     fn the_warning_names_the_open_nodes_beside_closed_ones() {

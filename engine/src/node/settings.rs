@@ -4,11 +4,11 @@
 //! cluster's value applies, and the node warns. A node keeps a copy in its directory, so that it collects nothing too
 //! early between its start and its first read of the row.
 
-use super::Inner;
-use super::options::RETENTION;
+use super::NodeInner;
+use super::options::DEFAULT_RETENTION;
 use crate::error::{Error, Result, SqlState};
 use quorate_exec::cluster::SettingStatus;
-use quorate_exec::settings::Unit;
+use quorate_exec::settings::SettingUnit;
 use std::collections::BTreeMap;
 use std::time::Duration;
 
@@ -30,11 +30,11 @@ pub struct ClusterSettings {
 }
 
 /// The values that are set, by name, each in its unit. Names of later releases are kept as they are.
-pub(super) type Values = BTreeMap<String, u64>;
+pub(super) type ClusterSettingValues = BTreeMap<String, u64>;
 
 struct Definition {
     name: &'static str,
-    unit: Unit,
+    unit: SettingUnit,
     /// `None` is shown as `auto`.
     default: Option<u64>,
     allows: fn(u64) -> bool,
@@ -44,22 +44,22 @@ struct Definition {
 const DEFINITIONS: [Definition; 4] = [
     Definition {
         name: "replication_factor",
-        unit: Unit::None,
+        unit: SettingUnit::None,
         default: Some(REPLICATION_FACTOR as u64),
         allows: |factor| matches!(factor, 1 | 3 | 5),
         description: "Replicas of each range: 1, 3 or 5.",
     },
     Definition {
         name: "retention",
-        unit: Unit::Milliseconds,
-        default: Some(RETENTION.as_millis() as u64),
+        unit: SettingUnit::Milliseconds,
+        default: Some(DEFAULT_RETENTION.as_millis() as u64),
         // Gateways report transactions only after some seconds, and a node keeps a sample of the IDs for every ten seconds.
         allows: |millis| (20_000..=90 * DAY_MS).contains(&millis),
         description: "How long changed and deleted rows are kept: 20s to 90d.",
     },
     Definition {
         name: "dead_node_timeout",
-        unit: Unit::Milliseconds,
+        unit: SettingUnit::Milliseconds,
         default: Some(DEAD_NODE_TIMEOUT.as_millis() as u64),
         // An election or a restart must not cost a node its replicas.
         allows: |millis| millis >= 5_000,
@@ -67,7 +67,7 @@ const DEFINITIONS: [Definition; 4] = [
     },
     Definition {
         name: "range_size",
-        unit: Unit::Bytes,
+        unit: SettingUnit::Bytes,
         default: None,
         allows: |bytes| (1 << 20..=64 << 30).contains(&bytes),
         description: "Size above which a range is split: 1MB to 64GB, or auto.",
@@ -77,7 +77,7 @@ const DEFINITIONS: [Definition; 4] = [
 /// Defined separately because [`ClusterSettings`] was released without it.
 const HOLD_LIMIT: Definition = Definition {
     name: "hold_limit",
-    unit: Unit::Milliseconds,
+    unit: SettingUnit::Milliseconds,
     default: Some(quorate_txn::participant::HOLD_LIMIT.as_millis() as u64),
     allows: |millis| (20_000..=90 * DAY_MS).contains(&millis),
     description: "How long cursors and backups may keep history: 20s to 90d.",
@@ -88,7 +88,7 @@ const OFF: u64 = u64::MAX;
 
 const MERGE_AFTER: Definition = Definition {
     name: "merge_after",
-    unit: Unit::Milliseconds,
+    unit: SettingUnit::Milliseconds,
     default: Some(super::placement::MERGE_AFTER.as_millis() as u64),
     allows: |millis| millis <= 90 * DAY_MS || millis == OFF,
     description: "How long a small range must be idle before it is merged: 0 to 90d, or off.",
@@ -96,7 +96,7 @@ const MERGE_AFTER: Definition = Definition {
 
 const INLINE_ROW_SIZE: Definition = Definition {
     name: "inline_row_size",
-    unit: Unit::Bytes,
+    unit: SettingUnit::Bytes,
     default: Some(quorate_txn::transaction::INLINE_ROW_SIZE),
     allows: |bytes| bytes <= 8 << 20,
     description: "Size of a row above which its large values are stored apart: 0 to 8MB.",
@@ -149,7 +149,7 @@ pub(super) fn parse(name: &str, text: &str) -> Result<Option<u64>> {
 }
 
 impl ClusterSettings {
-    fn of(values: &Values) -> ClusterSettings {
+    fn of(values: &ClusterSettingValues) -> ClusterSettings {
         let [factor, retention, timeout, range_size] =
             DEFINITIONS.map(|definition| values.get(definition.name).copied());
         ClusterSettings {
@@ -166,7 +166,7 @@ impl ClusterSettings {
         DEFINITIONS.into_iter().zip([factor, millis(self.retention), millis(self.dead_node_timeout), self.range_size])
     }
 
-    pub(super) fn values(&self) -> Values {
+    pub(super) fn values(&self) -> ClusterSettingValues {
         self.defined().filter_map(|(definition, value)| Some((definition.name.to_owned(), value?))).collect()
     }
 
@@ -192,7 +192,7 @@ impl ClusterSettings {
     }
 }
 
-impl Inner {
+impl NodeInner {
     /// The settings in effect on this node.
     pub(super) fn settings(&self) -> ClusterSettings {
         *self.settings.lock()
@@ -210,7 +210,7 @@ impl Inner {
     }
 
     /// Puts the cluster's values into effect; this node's own fill the gaps. Without a network its own come first.
-    pub(super) fn adopt_settings(&self, stored: &Values) {
+    pub(super) fn adopt_settings(&self, stored: &ClusterSettingValues) {
         let hold_limit = stored.get(HOLD_LIMIT.name).copied().or(HOLD_LIMIT.default);
         self.running.client.limit_holds(Duration::from_millis(hold_limit.unwrap_or_default()));
         let merge_after = stored.get(MERGE_AFTER.name).copied().or(MERGE_AFTER.default);
@@ -222,7 +222,7 @@ impl Inner {
         let new = ClusterSettings::of(&layers.into_iter().flatten().collect());
         let old = std::mem::replace(&mut *self.settings.lock(), new);
         if new.retention != old.retention {
-            self.running.client.retain(Some(new.retention.unwrap_or(RETENTION)));
+            self.running.client.retain(Some(new.retention.unwrap_or(DEFAULT_RETENTION)));
         }
         if new.dead_node_timeout != old.dead_node_timeout {
             self.members.replace_after(new.dead_node_timeout());

@@ -12,16 +12,16 @@ use std::time::Duration;
 use tokio::time::Instant;
 
 /// The number of failures that cause no delay.
-const FREE: u32 = 3;
+const FREE_FAILURES: u32 = 3;
 /// The pause between two turns after the next failure; it doubles with each further one.
 const FIRST_PAUSE: Duration = Duration::from_millis(250);
 /// The longest pause between two turns.
-const LONGEST_PAUSE: Duration = Duration::from_secs(8);
+const MAX_PAUSE: Duration = Duration::from_secs(8);
 /// Maximum number of remembered pairs of address and role.
 const REMEMBERED: NonZeroUsize = NonZeroUsize::MIN.saturating_add(9_999);
 
 /// Recent failed logins.
-pub(crate) struct Attempts {
+pub(crate) struct FailedLogins {
     runtime: Runtime,
     /// Held for moments only.
     failed: Mutex<LruCache<(IpAddr, String), Failed>>,
@@ -33,16 +33,16 @@ struct Failed {
     turn: Instant,
 }
 
-impl Attempts {
-    pub(crate) fn new(runtime: Runtime) -> Attempts {
-        Attempts { runtime, failed: Mutex::new(LruCache::new(REMEMBERED)) }
+impl FailedLogins {
+    pub(crate) fn new(runtime: Runtime) -> FailedLogins {
+        FailedLogins { runtime, failed: Mutex::new(LruCache::new(REMEMBERED)) }
     }
 
     /// Waits for the turn of an attempt.
     pub(crate) async fn turn(&self, from: IpAddr, role: &str) {
         let now = self.runtime.now();
         let turn = match self.failed.lock().get_mut(&key(from, role)) {
-            Some(failed) if failed.failures >= FREE => {
+            Some(failed) if failed.failures >= FREE_FAILURES => {
                 let turn = failed.turn.max(now);
                 failed.turn = turn + pause(failed.failures);
                 turn
@@ -73,9 +73,9 @@ fn key(from: IpAddr, role: &str) -> (IpAddr, String) {
 }
 
 fn pause(failures: u32) -> Duration {
-    match failures.checked_sub(FREE) {
+    match failures.checked_sub(FREE_FAILURES) {
         None => Duration::ZERO,
-        Some(more) => FIRST_PAUSE.saturating_mul(1 << more.min(16)).min(LONGEST_PAUSE),
+        Some(more) => FIRST_PAUSE.saturating_mul(1 << more.min(16)).min(MAX_PAUSE),
     }
 }
 
@@ -86,7 +86,7 @@ mod tests {
     const FROM: IpAddr = IpAddr::V4(std::net::Ipv4Addr::new(10, 0, 0, 1));
 
     /// Milliseconds until the turn of an attempt comes.
-    async fn wait(attempts: &Attempts, role: &str) -> u128 {
+    async fn wait(attempts: &FailedLogins, role: &str) -> u128 {
         let begin = attempts.runtime.now();
         attempts.turn(FROM, role).await;
         (attempts.runtime.now() - begin).as_millis()
@@ -94,7 +94,7 @@ mod tests {
 
     #[tokio::test(start_paused = true)]
     async fn failures_cost_time_and_a_success_ends_that() {
-        let attempts = Attempts::new(Runtime::seeded(1));
+        let attempts = FailedLogins::new(Runtime::seeded(1));
         let mut waits = Vec::new();
         for _ in 0..11 {
             waits.push(wait(&attempts, "ann").await);
@@ -108,7 +108,7 @@ mod tests {
 
     #[tokio::test(start_paused = true)]
     async fn attempts_at_once_take_turns() {
-        let attempts = Attempts::new(Runtime::seeded(1));
+        let attempts = FailedLogins::new(Runtime::seeded(1));
         for _ in 0..4 {
             attempts.failed(FROM, "ann");
         }

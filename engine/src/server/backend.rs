@@ -3,12 +3,12 @@
 //! The messages that every statement needs are encoded here; the rest by the `pgwire` crate.
 
 use super::encoding::Encoding;
-use super::ending::{Ending, Flow};
-use super::frontend::{Format, Formats};
-use super::output::Output;
-use super::portal::{Description, Statement};
+use super::ending::{ConnectionResult, Disconnect};
+use super::frontend::{WireFormat, WireFormats};
+use super::output::MessageWriter;
+use super::portal::{EncodedDescription, ProtocolStatement};
 use crate::error::{Error, ErrorKind, SqlState};
-use crate::session::{ColumnDesc, CommandTag, CopyRows, Declared, Notice, TransactionStatus, column_type};
+use crate::session::{ColumnDesc, CommandTag, CopyRows, DeclaredTypes, Notice, TransactionStatus, column_type};
 use bytes::BytesMut;
 use pgwire::messages::copy::{CopyInResponse, CopyOutResponse, MESSAGE_TYPE_BYTE_COPY_DATA};
 use pgwire::messages::data::{MESSAGE_TYPE_BYTE_NO_DATA, MESSAGE_TYPE_BYTE_ROW_DESCRITION, ParameterDescription};
@@ -28,7 +28,7 @@ const PROTOCOL: i32 = 3 << 16;
 
 /// A message without a body.
 #[derive(Clone, Copy)]
-pub(super) enum Bare {
+pub(super) enum EmptyMessage {
     ParseComplete = MESSAGE_TYPE_BYTE_PARSE_COMPLETE as isize,
     BindComplete = MESSAGE_TYPE_BYTE_BIND_COMPLETE as isize,
     CloseComplete = MESSAGE_TYPE_BYTE_CLOSE_COMPLETE as isize,
@@ -40,15 +40,15 @@ pub(super) enum Bare {
 
 /// The severity of an error.
 #[derive(Clone, Copy)]
-pub(super) enum Loudness {
+pub(super) enum ErrorSeverity {
     /// The statement fails.
     Error,
     /// The connection ends.
     Fatal,
 }
 
-impl Output {
-    pub(super) fn bare(&mut self, message: Bare) {
+impl MessageWriter {
+    pub(super) fn bare(&mut self, message: EmptyMessage) {
         self.buffer.extend_from_slice(&[message as u8, 0, 0, 0, 4]);
     }
 
@@ -81,9 +81,9 @@ impl Output {
     }
 
     /// The RowDescription of a statement, or NoData.
-    pub(super) fn describe_rows(&mut self, statement: &Statement, formats: &Formats) {
+    pub(super) fn describe_rows(&mut self, statement: &ProtocolStatement, formats: &WireFormats) {
         let described = statement.prepared.as_ref().and_then(|it| Some((it.columns.as_ref()?, &it.declared)));
-        let Some((columns, declared)) = described else { return self.bare(Bare::NoData) };
+        let Some((columns, declared)) = described else { return self.bare(EmptyMessage::NoData) };
         let mut kept = statement.description.lock();
         if let Some(known) = kept.as_ref().filter(|known| known.formats == *formats && known.encoding == self.encoding)
         {
@@ -92,10 +92,10 @@ impl Output {
         let start = self.buffer.len();
         self.row_description(columns, declared, formats);
         let message = self.buffer[start..].into();
-        *kept = Some(Description { formats: formats.clone(), encoding: self.encoding, message });
+        *kept = Some(EncodedDescription { formats: formats.clone(), encoding: self.encoding, message });
     }
 
-    pub(super) fn row_description(&mut self, columns: &[ColumnDesc], declared: &Declared, formats: &Formats) {
+    pub(super) fn row_description(&mut self, columns: &[ColumnDesc], declared: &DeclaredTypes, formats: &WireFormats) {
         let at = self.begin(MESSAGE_TYPE_BYTE_ROW_DESCRITION);
         self.put_u16(columns.len());
         for (index, column) in columns.iter().enumerate() {
@@ -106,28 +106,28 @@ impl Output {
             self.buffer.extend_from_slice(&ty.oid().to_be_bytes());
             self.buffer.extend_from_slice(&ty.type_len().to_be_bytes());
             self.buffer.extend_from_slice(&ty.typmod().to_be_bytes());
-            self.put_u16(usize::from(formats.get(index) == Format::Binary));
+            self.put_u16(usize::from(formats.get(index) == WireFormat::Binary));
         }
         self.finish(at);
     }
 
-    pub(super) fn parameter_description(&mut self, types: &[Type]) -> Flow<()> {
+    pub(super) fn parameter_description(&mut self, types: &[Type]) -> ConnectionResult<()> {
         self.message(&ParameterDescription::new(types.iter().map(Type::oid).collect()))
     }
 
-    pub(super) fn copy_in(&mut self, binary: bool, columns: usize) -> Flow<()> {
+    pub(super) fn copy_in(&mut self, binary: bool, columns: usize) -> ConnectionResult<()> {
         let (count, formats) = copy_formats(binary, columns);
         self.want();
         self.message(&CopyInResponse::new(i8::from(binary), count, formats))
     }
 
-    pub(super) fn copy_out(&mut self, binary: bool, columns: usize) -> Flow<()> {
+    pub(super) fn copy_out(&mut self, binary: bool, columns: usize) -> ConnectionResult<()> {
         let (count, formats) = copy_formats(binary, columns);
         self.message(&CopyOutResponse::new(i8::from(binary), count, formats))
     }
 
     /// One CopyData per row, as PostgreSQL sends them. The session has encoded them.
-    pub(super) async fn copy_rows(&mut self, rows: &CopyRows) -> Flow<Result<(), Error>> {
+    pub(super) async fn copy_rows(&mut self, rows: &CopyRows) -> ConnectionResult<Result<(), Error>> {
         for row in rows.iter() {
             let at = self.begin(MESSAGE_TYPE_BYTE_COPY_DATA);
             self.buffer.extend_from_slice(row);
@@ -142,10 +142,10 @@ impl Output {
     }
 
     /// Sends an error. `sql` is the text that the error's position refers to.
-    pub(super) fn error(&mut self, loudness: Loudness, error: &Error, sql: Option<&str>) -> Flow<()> {
+    pub(super) fn error(&mut self, loudness: ErrorSeverity, error: &Error, sql: Option<&str>) -> ConnectionResult<()> {
         let severity = match loudness {
-            Loudness::Error => "ERROR",
-            Loudness::Fatal => "FATAL",
+            ErrorSeverity::Error => "ERROR",
+            ErrorSeverity::Fatal => "FATAL",
         };
         let mut fields = head(severity, &code_of(error), error.message());
         let position = sql.and_then(|sql| error.char_position(sql)).map(|position| position.to_string());
@@ -169,7 +169,7 @@ impl Output {
         Ok(())
     }
 
-    pub(super) fn notice(&mut self, notice: &Notice) -> Flow<()> {
+    pub(super) fn notice(&mut self, notice: &Notice) -> ConnectionResult<()> {
         let mut fields = head(notice.severity.as_str(), notice.sqlstate.as_str(), &notice.message);
         fields.extend(notice.detail.as_deref().map(|detail| (b'D', clean(detail))));
         fields.extend(notice.hint.as_deref().map(|hint| (b'H', clean(hint))));
@@ -188,52 +188,52 @@ impl Output {
         self.finish(at);
     }
 
-    pub(super) fn parameter_status(&mut self, name: &str, value: &str) -> Flow<()> {
+    pub(super) fn parameter_status(&mut self, name: &str, value: &str) -> ConnectionResult<()> {
         self.message(&ParameterStatus::new(name.to_owned(), clean(value)))
     }
 
     /// Sends the token of the next COMMIT. It is flushed at once, since the connection may be lost during the commit.
-    pub(super) async fn token(&mut self, token: &str) -> Flow<()> {
+    pub(super) async fn token(&mut self, token: &str) -> ConnectionResult<()> {
         self.parameter_status("txn_token", token)?;
         // Clearing an old token can wait for the answer.
         if token.is_empty() { Ok(()) } else { self.flush().await }
     }
 
-    pub(super) fn notification(&mut self, notification: &crate::session::Notification) -> Flow<()> {
+    pub(super) fn notification(&mut self, notification: &crate::session::Notification) -> ConnectionResult<()> {
         let (channel, payload) = (clean(&notification.channel), clean(&notification.payload));
         self.message(&pgwire::messages::response::NotificationResponse::new(notification.process_id, channel, payload))
     }
 
-    pub(super) fn authenticated(&mut self) -> Flow<()> {
+    pub(super) fn authenticated(&mut self) -> ConnectionResult<()> {
         self.message(&Authentication::Ok)
     }
 
     /// Asks the client to authenticate with one of these mechanisms.
-    pub(super) fn sasl(&mut self, mechanisms: &[&str]) -> Flow<()> {
+    pub(super) fn sasl(&mut self, mechanisms: &[&str]) -> ConnectionResult<()> {
         self.message(&Authentication::SASL(mechanisms.iter().map(|name| (*name).to_owned()).collect()))
     }
 
-    pub(super) fn sasl_continue(&mut self, challenge: String) -> Flow<()> {
+    pub(super) fn sasl_continue(&mut self, challenge: String) -> ConnectionResult<()> {
         self.message(&Authentication::SASLContinue(challenge.into()))
     }
 
-    pub(super) fn sasl_final(&mut self, proof: String) -> Flow<()> {
+    pub(super) fn sasl_final(&mut self, proof: String) -> ConnectionResult<()> {
         self.message(&Authentication::SASLFinal(proof.into()))
     }
 
     /// Sends the key that a CancelRequest must name.
-    pub(super) fn key_data(&mut self, process_id: i32, secret: i32) -> Flow<()> {
+    pub(super) fn key_data(&mut self, process_id: i32, secret: i32) -> ConnectionResult<()> {
         self.message(&BackendKeyData::new(process_id, SecretKey::I32(secret)))
     }
 
     /// Sends the protocol version that is spoken, and the requested options that are not supported.
-    pub(super) fn negotiate(&mut self, unsupported: Vec<String>) -> Flow<()> {
+    pub(super) fn negotiate(&mut self, unsupported: Vec<String>) -> ConnectionResult<()> {
         self.message(&NegotiateProtocolVersion::new(PROTOCOL, unsupported))
     }
 
-    fn message(&mut self, message: &impl pgwire::messages::Message) -> Flow<()> {
+    fn message(&mut self, message: &impl pgwire::messages::Message) -> ConnectionResult<()> {
         let mut encoded = BytesMut::with_capacity(message.message_length() + 1);
-        message.encode(&mut encoded).map_err(|error| Ending::Fatal(Error::internal(error.to_string())))?;
+        message.encode(&mut encoded).map_err(|error| Disconnect::Fatal(Error::internal(error.to_string())))?;
         self.buffer.extend_from_slice(&encoded);
         Ok(())
     }

@@ -30,14 +30,14 @@ use tokio_rustls::TlsAcceptor;
 /// The protocol's name in TLS (ALPN).
 pub(super) const PROTOCOL: &[u8] = b"postgresql";
 /// How often the operator's files are checked.
-const LOOKING: Duration = Duration::from_secs(1);
+const RELOAD_INTERVAL: Duration = Duration::from_secs(1);
 /// The pause before a failed replacement of the cluster's certificate is retried.
-const TRYING: Duration = Duration::from_secs(60);
+const RETRY_PAUSE: Duration = Duration::from_secs(60);
 /// Maximum addresses of this machine in a certificate; they are unbounded if whole networks are routed to it.
-const MOST_ADDRESSES: usize = 64;
+const MAX_ADDRESSES: usize = 64;
 
 /// Where the certificate comes from, and the one that is shown now.
-pub(crate) struct Certificates {
+pub(crate) struct ServerCertificates {
     gateway: Arc<Gateway>,
     source: Source,
     /// Held for moments only.
@@ -53,7 +53,7 @@ enum Source {
 }
 
 struct State {
-    shown: Option<Arc<Shown>>,
+    shown: Option<Arc<LoadedCertificate>>,
     /// When a new certificate may be due.
     due: Instant,
     /// The reason why the certificate could not be replaced.
@@ -61,7 +61,7 @@ struct State {
 }
 
 /// A certificate, ready to be shown.
-pub(crate) struct Shown {
+pub(crate) struct LoadedCertificate {
     pub(crate) acceptor: TlsAcceptor,
     /// The server's half of SCRAM-SHA-256-PLUS: both sides prove that they see this certificate.
     pub(super) binding: Option<ScramServerAuth>,
@@ -69,9 +69,9 @@ pub(crate) struct Shown {
     addresses: BTreeSet<IpAddr>,
 }
 
-impl Certificates {
+impl ServerCertificates {
     /// The certificates of a listener; `None` if there is neither an authority nor a file.
-    pub(crate) async fn new(gateway: &Arc<Gateway>, options: &ServerOptions) -> Result<Option<Certificates>> {
+    pub(crate) async fn new(gateway: &Arc<Gateway>, options: &ServerOptions) -> Result<Option<ServerCertificates>> {
         let config = |error: &dyn std::fmt::Display| Error::of_kind(ErrorKind::Config, error.to_string());
         options.names.iter().try_for_each(|name| check_server_name(name)).map_err(|error| config(&error))?;
         let source = match &options.certificate {
@@ -81,16 +81,16 @@ impl Certificates {
         };
         let state = Mutex::new(State { shown: None, due: gateway.runtime.now(), complaint: None });
         let certificates =
-            Certificates { gateway: gateway.clone(), source, state, making: tokio::sync::Mutex::default() };
+            ServerCertificates { gateway: gateway.clone(), source, state, making: tokio::sync::Mutex::default() };
         if let Source::Files(files) = &certificates.source {
             let shown = certificates.read(files, None).await?;
-            certificates.keep(shown, LOOKING);
+            certificates.keep(shown, RELOAD_INTERVAL);
         }
         Ok(Some(certificates))
     }
 
     /// The certificate for a client that has come to the address `at` of this machine.
-    pub(crate) async fn shown(&self, at: IpAddr) -> Result<Arc<Shown>> {
+    pub(crate) async fn shown(&self, at: IpAddr) -> Result<Arc<LoadedCertificate>> {
         if let Some(shown) = self.good(at) {
             return Ok(shown);
         }
@@ -107,12 +107,12 @@ impl Certificates {
         }
         let (made, again) = match &self.source {
             Source::Cluster(names) => (self.issue(names, at, former.as_deref()).await, SERVER_VALIDITY / 3),
-            Source::Files(files) => (self.read(files, former.clone()).await, LOOKING),
+            Source::Files(files) => (self.read(files, former.clone()).await, RELOAD_INTERVAL),
         };
         match (made, former) {
             (Ok(shown), _) => Ok(self.keep(shown, again)),
             (Err(error), Some(former)) => {
-                self.complain(&error, again.min(TRYING));
+                self.complain(&error, again.min(RETRY_PAUSE));
                 Ok(former)
             }
             (Err(error), None) => Err(error),
@@ -120,17 +120,17 @@ impl Certificates {
     }
 
     /// The current certificate, unless a new one is due.
-    fn good(&self, at: IpAddr) -> Option<Arc<Shown>> {
+    fn good(&self, at: IpAddr) -> Option<Arc<LoadedCertificate>> {
         let state = self.state.lock();
-        let fits = |shown: &&Arc<Shown>| match self.source {
-            Source::Cluster(_) => shown.addresses.contains(&at) || shown.addresses.len() >= MOST_ADDRESSES,
+        let fits = |shown: &&Arc<LoadedCertificate>| match self.source {
+            Source::Cluster(_) => shown.addresses.contains(&at) || shown.addresses.len() >= MAX_ADDRESSES,
             Source::Files(_) => true,
         };
         let is_due = self.gateway.runtime.now() >= state.due;
         state.shown.as_ref().filter(fits).filter(|_| !is_due).cloned()
     }
 
-    fn keep(&self, shown: Arc<Shown>, again: Duration) -> Arc<Shown> {
+    fn keep(&self, shown: Arc<LoadedCertificate>, again: Duration) -> Arc<LoadedCertificate> {
         let due = self.gateway.runtime.now() + again;
         *self.state.lock() = State { shown: Some(shown.clone()), due, complaint: None };
         shown
@@ -146,24 +146,34 @@ impl Certificates {
         }
     }
 
-    async fn issue(&self, names: &[String], at: IpAddr, former: Option<&Shown>) -> Result<Arc<Shown>> {
+    async fn issue(
+        &self,
+        names: &[String],
+        at: IpAddr,
+        former: Option<&LoadedCertificate>,
+    ) -> Result<Arc<LoadedCertificate>> {
         let mut addresses = former.map(|former| former.addresses.clone()).unwrap_or_default();
         addresses.insert(at);
         let mut all = names.to_vec();
         all.extend(addresses.iter().map(IpAddr::to_string).filter(|address| !names.contains(address)));
         let from = self.gateway.cluster.server_certificate(&all).await?;
-        Shown::new(from, addresses).map(Arc::new)
+        LoadedCertificate::new(from, addresses).map(Arc::new)
     }
 
     /// Reads the files; the former certificate if they have not changed.
-    async fn read(&self, files: &CertificateFiles, former: Option<Arc<Shown>>) -> Result<Arc<Shown>> {
+    async fn read(
+        &self,
+        files: &CertificateFiles,
+        former: Option<Arc<LoadedCertificate>>,
+    ) -> Result<Arc<LoadedCertificate>> {
         let (certificate_pem, key_pem) = (text(&files.certificate).await?, text(&files.key).await?);
-        let same =
-            |former: &Arc<Shown>| former.from.certificate_pem == certificate_pem && former.from.key_pem == key_pem;
+        let same = |former: &Arc<LoadedCertificate>| {
+            former.from.certificate_pem == certificate_pem && former.from.key_pem == key_pem
+        };
         if let Some(former) = former.filter(same) {
             return Ok(former);
         }
-        let shown = Shown::new(ServerCertificate { certificate_pem, key_pem }, BTreeSet::new());
+        let shown = LoadedCertificate::new(ServerCertificate { certificate_pem, key_pem }, BTreeSet::new());
         let shown = shown.map_err(|error| {
             let place = format!("{} and {}", files.certificate.display(), files.key.display());
             Error::of_kind(ErrorKind::Config, format!("{place} are no certificate and key: {}", error.message()))
@@ -178,8 +188,8 @@ async fn text(path: &Path) -> Result<String> {
     tokio::fs::read_to_string(path).await.map_err(failed)
 }
 
-impl Shown {
-    fn new(from: ServerCertificate, addresses: BTreeSet<IpAddr>) -> Result<Shown> {
+impl LoadedCertificate {
+    fn new(from: ServerCertificate, addresses: BTreeSet<IpAddr>) -> Result<LoadedCertificate> {
         let config = config(&from).map_err(|error| Error::of_kind(ErrorKind::Config, error.to_string()))?;
         let mut binding = ScramServerAuth::new();
         let binding = match binding.configure_certificate(from.certificate_pem.as_bytes()) {
@@ -189,7 +199,7 @@ impl Shown {
                 None
             }
         };
-        Ok(Shown { acceptor: TlsAcceptor::from(Arc::new(config)), binding, from, addresses })
+        Ok(LoadedCertificate { acceptor: TlsAcceptor::from(Arc::new(config)), binding, from, addresses })
     }
 }
 

@@ -11,17 +11,17 @@
 //!
 //! Invariant: output is written before the connection waits for input that the client sends only after reading it.
 
-use super::backend::{Bare, Loudness};
+use super::backend::{EmptyMessage, ErrorSeverity};
 use super::encoding::{Encoding, translate};
-use super::ending::{Ending, Flow};
-use super::extended::Outcome;
-use super::frontend::{self, Execute, violation};
-use super::input::{Frame, HEAD_BYTES, Input};
-use super::output::Output;
-use super::portal::Names;
-use super::registry::Seat;
+use super::ending::{ConnectionResult, Disconnect};
+use super::extended::ExtendedResult;
+use super::frontend::{self, ExecuteMessage, violation};
+use super::input::{Frame, HEAD_BYTES, MessageReader};
+use super::output::MessageWriter;
+use super::portal::PreparedObjects;
+use super::registry::RegistryEntry;
 use crate::error::{Error, SqlState};
-use crate::session::{Progress, Session, TransactionStatus, terminated};
+use crate::session::{CursorProgress, Session, TransactionStatus, terminated};
 use crate::sql::types::{TypeContext, Value};
 use bytes::{Buf as _, BytesMut};
 use futures::future::BoxFuture;
@@ -44,19 +44,19 @@ const NEXT_REQUEST: Duration = Duration::from_millis(250);
 type Stopped<'a> = Pin<&'a mut (dyn Future<Output = Error> + Send)>;
 
 /// The end of a wait for the client.
-pub(super) enum Next {
+pub(super) enum ClientEvent {
     Frame(Frame),
     Goodbye,
     Stopped(Error),
 }
 
 /// A connection that has started its session.
-pub(super) struct Connection {
-    pub(super) input: Input,
-    pub(super) output: Output,
+pub(super) struct ClientConnection {
+    pub(super) input: MessageReader,
+    pub(super) output: MessageWriter,
     pub(super) session: Session,
-    pub(super) seat: Arc<Seat>,
-    pub(super) names: Names,
+    pub(super) seat: Arc<RegistryEntry>,
+    pub(super) names: PreparedObjects,
     /// Whether it takes the commands of replication.
     pub(super) replicates: bool,
     /// Whether a statement of this pipeline waits for Sync to commit it.
@@ -71,24 +71,25 @@ pub(super) struct Connection {
     alarms: FuturesUnordered<BoxFuture<'static, ()>>,
 }
 
-impl Connection {
+impl ClientConnection {
     pub(super) fn new(
-        input: Input,
-        mut output: Output,
+        input: MessageReader,
+        mut output: MessageWriter,
         mut session: Session,
-        seat: Arc<Seat>,
+        seat: Arc<RegistryEntry>,
         replicates: bool,
-    ) -> Connection {
+    ) -> ClientConnection {
         session.exchange_stored_values();
         output.statement = session.cancel_handle();
-        let (drained, terminated) = (seat.clone().until(Seat::is_draining), seat.clone().until(Seat::is_terminating));
-        Connection {
+        let (drained, terminated) =
+            (seat.clone().until(RegistryEntry::is_draining), seat.clone().until(RegistryEntry::is_terminating));
+        ClientConnection {
             alarms: FuturesUnordered::from_iter([session.must_end().boxed(), drained.boxed(), terminated.boxed()]),
             input,
             output,
             session,
             seat,
-            names: Names::default(),
+            names: PreparedObjects::default(),
             replicates,
             pipelined: false,
             skipping: false,
@@ -103,8 +104,8 @@ impl Connection {
         // The rollback may wait for unreachable nodes, longer than the listener waits for this connection. So the
         // reason is sent concurrently with it, and only the closing waits for it.
         let tell = async {
-            let Err(Ending::Fatal(error)) = ending else { return ending };
-            self.output.error(Loudness::Fatal, &error, None)?;
+            let Err(Disconnect::Fatal(error)) = ending else { return ending };
+            self.output.error(ErrorSeverity::Fatal, &error, None)?;
             self.output.flush().await
         };
         let ((), told) = join(self.session.end(), tell).await;
@@ -113,7 +114,7 @@ impl Connection {
         }
     }
 
-    async fn run(&mut self) -> Flow<()> {
+    async fn run(&mut self) -> ConnectionResult<()> {
         self.ready()?;
         loop {
             let mut unread = self.input.lend();
@@ -131,14 +132,14 @@ impl Connection {
                 self.output.flush_wanted().await?;
                 poll_fn(|task| self.poll_client(task)).await?;
             } else {
-                let Next::Frame(frame) = self.next_frame(None).await? else { return Ok(()) };
+                let ClientEvent::Frame(frame) = self.next_frame(None).await? else { return Ok(()) };
                 self.dispatch(frame).await?;
             }
         }
     }
 
     /// Answers the first messages of `unread` as long as that needs no wait. Returns an Execute of the unnamed portal, if it has come to one.
-    fn answer_in_place(&mut self, unread: &mut BytesMut) -> Flow<Option<Execute<'static>>> {
+    fn answer_in_place(&mut self, unread: &mut BytesMut) -> ConnectionResult<Option<ExecuteMessage<'static>>> {
         while !self.skipping
             && !self.output.is_full()
             && self.output.encoding == Encoding::Utf8
@@ -150,9 +151,9 @@ impl Connection {
                 extendedquery::MESSAGE_TYPE_BYTE_DESCRIBE => self.describe(body)?.is_ok(),
                 extendedquery::MESSAGE_TYPE_BYTE_SYNC => self.sync_now()?,
                 extendedquery::MESSAGE_TYPE_BYTE_EXECUTE => {
-                    let Ok(Execute { portal: "", max_rows }) = frontend::execute(body) else { break };
+                    let Ok(ExecuteMessage { portal: "", max_rows }) = frontend::execute(body) else { break };
                     unread.advance(length);
-                    return Ok(Some(Execute { portal: "", max_rows }));
+                    return Ok(Some(ExecuteMessage { portal: "", max_rows }));
                 }
                 _ => false,
             };
@@ -174,7 +175,7 @@ impl Connection {
     }
 
     /// Ready when bytes have come, or when an alarm has gone off and the caller must look at its reason.
-    fn poll_client(&mut self, task: &mut Context<'_>) -> Poll<Flow<()>> {
+    fn poll_client(&mut self, task: &mut Context<'_>) -> Poll<ConnectionResult<()>> {
         match self.input.poll_fill(task) {
             Poll::Pending if self.alarms.poll_next_unpin(task) == Poll::Ready(Some(())) => Poll::Ready(Ok(())),
             filled => filled,
@@ -183,12 +184,16 @@ impl Connection {
 
     /// Waits for the next message. A COPY waits until it is `stopped`; between statements the session's idle time-out
     /// applies.
-    pub(super) async fn next_frame(&mut self, mut stopped: Option<Stopped<'_>>) -> Flow<Next> {
+    pub(super) async fn next_frame(&mut self, mut stopped: Option<Stopped<'_>>) -> ConnectionResult<ClientEvent> {
         let idle = stopped.is_none();
         loop {
             if let Some(frame) = self.input.frame()? {
                 let goodbye = frame.kind == terminate::MESSAGE_TYPE_BYTE_TERMINATE;
-                return Ok(if goodbye { Next::Goodbye } else { Next::Frame(translate(self.output.encoding, frame)) });
+                return Ok(if goodbye {
+                    ClientEvent::Goodbye
+                } else {
+                    ClientEvent::Frame(translate(self.output.encoding, frame))
+                });
             }
             self.session.release_statement();
             self.output.flush_wanted().await?;
@@ -198,9 +203,9 @@ impl Connection {
             let ending = self.session.end_reason().or_else(|| (!free && self.seat.is_terminating()).then(terminated));
             tokio::select! {
                 biased;
-                Some(why) = OptionFuture::from(stopped.as_mut()) => return Ok(Next::Stopped(why)),
+                Some(why) = OptionFuture::from(stopped.as_mut()) => return Ok(ClientEvent::Stopped(why)),
                 filled = self.input.fill() => filled?,
-                Some(why) = ready(ending) => return Err(Ending::Fatal(why)),
+                Some(why) = ready(ending) => return Err(Disconnect::Fatal(why)),
                 () = self.session.notified(), if idle && free => {
                     self.send_notifications()?;
                     self.output.flush().await?;
@@ -208,7 +213,7 @@ impl Connection {
                 () = ready(()), if free && self.seat.is_draining() => break,
                 Some(()) = self.alarms.next() => {}
                 () = self.session.pause(limit.unwrap_or_default()), if limit.is_some() => {
-                    return Err(Ending::Fatal(idle_for_too_long(outside)));
+                    return Err(Disconnect::Fatal(idle_for_too_long(outside)));
                 }
             }
         }
@@ -219,10 +224,10 @@ impl Connection {
             filled = self.input.fill() => filled?,
             () = self.session.pause(NEXT_REQUEST) => {}
         }
-        Err(Ending::Fatal(terminated()))
+        Err(Disconnect::Fatal(terminated()))
     }
 
-    async fn dispatch(&mut self, frame: Frame) -> Flow<()> {
+    async fn dispatch(&mut self, frame: Frame) -> ConnectionResult<()> {
         if !matches!(
             frame.kind,
             extendedquery::MESSAGE_TYPE_BYTE_BIND
@@ -250,17 +255,17 @@ impl Connection {
     }
 
     /// Sends the error of a message of the extended protocol, if it has failed.
-    fn report(&mut self, outcome: Outcome) -> Flow<()> {
+    fn report(&mut self, outcome: ExtendedResult) -> ConnectionResult<()> {
         let Err(failure) = outcome else { return Ok(()) };
         self.send_notices()?;
-        self.output.error(Loudness::Error, &failure.error, failure.sql.as_deref())?;
+        self.output.error(ErrorSeverity::Error, &failure.error, failure.sql.as_deref())?;
         self.session.fail();
         self.skipping = true;
         Ok(())
     }
 
     /// Commits the pipeline's work, or reports why it cannot.
-    async fn sync(&mut self) -> Flow<()> {
+    async fn sync(&mut self) -> ConnectionResult<()> {
         if self.pipelined || self.skipping {
             self.end_implicit().await?;
         }
@@ -269,7 +274,7 @@ impl Connection {
     }
 
     /// Like `sync`; `false` if a transaction must be ended or a portal closed.
-    fn sync_now(&mut self) -> Flow<bool> {
+    fn sync_now(&mut self) -> ConnectionResult<bool> {
         let is_idle = self.session.transaction_status() == TransactionStatus::Idle;
         if self.pipelined || is_idle && (self.names.has_named_portals() || self.names.is_unnamed_running()) {
             return Ok(false);
@@ -282,17 +287,17 @@ impl Connection {
     }
 
     /// Ends the implicit transaction of a pipeline, if there is one.
-    pub(super) async fn end_implicit(&mut self) -> Flow<()> {
+    pub(super) async fn end_implicit(&mut self) -> ConnectionResult<()> {
         self.pipelined = false;
         self.skipping = false;
         match self.session.sync().await {
             Ok(()) => Ok(()),
-            Err(error) => self.output.error(Loudness::Error, &error, None),
+            Err(error) => self.output.error(ErrorSeverity::Error, &error, None),
         }
     }
 
     /// Sends ReadyForQuery, after everything else that has changed besides results.
-    pub(super) fn ready(&mut self) -> Flow<()> {
+    pub(super) fn ready(&mut self) -> ConnectionResult<()> {
         self.send_notices()?;
         for (name, value) in self.session.changed_parameters() {
             if name == "client_encoding" {
@@ -309,14 +314,14 @@ impl Connection {
         Ok(())
     }
 
-    fn send_notifications(&mut self) -> Flow<()> {
-        while let Some(notification) = self.session.notification().map_err(Ending::Fatal)? {
+    fn send_notifications(&mut self) -> ConnectionResult<()> {
+        while let Some(notification) = self.session.notification().map_err(Disconnect::Fatal)? {
             self.output.notification(&notification)?;
         }
         Ok(())
     }
 
-    pub(super) fn send_notices(&mut self) -> Flow<()> {
+    pub(super) fn send_notices(&mut self) -> ConnectionResult<()> {
         for notice in self.session.notices() {
             self.output.notice(&notice)?;
         }
@@ -324,7 +329,7 @@ impl Connection {
     }
 
     /// Portals end with their transaction.
-    pub(super) async fn drop_portals_outside_of_transactions(&mut self) -> Flow<()> {
+    pub(super) async fn drop_portals_outside_of_transactions(&mut self) -> ConnectionResult<()> {
         if self.session.transaction_status() == TransactionStatus::Idle {
             while let Some((name, portal)) = self.names.pop_portal() {
                 self.close_portal(portal.progress).await;
@@ -337,8 +342,8 @@ impl Connection {
     }
 
     /// Closes a portal. Its error is ignored, since it concerns rows that the client no longer wants.
-    pub(super) async fn close_portal(&mut self, progress: Progress) {
-        if let Progress::Running(execution) = progress
+    pub(super) async fn close_portal(&mut self, progress: CursorProgress) {
+        if let CursorProgress::Running(execution) = progress
             && let Err(error) = self.session.close(*execution).await
         {
             tracing::debug!(%error, "closing a portal failed");
@@ -352,14 +357,14 @@ impl Connection {
         }
     }
 
-    pub(super) fn bare(&mut self, message: Bare) {
+    pub(super) fn bare(&mut self, message: EmptyMessage) {
         self.output.bare(message);
     }
 }
 
 /// Tells the client why its connection ends.
-pub(super) async fn farewell(output: &mut Output, error: &Error) -> Flow<()> {
-    output.error(Loudness::Fatal, error, None)?;
+pub(super) async fn farewell(output: &mut MessageWriter, error: &Error) -> ConnectionResult<()> {
+    output.error(ErrorSeverity::Fatal, error, None)?;
     output.close().await
 }
 
@@ -372,6 +377,6 @@ fn idle_for_too_long(outside: bool) -> Error {
 }
 
 /// The error for a message type that is not valid in any state.
-pub(super) fn unknown_message(kind: u8) -> Ending {
-    Ending::Fatal(violation(format!("invalid frontend message type {kind}")))
+pub(super) fn unknown_message(kind: u8) -> Disconnect {
+    Disconnect::Fatal(violation(format!("invalid frontend message type {kind}")))
 }

@@ -1,10 +1,10 @@
 //! COPY FROM STDIN: the client sends data until it says that they are complete, or gives up.
 
-use super::connection::{Connection, Next, unknown_message};
-use super::ending::{Ending, Flow};
+use super::connection::{ClientConnection, ClientEvent, unknown_message};
+use super::ending::{ConnectionResult, Disconnect};
 use super::frontend::{self, violation};
 use super::input::Frame;
-use super::simple::{Effects, Sink};
+use super::simple::{MessageSink, StatementEffects};
 use crate::error::Error;
 use crate::session::CopyIn;
 use pgwire::messages::{copy, extendedquery, simplequery};
@@ -18,9 +18,12 @@ enum End {
     GivenUp(String),
 }
 
-impl Connection {
+impl ClientConnection {
     /// Feeds a COPY its data. Returns the next COPY, if the same text holds another.
-    pub(super) async fn copy_in(&mut self, mut copy: CopyIn) -> Flow<Result<(Option<CopyIn>, Effects), Error>> {
+    pub(super) async fn copy_in(
+        &mut self,
+        mut copy: CopyIn,
+    ) -> ConnectionResult<Result<(Option<CopyIn>, StatementEffects), Error>> {
         self.output.copy_in(copy.is_binary(), copy.columns())?;
         match self.receive(&mut copy).await? {
             Err(error) => {
@@ -29,7 +32,7 @@ impl Connection {
             }
             Ok(End::GivenUp(reason)) => Ok(Err(Box::pin(self.session.copy_fail(copy, &reason)).await)),
             Ok(End::Done) => {
-                let mut sink = Sink::new(&mut self.output, true);
+                let mut sink = MessageSink::new(&mut self.output, true);
                 let outcome = Box::pin(self.session.copy_done(copy, &mut sink)).await;
                 let effects = sink.into_effects()?;
                 Ok(outcome.map(|next| (next, effects)))
@@ -37,14 +40,14 @@ impl Connection {
         }
     }
 
-    async fn receive(&mut self, copy: &mut CopyIn) -> Flow<Result<End, Error>> {
+    async fn receive(&mut self, copy: &mut CopyIn) -> ConnectionResult<Result<End, Error>> {
         let mut piece = Vec::new();
         let mut stopped = std::pin::pin!(self.session.copy_stopped(copy));
         loop {
             let frame = match self.next_frame(Some(stopped.as_mut())).await? {
-                Next::Frame(frame) => frame,
-                Next::Goodbye => return Err(Ending::Gone),
-                Next::Stopped(why) => return Ok(Err(why)),
+                ClientEvent::Frame(frame) => frame,
+                ClientEvent::Goodbye => return Err(Disconnect::Gone),
+                ClientEvent::Stopped(why) => return Ok(Err(why)),
             };
             let end = match frame.kind {
                 copy::MESSAGE_TYPE_BYTE_COPY_DATA => {
@@ -75,7 +78,7 @@ impl Connection {
 }
 
 /// Interprets a message without data that arrives during a COPY.
-fn end_of(frame: &Frame) -> Flow<Result<Option<End>, Error>> {
+fn end_of(frame: &Frame) -> ConnectionResult<Result<Option<End>, Error>> {
     Ok(match frame.kind {
         copy::MESSAGE_TYPE_BYTE_COPY_DONE => Ok(Some(End::Done)),
         copy::MESSAGE_TYPE_BYTE_COPY_FAIL => {

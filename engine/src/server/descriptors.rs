@@ -9,7 +9,7 @@ use std::os::fd::AsRawFd;
 use tokio::net::TcpStream;
 
 /// Connections beyond the bound that may wait to be refused, or carry cancel requests.
-pub(super) const WAITING: usize = 16;
+pub(super) const MAX_EXCESS_CONNECTIONS: usize = 16;
 
 /// Raises this process's limit on open files as far as the system allows, and returns how many clients fit under it at most. A
 /// program that serves many clients calls it before it starts its node.
@@ -19,19 +19,19 @@ pub fn raise_file_limit() -> usize {
 }
 
 fn bound(limit: usize) -> usize {
-    limit.saturating_sub(descriptors::reserve(limit) + WAITING)
+    limit.saturating_sub(descriptors::reserve(limit) + MAX_EXCESS_CONNECTIONS)
 }
 
 /// The number of clients that the descriptor limit still allowed when one connected, including that one.
 #[derive(Clone, Copy, Debug)]
-pub(super) struct Room(usize);
+pub(super) struct DescriptorAllowance(usize);
 
-impl Room {
+impl DescriptorAllowance {
     /// For a client that takes no descriptor.
-    pub(super) const UNLIMITED: Room = Room(usize::MAX);
+    pub(super) const UNLIMITED: DescriptorAllowance = DescriptorAllowance(usize::MAX);
 
-    pub(super) fn at(socket: &TcpStream) -> Room {
-        Room(bound(descriptors::limit()).saturating_sub(socket.as_raw_fd().unsigned_abs() as usize))
+    pub(super) fn at(socket: &TcpStream) -> DescriptorAllowance {
+        DescriptorAllowance(bound(descriptors::limit()).saturating_sub(socket.as_raw_fd().unsigned_abs() as usize))
     }
 
     pub(super) fn is_used_up(self) -> bool {

@@ -1,22 +1,22 @@
 //! Rows to DataRow messages, written straight into the connection's buffer.
 
 use super::encoding::Encoding;
-use super::frontend::{Format, Formats};
-use super::output::Output;
-use crate::session::{ColumnDesc, Declared, column_type};
+use super::frontend::{WireFormat, WireFormats};
+use super::output::MessageWriter;
+use crate::session::{ColumnDesc, DeclaredTypes, column_type};
 use pgwire::messages::data::MESSAGE_TYPE_BYTE_DATA_ROW;
-use quorate_exec::{Cell, UndecodedRows};
+use quorate_exec::{UndecodedCell, UndecodedRows};
 use quorate_types::error::Result;
 use quorate_types::{Type, TypeContext, Value};
 
-impl Output {
+impl MessageWriter {
     /// One row. A row has as many values as there are `columns`.
     pub(super) fn data_row(
         &mut self,
         row: &[Value],
         columns: &[ColumnDesc],
-        declared: &Declared,
-        formats: &Formats,
+        declared: &DeclaredTypes,
+        formats: &WireFormats,
         ctx: &TypeContext,
     ) {
         let at = self.begin(MESSAGE_TYPE_BYTE_DATA_ROW);
@@ -30,12 +30,12 @@ impl Output {
         }
     }
 
-    /// Like [`Output::data_row`], for all rows of a result. They are one page of a scan, which bounds the buffer.
+    /// Like [`MessageWriter::data_row`], for all rows of a result. They are one page of a scan, which bounds the buffer.
     pub(super) fn undecoded_rows(
         &mut self,
         rows: &UndecodedRows,
         columns: &[ColumnDesc],
-        formats: &Formats,
+        formats: &WireFormats,
         ctx: &TypeContext,
     ) -> Result<()> {
         let mut reader = rows.reader();
@@ -44,8 +44,8 @@ impl Output {
             self.put_u16(columns.len());
             let written = columns.iter().enumerate().try_for_each(|(index, column)| {
                 match reader.cell(index)? {
-                    Cell::Text(text) => self.sized(text),
-                    Cell::Value(value) => {
+                    UndecodedCell::Text(text) => self.sized(text),
+                    UndecodedCell::Value(value) => {
                         self.value(&value, &column_type(column, &None, index), formats.get(index), ctx)
                     }
                 }
@@ -58,14 +58,14 @@ impl Output {
     }
 
     /// Writes a value, preceded by its length.
-    pub(super) fn value(&mut self, value: &Value, ty: &Type, format: Format, ctx: &TypeContext) {
+    pub(super) fn value(&mut self, value: &Value, ty: &Type, format: WireFormat, ctx: &TypeContext) {
         match format {
-            Format::Binary => {
+            WireFormat::Binary => {
                 if let Err(error) = self.encoding.encode_binary(value, ty, &mut self.buffer) {
                     self.untranslatable = Some(error);
                 }
             }
-            Format::Text => self.text_value(value, ty, ctx),
+            WireFormat::Text => self.text_value(value, ty, ctx),
         }
     }
 

@@ -5,7 +5,7 @@ use std::io;
 
 /// The end of a connection, apart from errors of statements, which do not end it.
 #[derive(Debug)]
-pub(super) enum Ending {
+pub(super) enum Disconnect {
     /// The client is gone: nothing can be sent to it any more.
     Gone,
     /// The client is told why (severity FATAL).
@@ -13,11 +13,11 @@ pub(super) enum Ending {
 }
 
 /// A step that may end the connection.
-pub(super) type Flow<T> = Result<T, Ending>;
+pub(super) type ConnectionResult<T> = Result<T, Disconnect>;
 
-impl From<io::Error> for Ending {
-    fn from(error: io::Error) -> Ending {
+impl From<io::Error> for Disconnect {
+    fn from(error: io::Error) -> Disconnect {
         tracing::debug!(%error, "connection lost");
-        Ending::Gone
+        Disconnect::Gone
     }
 }

@@ -9,22 +9,22 @@
 //! A pooler or a tunnel makes every client look local, so a listener that others can reach admits none without a
 //! password.
 
-use super::certificate::{Certificates, Shown};
-use super::connection::{Connection, farewell};
-use super::descriptors::Room;
-use super::ending::{Ending, Flow};
-use super::input::Input;
+use super::certificate::{LoadedCertificate, ServerCertificates};
+use super::connection::{ClientConnection, farewell};
+use super::descriptors::DescriptorAllowance;
+use super::ending::{ConnectionResult, Disconnect};
+use super::input::MessageReader;
 use super::options::ServerOptions;
-use super::output::Output;
-use super::password::{Claim, Passwords};
-use super::registry::{Registry, SeatGuard};
+use super::output::MessageWriter;
+use super::password::{PasswordAuthenticator, UnverifiedLogin};
+use super::registry::{ConnectionRegistry, SeatGuard};
 use super::socket::split;
-use super::startup::{Arrival, Purpose, Wish};
+use super::startup::{ConnectionPurpose, NewClient, StartupParameters};
 use crate::error::{Error, SqlState};
 use crate::session::{Gateway, Session, StartupParams};
-use quorate_exec::cluster::Trust;
-use quorate_exec::monitor::Peer;
-use quorate_exec::settings::Unit;
+use quorate_exec::cluster::TrustPolicy;
+use quorate_exec::monitor::ClientPeer;
+use quorate_exec::settings::SettingUnit;
 use socket2::{SockRef, TcpKeepalive};
 use std::net::{IpAddr, SocketAddr};
 use std::sync::Arc;
@@ -39,14 +39,14 @@ const KEEPALIVE: Duration = Duration::from_secs(60);
 const NOWHERE: SocketAddr = SocketAddr::new(IpAddr::V4(std::net::Ipv4Addr::UNSPECIFIED), 0);
 
 /// The state needed to admit clients.
-pub(super) struct Entry {
+pub(super) struct ClientAdmission {
     pub(super) gateway: Arc<Gateway>,
     pub(super) options: ServerOptions,
-    pub(super) registry: Arc<Registry>,
+    pub(super) registry: Arc<ConnectionRegistry>,
     /// None if there is no TLS.
-    pub(super) certificates: Option<Certificates>,
-    pub(super) passwords: Passwords,
-    pub(super) trust: Trust,
+    pub(super) certificates: Option<ServerCertificates>,
+    pub(super) passwords: PasswordAuthenticator,
+    pub(super) trust: TrustPolicy,
     /// The address that the listener is bound to.
     pub(super) address: IpAddr,
 }
@@ -56,15 +56,15 @@ struct Client {
     from: IpAddr,
     /// The client's end of the connection, and the server's.
     ends: [SocketAddr; 2],
-    shown: Option<Arc<Shown>>,
+    shown: Option<Arc<LoadedCertificate>>,
     /// The deadline for authentication.
     deadline: Instant,
-    room: Room,
+    room: DescriptorAllowance,
 }
 
 /// A connection whose session has started.
 struct Opened {
-    input: Input,
+    input: MessageReader,
     session: Session,
     place: SeatGuard,
     replicates: bool,
@@ -73,24 +73,29 @@ struct Opened {
 /// Serves a trusted client of a simulated node, which has no sockets, until either side ends the connection.
 #[doc(hidden)]
 #[crate::boxed]
-pub async fn serve_simulated(gateway: Arc<Gateway>, stream: Box<dyn quorate_pgclient::Stream>) {
-    let (options, passwords) = (ServerOptions::default(), Passwords::new(gateway.clone()));
-    let registry = Arc::new(Registry::new(&options));
-    let entry = Entry {
+pub async fn serve_simulated(gateway: Arc<Gateway>, stream: Box<dyn quorate_pgclient::ByteStream>) {
+    let (options, passwords) = (ServerOptions::default(), PasswordAuthenticator::new(gateway.clone()));
+    let registry = Arc::new(ConnectionRegistry::new(&options));
+    let entry = ClientAdmission {
         gateway,
         options,
         registry,
         certificates: None,
         passwords,
-        trust: Trust::Always,
+        trust: TrustPolicy::Always,
         address: NOWHERE.ip(),
     };
-    quorate_types::interrupt::share_thread(entry.receive(Arrival::local(stream), [NOWHERE; 2], Room::UNLIMITED)).await;
+    quorate_types::interrupt::share_thread(entry.receive(
+        NewClient::local(stream),
+        [NOWHERE; 2],
+        DescriptorAllowance::UNLIMITED,
+    ))
+    .await;
 }
 
-impl Entry {
+impl ClientAdmission {
     /// Serves a client until either side ends the connection.
-    pub(super) async fn serve(&self, socket: TcpStream, room: Room) {
+    pub(super) async fn serve(&self, socket: TcpStream, room: DescriptorAllowance) {
         if let Err(error) = socket.set_nodelay(true) {
             tracing::debug!(%error, "TCP_NODELAY was refused");
         }
@@ -100,25 +105,25 @@ impl Entry {
             tracing::debug!(%error, "SO_KEEPALIVE was refused");
         }
         let ends = [socket.peer_addr(), socket.local_addr()].map(|address| address.unwrap_or(NOWHERE));
-        match Arrival::new(socket) {
+        match NewClient::new(socket) {
             Ok(arrival) => self.receive(arrival, ends, room).await,
             Err(_) => tracing::debug!("a client was gone at once"),
         }
     }
 
-    async fn receive(&self, mut arrival: Arrival, ends: [SocketAddr; 2], room: Room) {
-        let (runtime, patience) = (&self.gateway.runtime, self.options.startup_timeout);
-        let deadline = runtime.now() + patience;
-        let Some(purpose) = runtime.timeout(patience, arrival.negotiate(self.certificates.as_ref())).await else {
+    async fn receive(&self, mut arrival: NewClient, ends: [SocketAddr; 2], room: DescriptorAllowance) {
+        let (runtime, timeout) = (&self.gateway.runtime, self.options.startup_timeout);
+        let deadline = runtime.now() + timeout;
+        let Some(purpose) = runtime.timeout(timeout, arrival.negotiate(self.certificates.as_ref())).await else {
             return tracing::debug!("a client did not say who it is in time");
         };
         let Some(socket) = arrival.socket else { return };
         let (read, write) = split(socket);
-        let (input, mut output) = (Input::new(read, self.options.max_message_bytes), Output::new(write));
+        let (input, mut output) = (MessageReader::new(read, self.options.max_message_bytes), MessageWriter::new(write));
         let client = Client { from: arrival.from, ends, shown: arrival.shown, deadline, room };
         let opened = match purpose {
-            Ok(Purpose::Session(wish)) => self.open(wish, &client, input, &mut output).await.map(Some),
-            Ok(Purpose::Cancel { process_id, secret }) => {
+            Ok(ConnectionPurpose::Session(wish)) => self.open(wish, &client, input, &mut output).await.map(Some),
+            Ok(ConnectionPurpose::Cancel { process_id, secret }) => {
                 self.gateway.cancel(process_id, secret).await;
                 // The client waits for the connection to close, and with TLS for an orderly shutdown.
                 output.close().await.map(|()| None)
@@ -128,10 +133,10 @@ impl Entry {
         match opened {
             Ok(None) => {}
             Ok(Some(Opened { input, session, place, replicates })) => {
-                Connection::new(input, output, session, place.seat.clone(), replicates).serve().await;
+                ClientConnection::new(input, output, session, place.seat.clone(), replicates).serve().await;
             }
-            Err(Ending::Gone) => {}
-            Err(Ending::Fatal(error)) => {
+            Err(Disconnect::Gone) => {}
+            Err(Disconnect::Fatal(error)) => {
                 if farewell(&mut output, &error).await.is_err() {
                     tracing::debug!("a refused client was gone");
                 }
@@ -139,36 +144,47 @@ impl Entry {
         }
     }
 
-    async fn open(&self, wish: Wish, client: &Client, mut input: Input, output: &mut Output) -> Flow<Opened> {
+    async fn open(
+        &self,
+        wish: StartupParameters,
+        client: &Client,
+        mut input: MessageReader,
+        output: &mut MessageWriter,
+    ) -> ConnectionResult<Opened> {
         if wish.newer_minor || !wish.unsupported.is_empty() {
             output.negotiate(wish.unsupported)?;
         }
-        client.room.check(0).map_err(Ending::Fatal)?;
+        client.room.check(0).map_err(Disconnect::Fatal)?;
         let (user, database, settings) = (wish.user, wish.database, wish.settings);
         let params = StartupParams { user: user.clone(), database, settings, process_id: 0 };
         let mut session = Session::new(self.gateway.clone(), params);
-        if self.needs_password().await.map_err(Ending::Fatal)? {
+        if self.needs_password().await.map_err(Disconnect::Fatal)? {
             self.check(&user, client, &session, &mut input, output).await?;
         }
         output.authenticated()?;
         let [own, server] = client.ends;
         let from = SocketAddr::new(client.from, own.port());
-        session
-            .set_peer(Peer { client: from, server_port: server.port(), uses_tls: client.shown.is_some() }, server.ip());
+        session.set_peer(
+            ClientPeer { client: from, server_port: server.port(), uses_tls: client.shown.is_some() },
+            server.ip(),
+        );
         session.tell("listen_addresses", self.address.to_string());
         session.tell("port", server.port().to_string());
-        session.tell("authentication_timeout", Unit::Seconds.show(self.options.startup_timeout.as_secs_f64().ceil()));
+        session.tell(
+            "authentication_timeout",
+            SettingUnit::Seconds.show(self.options.startup_timeout.as_secs_f64().ceil()),
+        );
         session.tell("ssl", if self.certificates.is_some() { "on" } else { "off" });
         session.tell("max_connections", self.options.max_connections.to_string());
         session.tell("superuser_reserved_connections", self.options.reserved().to_string());
-        session.start().await.map_err(Ending::Fatal)?;
+        session.start().await.map_err(Disconnect::Fatal)?;
         if wish.replicates {
-            session.permit_replication().map_err(Ending::Fatal)?;
+            session.permit_replication().map_err(Disconnect::Fatal)?;
         }
         let standing = session.standing();
-        client.room.check(if standing.superuser { 0 } else { self.options.reserved() }).map_err(Ending::Fatal)?;
+        client.room.check(if standing.superuser { 0 } else { self.options.reserved() }).map_err(Disconnect::Fatal)?;
         let entered = self.registry.enter(standing, session.cancel_handle(), &self.gateway.runtime);
-        let place = entered.map_err(Ending::Fatal)?;
+        let place = entered.map_err(Disconnect::Fatal)?;
         let (process_id, secret) = session.key();
         output.key_data(process_id, secret)?;
         Ok(Opened { input, session, place, replicates: wish.replicates })
@@ -176,11 +192,11 @@ impl Entry {
 
     async fn needs_password(&self) -> Result<bool, Error> {
         match self.trust {
-            Trust::Never => Ok(true),
-            Trust::AsTheCluster => {
+            TrustPolicy::Never => Ok(true),
+            TrustPolicy::AsTheCluster => {
                 self.gateway.cluster.requires_password().await.map_err(|error| self.gateway.told(error))
             }
-            Trust::Always => Ok(false),
+            TrustPolicy::Always => Ok(false),
         }
     }
 
@@ -190,24 +206,24 @@ impl Entry {
         role: &str,
         client: &Client,
         session: &Session,
-        input: &mut Input,
-        output: &mut Output,
-    ) -> Flow<()> {
+        input: &mut MessageReader,
+        output: &mut MessageWriter,
+    ) -> ConnectionResult<()> {
         if client.shown.is_none() && !client.from.is_loopback() {
             let message =
                 format!("connections from other machines need TLS: host \"{}\", user \"{role}\"", client.from);
             let hint = "Connect with sslmode=verify-full, and the certificate that `quorate cluster ca` prints.";
             let error = Error::new(SqlState::INVALID_AUTHORIZATION_SPECIFICATION, message);
-            return Err(Ending::Fatal(error.with_hint(hint)));
+            return Err(Disconnect::Fatal(error.with_hint(hint)));
         }
         let runtime = &self.gateway.runtime;
-        let claim = Claim { role, from: client.from, shown: client.shown.as_deref() };
+        let claim = UnverifiedLogin { role, from: client.from, shown: client.shown.as_deref() };
         let left = client.deadline.saturating_duration_since(runtime.now());
         match runtime.timeout(left, self.passwords.check(&claim, session, input, output)).await {
             Some(checked) => checked,
             None => {
                 let message = "canceling authentication due to timeout";
-                Err(Ending::Fatal(Error::new(SqlState::QUERY_CANCELED, message)))
+                Err(Disconnect::Fatal(Error::new(SqlState::QUERY_CANCELED, message)))
             }
         }
     }

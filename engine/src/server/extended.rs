@@ -3,19 +3,23 @@
 //! A statement whose Execute is directly followed by Sync commits by itself, and the session may run it again as long
 //! as none of its rows was sent. Any other statement shares one implicit transaction with its neighbours until Sync.
 
-use super::backend::Bare;
-use super::connection::{Connection, unknown_message};
-use super::ending::Flow;
-use super::frontend::{self, Bind, Execute, Format, Formats, Parse, Target, violation};
+use super::backend::EmptyMessage;
+use super::connection::{ClientConnection, unknown_message};
+use super::ending::ConnectionResult;
+use super::frontend::{
+    self, BindMessage, DescribeTarget, ExecuteMessage, ParseMessage, WireFormat, WireFormats, violation,
+};
 use super::input::Frame;
 use super::params;
-use super::portal::{Portal, Statement, is_blank};
-use super::simple::Effects;
+use super::portal::{Portal, ProtocolStatement, is_blank};
+use super::simple::StatementEffects;
 use crate::error::{Error, Result, SqlState};
-use crate::session::{CommandTag, ExecuteMode, Execution, Fetch, Progress, TransactionStatus, failed_transaction};
+use crate::session::{
+    CommandTag, CursorProgress, ExecuteMode, Execution, Fetch, TransactionStatus, failed_transaction,
+};
 use futures::future::Either;
 use pgwire::messages::extendedquery;
-use quorate_planner::parser::Direction;
+use quorate_planner::parser::FetchDirection;
 use quorate_types::{Type, TypeContext, Value, oid};
 use std::sync::Arc;
 
@@ -25,22 +29,22 @@ const BATCH_ROWS: usize = 1024;
 const KEPT_PARAMS: usize = 64;
 
 /// A statement that failed, and the text that the error's position refers to.
-pub(super) struct Failure {
+pub(super) struct StatementFailure {
     pub(super) error: Error,
     pub(super) sql: Option<Arc<str>>,
 }
 
-impl From<Error> for Failure {
-    fn from(error: Error) -> Failure {
-        Failure { error, sql: None }
+impl From<Error> for StatementFailure {
+    fn from(error: Error) -> StatementFailure {
+        StatementFailure { error, sql: None }
     }
 }
 
-pub(super) type Outcome = std::result::Result<(), Failure>;
+pub(super) type ExtendedResult = std::result::Result<(), StatementFailure>;
 
-impl Connection {
+impl ClientConnection {
     /// Handles one message of the extended protocol, apart from Sync and Flush.
-    pub(super) async fn extended(&mut self, frame: &Frame) -> Flow<Outcome> {
+    pub(super) async fn extended(&mut self, frame: &Frame) -> ConnectionResult<ExtendedResult> {
         let body = &frame.body[..];
         match frame.kind {
             extendedquery::MESSAGE_TYPE_BYTE_PARSE => Ok(self.parse(body).await),
@@ -58,15 +62,15 @@ impl Connection {
         }
     }
 
-    async fn parse(&mut self, body: &[u8]) -> Outcome {
-        let Parse { name, sql, types } = frontend::parse(body)?;
+    async fn parse(&mut self, body: &[u8]) -> ExtendedResult {
+        let ParseMessage { name, sql, types } = frontend::parse(body)?;
         self.session.hold_statement();
         if name.is_empty() {
             // The unnamed statement is dropped even if the new one fails.
             self.names.remove_statement("");
         }
         let statement = if is_blank(sql) {
-            Statement::empty()
+            ProtocolStatement::empty()
         } else {
             let mut declared = Vec::with_capacity(types.len());
             for oid in types {
@@ -74,14 +78,14 @@ impl Connection {
                 declared.push(if is_open { None } else { Some(self.session.declared_type(oid).await?) });
             }
             let prepared = self.session.prepare_declared(sql, declared).await;
-            let prepared = prepared.map_err(|error| Failure { error, sql: Some(sql.into()) })?;
+            let prepared = prepared.map_err(|error| StatementFailure { error, sql: Some(sql.into()) })?;
             if !name.is_empty() {
                 self.session.keep_statement(name, prepared.clone())?;
             }
-            Statement::new(prepared)
+            ProtocolStatement::new(prepared)
         };
         self.names.add_statement(name, statement)?;
-        self.bare(Bare::ParseComplete);
+        self.bare(EmptyMessage::ParseComplete);
         Ok(())
     }
 
@@ -97,19 +101,19 @@ impl Connection {
         }
         let Ok(portal) = self.portal("", &bind, statement) else { return false };
         self.names.add_portal("", portal);
-        self.bare(Bare::BindComplete);
+        self.bare(EmptyMessage::BindComplete);
         true
     }
 
     /// Begins the statement that a Bind names.
-    fn bound_statement(&mut self, bind: &Bind<'_>) -> Result<Arc<Statement>> {
+    fn bound_statement(&mut self, bind: &BindMessage<'_>) -> Result<Arc<ProtocolStatement>> {
         self.session.hold_statement();
         let statement = self.names.statement(bind.statement, &self.session)?;
         let again = statement.prepared.as_ref().and_then(|prepared| self.session.described_again(prepared));
-        Ok(again.map_or(statement, |prepared| Arc::new(Statement::new(prepared))))
+        Ok(again.map_or(statement, |prepared| Arc::new(ProtocolStatement::new(prepared))))
     }
 
-    async fn bind(&mut self, body: &[u8]) -> Outcome {
+    async fn bind(&mut self, body: &[u8]) -> ExtendedResult {
         let bind = frontend::bind(body)?;
         let statement = self.bound_statement(&bind)?;
         if let Some(prepared) = statement.prepared.as_ref().filter(|prepared| self.session.is_outdated(prepared)) {
@@ -123,17 +127,17 @@ impl Connection {
             }
             other => other?,
         };
-        if let (false, Progress::Bound(params)) = (bind.portal.is_empty(), &mut portal.progress) {
+        if let (false, CursorProgress::Bound(params)) = (bind.portal.is_empty(), &mut portal.progress) {
             self.session.open_portal(bind.portal, portal.statement.prepared.clone(), std::mem::take(params))?;
         }
         if let Some(old) = self.names.add_portal(bind.portal, portal) {
             self.close_portal(old.progress).await;
         }
-        self.bare(Bare::BindComplete);
+        self.bare(EmptyMessage::BindComplete);
         Ok(())
     }
 
-    fn portal(&mut self, name: &str, bind: &Bind<'_>, statement: Arc<Statement>) -> Result<Portal> {
+    fn portal(&mut self, name: &str, bind: &BindMessage<'_>, statement: Arc<ProtocolStatement>) -> Result<Portal> {
         let own = statement.params_need_context.then(|| self.session.type_context());
         let context = own.as_ref().unwrap_or(&self.plain);
         let prepared = statement.prepared.as_ref();
@@ -148,24 +152,24 @@ impl Connection {
             return Err(violation(message));
         }
         tracing::trace!(portal = name, "bound");
-        Ok(Portal { statement, formats: bind.result_formats.clone(), progress: Progress::Bound(values) })
+        Ok(Portal { statement, formats: bind.result_formats.clone(), progress: CursorProgress::Bound(values) })
     }
 
     /// Describe. If it fails, it has written nothing.
-    pub(super) fn describe(&mut self, body: &[u8]) -> Flow<Outcome> {
+    pub(super) fn describe(&mut self, body: &[u8]) -> ConnectionResult<ExtendedResult> {
         let target = match frontend::target(body) {
             Ok(target) => target,
             Err(error) => return Ok(Err(error.into())),
         };
         let declared = match target {
-            Target::Portal(name) => Some(name),
-            Target::Statement(_) => None,
+            DescribeTarget::Portal(name) => Some(name),
+            DescribeTarget::Statement(_) => None,
         };
         let found = match target {
-            Target::Statement(name) => {
-                self.names.statement(name, &self.session).map(|s| (s, Formats::All(Format::Text), true))
+            DescribeTarget::Statement(name) => {
+                self.names.statement(name, &self.session).map(|s| (s, WireFormats::All(WireFormat::Text), true))
             }
-            Target::Portal(name) => {
+            DescribeTarget::Portal(name) => {
                 self.names.portal(name, &mut self.session).map(|p| (p.statement.clone(), p.formats.clone(), false))
             }
         };
@@ -177,7 +181,7 @@ impl Connection {
                     self.output.row_description(
                         &columns,
                         &declared.and_then(|name| self.session.cursor_declared(name)),
-                        &Formats::All(Format::Text),
+                        &WireFormats::All(WireFormat::Text),
                     );
                     return Ok(Ok(()));
                 }
@@ -192,13 +196,13 @@ impl Connection {
         Ok(Ok(()))
     }
 
-    async fn close(&mut self, body: &[u8]) -> Outcome {
+    async fn close(&mut self, body: &[u8]) -> ExtendedResult {
         match frontend::target(body)? {
-            Target::Statement(name) => {
+            DescribeTarget::Statement(name) => {
                 self.session.forget_statement(name);
                 self.names.remove_statement(name);
             }
-            Target::Portal(name) => {
+            DescribeTarget::Portal(name) => {
                 if let Some(portal) = self.names.remove_portal(name) {
                     self.close_portal(portal.progress).await;
                 }
@@ -207,27 +211,29 @@ impl Connection {
                 }
             }
         }
-        self.bare(Bare::CloseComplete);
+        self.bare(EmptyMessage::CloseComplete);
         Ok(())
     }
 
-    pub(super) async fn execute(&mut self, message: Execute<'_>) -> Flow<Outcome> {
+    pub(super) async fn execute(&mut self, message: ExecuteMessage<'_>) -> ConnectionResult<ExtendedResult> {
         self.session.hold_statement();
         let outcome = match self.take(&message) {
             Ok(run) if run.statement.prepared.is_none() => {
-                self.bare(Bare::EmptyQueryResponse);
+                self.bare(EmptyMessage::EmptyQueryResponse);
                 Ok(())
             }
             Ok(mut run) => {
                 let outcome = self.run_portal(&mut run, message.max_rows).await?;
                 self.send_notices()?;
-                outcome
-                    .map_err(|error| Failure { error, sql: run.statement.prepared.as_ref().map(|it| it.sql.clone()) })
+                outcome.map_err(|error| StatementFailure {
+                    error,
+                    sql: run.statement.prepared.as_ref().map(|it| it.sql.clone()),
+                })
             }
             Err(error)
                 if error.is(SqlState::INVALID_CURSOR_NAME) && self.session.cursor_columns(message.portal).is_some() =>
             {
-                Box::pin(self.run_cursor(&message)).await?.map_err(Failure::from)
+                Box::pin(self.run_cursor(&message)).await?.map_err(StatementFailure::from)
             }
             Err(error) => Err(error.into()),
         };
@@ -236,17 +242,17 @@ impl Connection {
     }
 
     /// Takes a portal's work out of it; the unfinished rest is put back later.
-    fn take<'a>(&mut self, message: &Execute<'a>) -> Result<Run<'a>> {
+    fn take<'a>(&mut self, message: &ExecuteMessage<'a>) -> Result<Run<'a>> {
         let name = message.portal;
         let has_failed = self.session.transaction_status() == TransactionStatus::Failed;
         let portal = self.names.portal(name, &mut self.session)?;
         let returns_rows = portal.statement.prepared.as_ref().is_none_or(|prepared| prepared.columns.is_some());
         let over = match portal.progress {
-            Progress::Done(_) => !returns_rows,
-            Progress::Taken => portal.statement.prepared.is_some(),
+            CursorProgress::Done(_) => !returns_rows,
+            CursorProgress::Taken => portal.statement.prepared.is_some(),
             _ => false,
         };
-        if has_failed && !matches!(portal.progress, Progress::Bound(_)) {
+        if has_failed && !matches!(portal.progress, CursorProgress::Bound(_)) {
             return Err(failed_transaction());
         }
         if over {
@@ -257,41 +263,42 @@ impl Connection {
             name,
             statement: portal.statement.clone(),
             formats: portal.formats.clone(),
-            progress: std::mem::replace(portal.progress, Progress::Taken),
+            progress: std::mem::replace(portal.progress, CursorProgress::Taken),
         })
     }
 
     /// Execute of a cursor that DECLARE has made.
-    async fn run_cursor(&mut self, message: &Execute<'_>) -> Flow<Result<()>> {
+    async fn run_cursor(&mut self, message: &ExecuteMessage<'_>) -> ConnectionResult<Result<()>> {
         if self.session.transaction_status() == TransactionStatus::Failed {
             return Ok(Err(failed_transaction()));
         }
         let count = i64::try_from(message.max_rows).ok().filter(|count| *count > 0).unwrap_or(i64::MAX);
-        let fetching = self.session.fetch_cursor(message.portal, Direction::Rows(count), false);
+        let fetching = self.session.fetch_cursor(message.portal, FetchDirection::Rows(count), false);
         let mut execution = match self.input.attended(&self.seat, fetching).await {
             Ok(execution) => execution,
             Err(error) => return Ok(Err(error)),
         };
-        let statement = Statement { rows_need_context: true, ..Statement::empty() };
-        let formats = Formats::All(Format::Text);
+        let statement = ProtocolStatement { rows_need_context: true, ..ProtocolStatement::empty() };
+        let formats = WireFormats::All(WireFormat::Text);
         let rows = Rows { name: message.portal, statement: &statement, formats: &formats, max_rows: 0, resumed: false };
         Ok(self.send_rows(&mut execution, &rows).await?.map(|(sent, _)| match sent > 0 && sent == message.max_rows {
-            true => self.bare(Bare::PortalSuspended),
+            true => self.bare(EmptyMessage::PortalSuspended),
             false => self.output.complete(&CommandTag::counted("SELECT", sent as u64)),
         }))
     }
 
-    async fn run_portal(&mut self, run: &mut Run<'_>, max_rows: usize) -> Flow<Result<()>> {
+    async fn run_portal(&mut self, run: &mut Run<'_>, max_rows: usize) -> ConnectionResult<Result<()>> {
         let before = self.session.transaction_status();
-        let resumed = matches!(run.progress, Progress::Running(_));
-        let mut execution = match (std::mem::replace(&mut run.progress, Progress::Taken), &run.statement.prepared) {
-            (Progress::Running(execution), _) => *execution,
-            (Progress::Done(tag), _) => {
+        let resumed = matches!(run.progress, CursorProgress::Running(_));
+        let mut execution = match (std::mem::replace(&mut run.progress, CursorProgress::Taken), &run.statement.prepared)
+        {
+            (CursorProgress::Running(execution), _) => *execution,
+            (CursorProgress::Done(tag), _) => {
                 self.finish(run.name, &tag, Some(0));
                 return Ok(Ok(()));
             }
-            (Progress::Taken, _) | (Progress::Bound(_), None) => return Ok(Ok(())),
-            (Progress::Bound(params), Some(prepared)) => {
+            (CursorProgress::Taken, _) | (CursorProgress::Bound(_), None) => return Ok(Ok(())),
+            (CursorProgress::Bound(params), Some(prepared)) => {
                 let mode = self.mode();
                 if let Some(token) = self.session.token_before(prepared) {
                     Box::pin(self.output.token(&token)).await?;
@@ -340,7 +347,7 @@ impl Connection {
     }
 
     /// Takes or sends the data of a COPY.
-    async fn copy(&mut self, mut execution: Execution) -> Flow<Result<()>> {
+    async fn copy(&mut self, mut execution: Execution) -> ConnectionResult<Result<()>> {
         if let Some(copy) = execution.take_copy_in() {
             return self.feed(copy).await;
         }
@@ -351,11 +358,11 @@ impl Connection {
     }
 
     /// Ends or suspends a portal of which `sent` rows have just been sent.
-    fn end_rows(&mut self, execution: Execution, rows: &Rows<'_>, sent: usize, done: bool) -> Flow<()> {
+    fn end_rows(&mut self, execution: Execution, rows: &Rows<'_>, sent: usize, done: bool) -> ConnectionResult<()> {
         // Reaching the row limit suspends the portal, even if no row is left.
         if !done || sent > 0 && sent == rows.max_rows {
-            self.bare(Bare::PortalSuspended);
-            self.put_back(rows.name, Progress::Running(Box::new(execution)));
+            self.bare(EmptyMessage::PortalSuspended);
+            self.put_back(rows.name, CursorProgress::Running(Box::new(execution)));
             return Ok(());
         }
         self.send_notices()?;
@@ -364,7 +371,11 @@ impl Connection {
     }
 
     /// Sends rows until the limit or the end; returns how many, and whether it was the end.
-    async fn send_rows(&mut self, execution: &mut Execution, rows: &Rows<'_>) -> Flow<Result<(usize, bool)>> {
+    async fn send_rows(
+        &mut self,
+        execution: &mut Execution,
+        rows: &Rows<'_>,
+    ) -> ConnectionResult<Result<(usize, bool)>> {
         let Some(columns) = execution.columns().cloned() else { return Ok(Ok((0, true))) };
         let own = rows.statement.rows_need_context.then(|| self.session.type_context());
         self.plain.style = self.session.text_style();
@@ -422,21 +433,21 @@ impl Connection {
             }
             _ => self.output.complete(tag),
         }
-        self.put_back(name, Progress::Done(tag.clone()));
-        let mut effects = Effects::default();
+        self.put_back(name, CursorProgress::Done(tag.clone()));
+        let mut effects = StatementEffects::default();
         effects.note(tag);
         if effects.forget_statements {
             self.names.follow(&self.session);
         }
     }
 
-    fn put_back(&mut self, name: &str, progress: Progress) {
+    fn put_back(&mut self, name: &str, progress: CursorProgress) {
         if let Ok(portal) = self.names.portal(name, &mut self.session) {
             *portal.progress = progress;
         }
     }
 
-    async fn feed(&mut self, copy: crate::session::CopyIn) -> Flow<Result<()>> {
+    async fn feed(&mut self, copy: crate::session::CopyIn) -> ConnectionResult<Result<()>> {
         Ok(match self.copy_in(copy).await? {
             Ok((None, _)) => Ok(()),
             Ok((Some(next), _)) => {
@@ -447,7 +458,7 @@ impl Connection {
         })
     }
 
-    async fn copy_out(&mut self, mut execution: Execution) -> Flow<Result<()>> {
+    async fn copy_out(&mut self, mut execution: Execution) -> ConnectionResult<Result<()>> {
         loop {
             match Box::pin(self.session.fetch_copy(&mut execution)).await {
                 Ok(Some(rows)) => {
@@ -460,7 +471,7 @@ impl Connection {
             }
             self.session.follow_deadline(&execution);
         }
-        self.bare(Bare::CopyDone);
+        self.bare(EmptyMessage::CopyDone);
         self.output.complete(execution.tag());
         Ok(Ok(()))
     }
@@ -469,16 +480,16 @@ impl Connection {
 /// A portal taken to be run.
 struct Run<'a> {
     name: &'a str,
-    statement: Arc<Statement>,
-    formats: Formats,
-    progress: Progress,
+    statement: Arc<ProtocolStatement>,
+    formats: WireFormats,
+    progress: CursorProgress,
 }
 
 /// How rows are sent.
 struct Rows<'a> {
     name: &'a str,
-    statement: &'a Statement,
-    formats: &'a Formats,
+    statement: &'a ProtocolStatement,
+    formats: &'a WireFormats,
     max_rows: usize,
     resumed: bool,
 }

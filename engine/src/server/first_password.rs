@@ -11,7 +11,7 @@ use quorate_net::runtime::Runtime;
 const LETTERS: &[u8; 32] = b"abcdefghijkmnpqrstuvwxyz23456789";
 const LENGTH: usize = 24;
 /// Attempts before a conflict is reported.
-const ATTEMPTS: u32 = 20;
+const MAX_ATTEMPTS: u32 = 20;
 
 impl Listener {
     /// Gives `root` a random password and returns it, if clients need passwords here and it has none. The listener that
@@ -31,7 +31,7 @@ impl Listener {
         let mut attempts = 1;
         let is_set = loop {
             match offer(&mut session, first, &gateway.runtime).await {
-                Err(error) if error.is_retryable() && attempts < ATTEMPTS => attempts += 1,
+                Err(error) if error.is_retryable() && attempts < MAX_ATTEMPTS => attempts += 1,
                 done => break done?,
             }
             run(&mut session, "ROLLBACK").await?;

@@ -5,24 +5,24 @@
 use crate::error::{Error, Result, SqlState};
 use smallvec::SmallVec;
 
-/// `Parse`: text becomes a named statement.
+/// `ParseMessage`: text becomes a named statement.
 #[derive(Debug, PartialEq, Eq)]
-pub(super) struct Parse<'a> {
+pub(super) struct ParseMessage<'a> {
     pub(super) name: &'a str,
     pub(super) sql: &'a str,
     /// OIDs of parameter types; 0 where the server decides.
     pub(super) types: Vec<u32>,
 }
 
-/// `Bind`: a statement and parameters become a portal.
+/// `BindMessage`: a statement and parameters become a portal.
 #[derive(Debug, PartialEq, Eq)]
-pub(super) struct Bind<'a> {
+pub(super) struct BindMessage<'a> {
     pub(super) portal: &'a str,
     pub(super) statement: &'a str,
-    pub(super) param_formats: Formats,
+    pub(super) param_formats: WireFormats,
     /// `None` is NULL.
     pub(super) params: Params<'a>,
-    pub(super) result_formats: Formats,
+    pub(super) result_formats: WireFormats,
 }
 
 /// The values of a Bind. Those of most statements need no allocation.
@@ -30,14 +30,14 @@ type Params<'a> = SmallVec<[Option<&'a [u8]>; 12]>;
 
 /// The object of a Describe or Close.
 #[derive(Debug, PartialEq, Eq)]
-pub(super) enum Target<'a> {
+pub(super) enum DescribeTarget<'a> {
     Statement(&'a str),
     Portal(&'a str),
 }
 
-/// `Execute`: rows of a portal.
+/// `ExecuteMessage`: rows of a portal.
 #[derive(Debug, PartialEq, Eq)]
-pub(super) struct Execute<'a> {
+pub(super) struct ExecuteMessage<'a> {
     pub(super) portal: &'a str,
     /// 0: all of them.
     pub(super) max_rows: usize,
@@ -47,42 +47,42 @@ pub(super) struct Execute<'a> {
 #[derive(Debug, PartialEq, Eq)]
 pub(super) struct FunctionCall<'a> {
     pub(super) function: u32,
-    pub(super) formats: Formats,
+    pub(super) formats: WireFormats,
     /// `None` is NULL.
     pub(super) arguments: Vec<Option<&'a [u8]>>,
-    pub(super) result_format: Format,
+    pub(super) result_format: WireFormat,
 }
 
 /// Formats of parameters or result columns.
 #[derive(Clone, Debug, PartialEq, Eq)]
-pub(super) enum Formats {
+pub(super) enum WireFormats {
     /// One format for all values.
-    All(Format),
+    All(WireFormat),
     /// A format for each value.
-    Each(SmallVec<[Format; 24]>),
+    Each(SmallVec<[WireFormat; 24]>),
 }
 
 /// How a value is written on the wire.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
-pub(super) enum Format {
+pub(super) enum WireFormat {
     Text,
     Binary,
 }
 
-impl Formats {
+impl WireFormats {
     /// The format of the value at `index`.
-    pub(super) fn get(&self, index: usize) -> Format {
+    pub(super) fn get(&self, index: usize) -> WireFormat {
         match self {
-            Formats::All(format) => *format,
-            Formats::Each(formats) => formats.get(index).copied().unwrap_or(Format::Text),
+            WireFormats::All(format) => *format,
+            WireFormats::Each(formats) => formats.get(index).copied().unwrap_or(WireFormat::Text),
         }
     }
 
     /// How many formats were given, if not one for all.
     pub(super) fn count(&self) -> Option<usize> {
         match self {
-            Formats::All(_) => None,
-            Formats::Each(formats) => Some(formats.len()),
+            WireFormats::All(_) => None,
+            WireFormats::Each(formats) => Some(formats.len()),
         }
     }
 }
@@ -93,15 +93,15 @@ pub(super) fn query(body: &[u8]) -> Result<&str> {
     reader.end(sql)
 }
 
-pub(super) fn parse(body: &[u8]) -> Result<Parse<'_>> {
+pub(super) fn parse(body: &[u8]) -> Result<ParseMessage<'_>> {
     let mut reader = Reader(body);
     let (name, sql) = (reader.string()?, reader.string()?);
     let count = reader.count(4)?;
     let types = (0..count).map(|_| reader.u32()).collect::<Result<_>>()?;
-    reader.end(Parse { name, sql, types })
+    reader.end(ParseMessage { name, sql, types })
 }
 
-pub(super) fn bind(body: &[u8]) -> Result<Bind<'_>> {
+pub(super) fn bind(body: &[u8]) -> Result<BindMessage<'_>> {
     let mut reader = Reader(body);
     let (portal, statement) = (reader.string()?, reader.string()?);
     let param_formats = reader.formats()?;
@@ -111,25 +111,25 @@ pub(super) fn bind(body: &[u8]) -> Result<Bind<'_>> {
         params.push(reader.value()?);
     }
     let result_formats = reader.formats()?;
-    reader.end(Bind { portal, statement, param_formats, params, result_formats })
+    reader.end(BindMessage { portal, statement, param_formats, params, result_formats })
 }
 
-pub(super) fn target(body: &[u8]) -> Result<Target<'_>> {
+pub(super) fn target(body: &[u8]) -> Result<DescribeTarget<'_>> {
     let mut reader = Reader(body);
     let kind = reader.u8()?;
     let name = reader.string()?;
     match kind {
-        b'S' => reader.end(Target::Statement(name)),
-        b'P' => reader.end(Target::Portal(name)),
+        b'S' => reader.end(DescribeTarget::Statement(name)),
+        b'P' => reader.end(DescribeTarget::Portal(name)),
         other => Err(violation(format!("invalid message subtype {other}"))),
     }
 }
 
-pub(super) fn execute(body: &[u8]) -> Result<Execute<'_>> {
+pub(super) fn execute(body: &[u8]) -> Result<ExecuteMessage<'_>> {
     let mut reader = Reader(body);
     let portal = reader.string()?;
     let max_rows = usize::try_from(reader.u32()? as i32).unwrap_or(0);
-    reader.end(Execute { portal, max_rows })
+    reader.end(ExecuteMessage { portal, max_rows })
 }
 
 pub(super) fn function_call(body: &[u8]) -> Result<FunctionCall<'_>> {
@@ -213,25 +213,25 @@ impl<'a> Reader<'a> {
         }
     }
 
-    fn formats(&mut self) -> Result<Formats> {
+    fn formats(&mut self) -> Result<WireFormats> {
         let count = self.count(2)?;
         match count {
-            0 => Ok(Formats::All(Format::Text)),
-            1 => Ok(Formats::All(self.format()?)),
+            0 => Ok(WireFormats::All(WireFormat::Text)),
+            1 => Ok(WireFormats::All(self.format()?)),
             _ => {
                 let mut formats = SmallVec::with_capacity(count);
                 for _ in 0..count {
                     formats.push(self.format()?);
                 }
-                Ok(Formats::Each(formats))
+                Ok(WireFormats::Each(formats))
             }
         }
     }
 
-    fn format(&mut self) -> Result<Format> {
+    fn format(&mut self) -> Result<WireFormat> {
         match self.u16()? {
-            0 => Ok(Format::Text),
-            1 => Ok(Format::Binary),
+            0 => Ok(WireFormat::Text),
+            1 => Ok(WireFormat::Binary),
             other => {
                 let message = format!("unsupported format code: {}", other as i16);
                 Err(Error::new(SqlState::INVALID_PARAMETER_VALUE, message))
@@ -274,9 +274,9 @@ mod tests {
         let body = b"p\0s\0\0\x01\0\x01\0\x02\0\0\0\x01x\xff\xff\xff\xff\0\x02\0\0\0\x01";
         let bind = bind(body).unwrap();
         assert_eq!((bind.portal, bind.statement), ("p", "s"));
-        assert_eq!(bind.param_formats, Formats::All(Format::Binary));
+        assert_eq!(bind.param_formats, WireFormats::All(WireFormat::Binary));
         assert_eq!(bind.params[..], [Some(&b"x"[..]), None]);
-        assert_eq!(bind.result_formats, Formats::Each(smallvec::smallvec![Format::Text, Format::Binary]));
+        assert_eq!(bind.result_formats, WireFormats::Each(smallvec::smallvec![WireFormat::Text, WireFormat::Binary]));
     }
 
     #[test]

@@ -4,8 +4,8 @@
 //!  client  F oid, arguments     server  V result | ErrorResponse, then ReadyForQuery in both cases
 //! ```
 
-use super::connection::Connection;
-use super::ending::Flow;
+use super::connection::ClientConnection;
+use super::ending::ConnectionResult;
 use super::frontend::{self, FunctionCall, violation};
 use super::params;
 use crate::error::{Error, Result, SqlState};
@@ -14,9 +14,9 @@ use quorate_types::{Type, Value};
 
 const MESSAGE_TYPE_BYTE_FUNCTION_CALL_RESPONSE: u8 = b'V';
 
-impl Connection {
+impl ClientConnection {
     /// Calls a function and sends its result or error, up to ReadyForQuery.
-    pub(super) async fn call_function(&mut self, body: &[u8]) -> Flow<()> {
+    pub(super) async fn call_function(&mut self, body: &[u8]) -> ConnectionResult<()> {
         let called = match frontend::function_call(body) {
             Ok(call) => Box::pin(self.evaluate(&call)).await.map(|result| (call, result)),
             Err(error) => Err(error),

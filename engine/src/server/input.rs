@@ -5,9 +5,9 @@
 //! ```
 //! The buffer grows as bytes arrive, never by a length that a client claims.
 
-use super::ending::{Ending, Flow};
-use super::registry::Seat;
-use super::socket::Reader;
+use super::ending::{ConnectionResult, Disconnect};
+use super::registry::RegistryEntry;
+use super::socket::SocketReader;
 use crate::error::{Error, SqlState};
 use bytes::{Buf, Bytes, BytesMut};
 use pgwire::messages::{copy, extendedquery, simplequery};
@@ -27,8 +27,8 @@ pub(super) const SMALL_MESSAGE_BYTES: usize = 10_000;
 const KEEP_BYTES: usize = 64 << 10;
 
 /// The incoming half of a connection.
-pub(super) struct Input {
-    half: Reader,
+pub(super) struct MessageReader {
+    half: SocketReader,
     buffer: BytesMut,
     max_message_bytes: usize,
 }
@@ -41,13 +41,13 @@ pub(super) struct Frame {
     pub(super) body: Bytes,
 }
 
-impl Input {
-    pub(super) fn new(half: Reader, max_message_bytes: usize) -> Input {
-        Input { half, buffer: BytesMut::with_capacity(READ_BYTES), max_message_bytes }
+impl MessageReader {
+    pub(super) fn new(half: SocketReader, max_message_bytes: usize) -> MessageReader {
+        MessageReader { half, buffer: BytesMut::with_capacity(READ_BYTES), max_message_bytes }
     }
 
     /// Takes the next message, if all of it has arrived.
-    pub(super) fn frame(&mut self) -> Flow<Option<Frame>> {
+    pub(super) fn frame(&mut self) -> ConnectionResult<Option<Frame>> {
         let Some((kind, length)) = self.first_frame(&self.buffer)?.map(|(kind, body)| (kind, body.len())) else {
             return Ok(None);
         };
@@ -56,14 +56,14 @@ impl Input {
     }
 
     /// The type and the body of the first message in `bytes`, if all of it is there.
-    pub(super) fn first_frame<'b>(&self, bytes: &'b [u8]) -> Flow<Option<(u8, &'b [u8])>> {
+    pub(super) fn first_frame<'b>(&self, bytes: &'b [u8]) -> ConnectionResult<Option<(u8, &'b [u8])>> {
         let Some((&kind, rest)) = bytes.split_first() else { return Ok(None) };
         let Some(length) = length_of(rest) else { return Ok(None) };
         let limit = if is_large_kind(kind) { self.max_message_bytes } else { SMALL_MESSAGE_BYTES };
         Ok(rest.get(4..checked(length, 4, limit)?).map(|body| (kind, body)))
     }
 
-    /// Lends the buffer, so that messages can be read in place. The caller [gives the rest back](Input::give_back) before it waits.
+    /// Lends the buffer, so that messages can be read in place. The caller [gives the rest back](MessageReader::give_back) before it waits.
     pub(super) fn lend(&mut self) -> BytesMut {
         std::mem::take(&mut self.buffer)
     }
@@ -78,26 +78,26 @@ impl Input {
     }
 
     /// Waits for more bytes. Cancelling loses none.
-    pub(super) async fn fill(&mut self) -> Flow<()> {
+    pub(super) async fn fill(&mut self) -> ConnectionResult<()> {
         poll_fn(|task| self.poll_fill(task)).await
     }
 
-    pub(super) fn poll_fill(&mut self, task: &mut Context<'_>) -> Poll<Flow<()>> {
+    pub(super) fn poll_fill(&mut self, task: &mut Context<'_>) -> Poll<ConnectionResult<()>> {
         if self.buffer.is_empty() && self.buffer.capacity() > KEEP_BYTES {
             self.buffer = BytesMut::with_capacity(READ_BYTES);
         }
         self.buffer.reserve(READ_BYTES.max(self.buffer.len() / 2));
         let count = ready!(pin!(self.half.read_buf(&mut self.buffer)).poll(task))?;
-        Poll::Ready(if count == 0 { Err(Ending::Gone) } else { Ok(()) })
+        Poll::Ready(if count == 0 { Err(Disconnect::Gone) } else { Ok(()) })
     }
 }
 
 /// The time that a statement still gets after its client has left: it may be a short one that the client wanted done.
-const FAREWELL: Duration = Duration::from_millis(50);
+const DISCONNECT_GRACE: Duration = Duration::from_millis(50);
 
-impl Input {
+impl MessageReader {
     /// Runs `work` for the client; cancels it if the client leaves meanwhile.
-    pub(super) async fn attended<T>(&mut self, seat: &Seat, work: impl Future<Output = T>) -> T {
+    pub(super) async fn attended<T>(&mut self, seat: &RegistryEntry, work: impl Future<Output = T>) -> T {
         let mut work = pin!(work);
         tokio::select! {
             biased;
@@ -107,7 +107,7 @@ impl Input {
         tokio::select! {
             biased;
             done = &mut work => return done,
-            () = seat.cancel_after(FAREWELL) => {}
+            () = seat.cancel_after(DISCONNECT_GRACE) => {}
         }
         work.await
     }
@@ -129,10 +129,10 @@ fn length_of(bytes: &[u8]) -> Option<i32> {
 }
 
 /// Checks that a length that a client claims lies in these bounds.
-pub(super) fn checked(length: i32, least: usize, most: usize) -> Flow<usize> {
+pub(super) fn checked(length: i32, least: usize, most: usize) -> ConnectionResult<usize> {
     match usize::try_from(length) {
         Ok(length) if (least..=most).contains(&length) => Ok(length),
-        _ => Err(Ending::Fatal(Error::new(SqlState::PROTOCOL_VIOLATION, "invalid message length"))),
+        _ => Err(Disconnect::Fatal(Error::new(SqlState::PROTOCOL_VIOLATION, "invalid message length"))),
     }
 }
 

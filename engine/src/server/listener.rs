@@ -3,17 +3,17 @@
 //! Shutting down goes in steps: no new connections; sessions outside of a transaction are told 57P01 and end; the others may
 //! finish within a grace period; then what runs is cancelled; then tasks that still live are dropped.
 
-use super::certificate::Certificates;
-use super::descriptors::{self, Room};
-use super::entry::Entry;
+use super::certificate::ServerCertificates;
+use super::descriptors::{self, DescriptorAllowance};
+use super::entry::ClientAdmission;
 use super::options::ServerOptions;
-use super::password::Passwords;
-use super::registry::Registry;
+use super::password::PasswordAuthenticator;
+use super::registry::ConnectionRegistry;
 use crate::error::{Error, ErrorKind, Result};
 use crate::session::Gateway;
 use futures::StreamExt;
 use futures::stream::FuturesUnordered;
-use quorate_exec::cluster::Trust;
+use quorate_exec::cluster::TrustPolicy;
 use quorate_net::runtime::JoinHandle;
 use quorate_types::interrupt::SHORT_REQUEST;
 use std::net::SocketAddr;
@@ -26,7 +26,7 @@ use tokio_util::sync::CancellationToken;
 /// Connections beyond the bound of sessions that may wait to be refused, or carry cancel requests.
 const SPARE_CONNECTIONS: usize = 64;
 /// How long cancelled sessions have to tell their clients.
-const FAREWELL: Duration = Duration::from_secs(1);
+const SHUTDOWN_GRACE: Duration = Duration::from_secs(1);
 /// Pause after the system refused a connection (out of file handles, say).
 const ACCEPT_PAUSE: Duration = Duration::from_millis(50);
 
@@ -39,7 +39,7 @@ pub struct Listener {
 
 #[derive(quorate_derive::SendSync)]
 struct Shared {
-    entry: Entry,
+    entry: ClientAdmission,
     first_password: OnceLock<String>,
     sockets: Arc<Semaphore>,
     /// For sockets that came when the process had no file descriptors to spare.
@@ -59,32 +59,32 @@ impl Listener {
     #[crate::boxed]
     pub async fn bind(address: SocketAddr, gateway: Arc<Gateway>, options: ServerOptions) -> Result<Listener> {
         let is_far = !address.ip().to_canonical().is_loopback();
-        let certificates = Certificates::new(&gateway, &options).await?;
+        let certificates = ServerCertificates::new(&gateway, &options).await?;
         if is_far && certificates.is_none() {
             let message = format!("cannot listen on {address}: other machines need TLS, and there is no certificate");
             let hint = "Give the node a network, or the listener a certificate; or listen on 127.0.0.1.";
             return Err(Error::of_kind(ErrorKind::Config, message).with_hint(hint));
         }
         let socket = TcpListener::bind(address).await.map_err(|error| bind_error(address, error))?;
-        let registry = Arc::new(Registry::new(&options));
+        let registry = Arc::new(ConnectionRegistry::new(&options));
         let trust = match () {
-            () if is_far || options.require_passwords => Trust::Never,
-            () if options.trust_loopback => Trust::Always,
-            () => Trust::AsTheCluster,
+            () if is_far || options.require_passwords => TrustPolicy::Never,
+            () if options.trust_loopback => TrustPolicy::Always,
+            () => TrustPolicy::AsTheCluster,
         };
         gateway.cluster.note_listener(trust);
-        let passwords = Passwords::new(gateway.clone());
+        let passwords = PasswordAuthenticator::new(gateway.clone());
         Listener::serve(
             socket,
-            Entry { gateway, options, registry, certificates, passwords, trust, address: address.ip() },
+            ClientAdmission { gateway, options, registry, certificates, passwords, trust, address: address.ip() },
         )
     }
 
-    fn serve(socket: TcpListener, entry: Entry) -> Result<Listener> {
+    fn serve(socket: TcpListener, entry: ClientAdmission) -> Result<Listener> {
         let address = socket.local_addr()?;
         let shared = Arc::new(Shared {
             sockets: Arc::new(Semaphore::new(entry.options.max_connections.saturating_add(SPARE_CONNECTIONS))),
-            surplus: Arc::new(Semaphore::new(descriptors::WAITING)),
+            surplus: Arc::new(Semaphore::new(descriptors::MAX_EXCESS_CONNECTIONS)),
             entry,
             first_password: OnceLock::new(),
             stop_accepting: CancellationToken::new(),
@@ -110,7 +110,7 @@ impl Listener {
     /// Whether clients need a password here even if the cluster requires none.
     #[must_use]
     pub fn needs_passwords(&self) -> bool {
-        self.shared.entry.trust == Trust::Never
+        self.shared.entry.trust == TrustPolicy::Never
     }
 
     /// The gateway that sets the first password, and the cell that keeps it.
@@ -129,7 +129,7 @@ impl Listener {
             return;
         }
         shared.entry.registry.terminate_all();
-        if runtime.timeout(FAREWELL, &mut task).await.is_some() {
+        if runtime.timeout(SHUTDOWN_GRACE, &mut task).await.is_some() {
             return;
         }
         shared.drop_connections.cancel();
@@ -143,7 +143,7 @@ impl Listener {
 impl Listener {
     /// A seat for a session without a connection.
     pub(super) fn place(&self, session: &crate::session::Session) -> super::registry::SeatGuard {
-        let Entry { registry, gateway, .. } = &self.shared.entry;
+        let ClientAdmission { registry, gateway, .. } = &self.shared.entry;
         let place = registry.enter(session.standing(), session.cancel_handle(), &gateway.runtime);
         place.unwrap_or_else(|error| panic!("{error}"))
     }
@@ -222,7 +222,7 @@ async fn accept(socket: &TcpListener, shared: &Arc<Shared>) -> Option<JoinHandle
             return None;
         }
     };
-    let (shared, room) = (shared.clone(), Room::at(&stream));
+    let (shared, room) = (shared.clone(), DescriptorAllowance::at(&stream));
     let surplus = room.is_used_up().then_some(surplus);
     let served = async move {
         quorate_types::interrupt::share_thread(shared.entry.serve(stream, room)).await;

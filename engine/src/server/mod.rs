@@ -65,7 +65,7 @@ pub use entry::serve_simulated;
 pub use listener::Listener;
 pub use options::{CertificateFiles, ServerOptions};
 #[cfg(feature = "http")]
-pub(crate) use {attempts::Attempts, certificate::Certificates};
+pub(crate) use {attempts::FailedLogins, certificate::ServerCertificates};
 
 #[cfg(test)]
 mod tests;

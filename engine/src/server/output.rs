@@ -1,8 +1,8 @@
 //! The outgoing half of a connection: one buffer, written to the socket in one call.
 
 use super::encoding::Encoding;
-use super::ending::Flow;
-use super::socket::Writer;
+use super::ending::ConnectionResult;
+use super::socket::SocketWriter;
 use crate::error::Error;
 use crate::session::CancelHandle;
 use tokio::io::AsyncWriteExt;
@@ -13,8 +13,8 @@ const WRITE_BYTES: usize = 64 << 10;
 const KEEP_BYTES: usize = 128 << 10;
 
 /// The outgoing half of a connection.
-pub(super) struct Output {
-    half: Writer,
+pub(super) struct MessageWriter {
+    half: SocketWriter,
     /// Messages not yet written; [`super::backend`] appends to it.
     pub(super) buffer: Vec<u8>,
     /// Reused by values whose text is made piece by piece.
@@ -28,9 +28,9 @@ pub(super) struct Output {
     wanted: bool,
 }
 
-impl Output {
-    pub(super) fn new(half: Writer) -> Output {
-        Output {
+impl MessageWriter {
+    pub(super) fn new(half: SocketWriter) -> MessageWriter {
+        MessageWriter {
             half,
             buffer: Vec::with_capacity(4 << 10),
             scratch: String::new(),
@@ -52,12 +52,12 @@ impl Output {
     }
 
     /// Writes the buffer if the client waits for it.
-    pub(super) async fn flush_wanted(&mut self) -> Flow<()> {
+    pub(super) async fn flush_wanted(&mut self) -> ConnectionResult<()> {
         if self.wanted { self.flush().await } else { Ok(()) }
     }
 
     /// Writes everything.
-    pub(super) async fn flush(&mut self) -> Flow<()> {
+    pub(super) async fn flush(&mut self) -> ConnectionResult<()> {
         self.wanted = false;
         if self.buffer.is_empty() {
             return Ok(());
@@ -77,13 +77,13 @@ impl Output {
     }
 
     /// Writes rows that fill the buffer. A slow reader uses up the statement's time, so the statement may have to end.
-    pub(super) async fn relieve(&mut self) -> Flow<Result<(), Error>> {
+    pub(super) async fn relieve(&mut self) -> ConnectionResult<Result<(), Error>> {
         self.flush().await?;
         Ok(self.statement.check_sending())
     }
 
     /// Shuts the socket down.
-    pub(super) async fn close(&mut self) -> Flow<()> {
+    pub(super) async fn close(&mut self) -> ConnectionResult<()> {
         self.flush().await?;
         Ok(self.half.shutdown().await?)
     }

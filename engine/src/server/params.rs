@@ -1,12 +1,12 @@
 //! Parameters of Bind to values.
 
-use super::frontend::{Bind, Format, utf8, violation};
+use super::frontend::{BindMessage, WireFormat, utf8, violation};
 use crate::error::{Error, Result};
 use quorate_types::{Encoding, Type, TypeContext, Value};
 
 /// The values of a Bind message for a statement with parameters of these types. `values` is an empty list to fill.
 pub(super) fn decode(
-    bind: &Bind<'_>,
+    bind: &BindMessage<'_>,
     types: &[Type],
     encoding: Encoding,
     ctx: &TypeContext,
@@ -31,23 +31,23 @@ pub(super) fn decode(
 }
 
 /// Names the parameter that was being read, without its value, which may be a secret.
-fn place(portal: &str, index: usize, format: Format) -> String {
+fn place(portal: &str, index: usize, format: WireFormat) -> String {
     let portal = if portal.is_empty() { "unnamed portal".to_owned() } else { format!("portal \"{portal}\"") };
-    let value = if format == Format::Text { " = '...'" } else { "" };
+    let value = if format == WireFormat::Text { " = '...'" } else { "" };
     format!("{portal} parameter ${}{value}", index + 1)
 }
 
 pub(super) fn value(
     bytes: Option<&[u8]>,
-    format: Format,
+    format: WireFormat,
     ty: &Type,
     encoding: Encoding,
     ctx: &TypeContext,
 ) -> Result<Value> {
     match (bytes, format) {
         (None, _) => Ok(Value::Null),
-        (Some(bytes), Format::Binary) => encoding.decode_binary(bytes, ty),
-        (Some(bytes), Format::Text) => Value::parse(utf8(bytes)?, ty, ctx),
+        (Some(bytes), WireFormat::Binary) => encoding.decode_binary(bytes, ty),
+        (Some(bytes), WireFormat::Text) => Value::parse(utf8(bytes)?, ty, ctx),
     }
 }
 

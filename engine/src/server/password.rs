@@ -12,12 +12,12 @@
 //!
 //! Invariant: neither a password nor a proof of one is ever logged.
 
-use super::attempts::Attempts;
-use super::certificate::Shown;
-use super::ending::{Ending, Flow};
+use super::attempts::FailedLogins;
+use super::certificate::LoadedCertificate;
+use super::ending::{ConnectionResult, Disconnect};
 use super::frontend::{sasl_initial, violation};
-use super::input::{Frame, Input};
-use super::output::Output;
+use super::input::{Frame, MessageReader};
+use super::output::MessageWriter;
 use crate::error::{Error, Result, SqlState};
 use crate::session::{Gateway, Session};
 use pgwire::api::auth::sasl::scram::{SCRAM_ITERATIONS, ScramSecret};
@@ -34,36 +34,36 @@ const PLAIN: &str = "SCRAM-SHA-256";
 const BOUND: &str = "SCRAM-SHA-256-PLUS";
 
 /// Asks clients for passwords.
-pub(super) struct Passwords {
+pub(super) struct PasswordAuthenticator {
     gateway: Arc<Gateway>,
-    attempts: Attempts,
+    attempts: FailedLogins,
     /// The secret from which invented salts are derived; read when it is first needed.
     secret: OnceCell<hmac::Key>,
 }
 
 /// A login that is yet to be verified.
-pub(super) struct Claim<'a> {
+pub(super) struct UnverifiedLogin<'a> {
     pub(super) role: &'a str,
     pub(super) from: IpAddr,
     /// The certificate of the TLS connection, if there is one.
-    pub(super) shown: Option<&'a Shown>,
+    pub(super) shown: Option<&'a LoadedCertificate>,
 }
 
-impl Passwords {
-    pub(super) fn new(gateway: Arc<Gateway>) -> Passwords {
-        let attempts = Attempts::new(gateway.runtime.clone());
-        Passwords { gateway, attempts, secret: OnceCell::new() }
+impl PasswordAuthenticator {
+    pub(super) fn new(gateway: Arc<Gateway>) -> PasswordAuthenticator {
+        let attempts = FailedLogins::new(gateway.runtime.clone());
+        PasswordAuthenticator { gateway, attempts, secret: OnceCell::new() }
     }
 
     /// Returns once the client has proved that it knows the password of its role.
     pub(super) async fn check(
         &self,
-        claim: &Claim<'_>,
+        claim: &UnverifiedLogin<'_>,
         session: &Session,
-        input: &mut Input,
-        output: &mut Output,
-    ) -> Flow<()> {
-        let told = |error| Ending::Fatal(self.gateway.told(error));
+        input: &mut MessageReader,
+        output: &mut MessageWriter,
+    ) -> ConnectionResult<()> {
+        let told = |error| Disconnect::Fatal(self.gateway.told(error));
         let invented = self.invented(claim.role).await.map_err(told)?;
         let verifier = session.verifier().await.map_err(told)?;
         let secret = verifier.as_deref().and_then(password::read).unwrap_or(invented);
@@ -73,9 +73,9 @@ impl Passwords {
         output.sasl(mechanisms)?;
         output.flush().await?;
         let frame = response(input).await?;
-        let first = first_message(&frame.body, mechanisms).map_err(Ending::Fatal)?;
+        let first = first_message(&frame.body, mechanisms).map_err(Disconnect::Fatal)?;
         let begun = binding.unwrap_or_default().on_client_first_message_with_secret(first, secret);
-        let (challenge, proof) = begun.map_err(|error| Ending::Fatal(refusal(claim, &error)))?;
+        let (challenge, proof) = begun.map_err(|error| Disconnect::Fatal(refusal(claim, &error)))?;
         output.sasl_continue(challenge)?;
         output.flush().await?;
 
@@ -89,7 +89,7 @@ impl Passwords {
             Err(error) => {
                 self.attempts.failed(claim.from, claim.role);
                 tracing::info!(role = claim.role, from = %claim.from, "a login was refused");
-                Err(Ending::Fatal(refusal(claim, &error)))
+                Err(Disconnect::Fatal(refusal(claim, &error)))
             }
         }
     }
@@ -108,15 +108,15 @@ impl Passwords {
 }
 
 /// The next message, which must answer the last authentication request.
-async fn response(input: &mut Input) -> Flow<Frame> {
+async fn response(input: &mut MessageReader) -> ConnectionResult<Frame> {
     loop {
         match input.frame()? {
             Some(frame) if frame.kind == MESSAGE_TYPE_BYTE_PASSWORD_MESSAGE_FAMILY => return Ok(frame),
             // A client without a password disconnects, prompts its user, and connects again.
-            Some(frame) if frame.kind == terminate::MESSAGE_TYPE_BYTE_TERMINATE => return Err(Ending::Gone),
+            Some(frame) if frame.kind == terminate::MESSAGE_TYPE_BYTE_TERMINATE => return Err(Disconnect::Gone),
             Some(frame) => {
                 let message = format!("expected SASL response, got message type {}", frame.kind);
-                return Err(Ending::Fatal(violation(message)));
+                return Err(Disconnect::Fatal(violation(message)));
             }
             None => input.fill().await?,
         }
@@ -142,7 +142,7 @@ fn first_message<'a>(body: &'a [u8], mechanisms: &[&str]) -> Result<&'a [u8]> {
     Ok(first)
 }
 
-fn refusal(claim: &Claim<'_>, error: &PgWireError) -> Error {
+fn refusal(claim: &UnverifiedLogin<'_>, error: &PgWireError) -> Error {
     match error {
         PgWireError::InvalidPassword(_) => {
             let message = format!("password authentication failed for user \"{}\"", claim.role);

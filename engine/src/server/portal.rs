@@ -10,9 +10,9 @@
 
 use super::encode::needs_context;
 use super::encoding::Encoding;
-use super::frontend::Formats;
+use super::frontend::WireFormats;
 use crate::error::{Error, Result, SqlState};
-use crate::session::{Prepared, Progress, Session};
+use crate::session::{CursorProgress, Prepared, Session};
 use ahash::AHashMap;
 use parking_lot::Mutex;
 use quorate_types::Type;
@@ -21,7 +21,7 @@ use std::sync::Arc;
 
 /// A statement made by Parse.
 #[derive(Debug)]
-pub(super) struct Statement {
+pub(super) struct ProtocolStatement {
     /// `None` for a text without a statement.
     pub(super) prepared: Option<Arc<Prepared>>,
     /// Whether reading its parameters depends on the session.
@@ -29,21 +29,21 @@ pub(super) struct Statement {
     /// Whether writing its rows depends on the session.
     pub(super) rows_need_context: bool,
     /// The last encoded RowDescription, kept because drivers ask for it before each Execute. The mutex is never contended.
-    pub(super) description: Mutex<Option<Description>>,
+    pub(super) description: Mutex<Option<EncodedDescription>>,
 }
 
 /// An encoded RowDescription, with all that it depends on besides its statement.
 #[derive(Debug)]
-pub(super) struct Description {
-    pub(super) formats: Formats,
+pub(super) struct EncodedDescription {
+    pub(super) formats: WireFormats,
     pub(super) encoding: Encoding,
     pub(super) message: Box<[u8]>,
 }
 
-impl Statement {
+impl ProtocolStatement {
     /// A text without a statement.
-    pub(super) fn empty() -> Statement {
-        Statement {
+    pub(super) fn empty() -> ProtocolStatement {
+        ProtocolStatement {
             prepared: None,
             params_need_context: false,
             rows_need_context: false,
@@ -51,8 +51,8 @@ impl Statement {
         }
     }
 
-    pub(super) fn new(prepared: Arc<Prepared>) -> Statement {
-        Statement {
+    pub(super) fn new(prepared: Arc<Prepared>) -> ProtocolStatement {
+        ProtocolStatement {
             // Reading 'now' as a timestamp needs the session, although writing a timestamp does not.
             params_need_context: prepared.parameters.iter().any(|ty| needs_context(ty) || *ty == Type::Timestamp(None)),
             rows_need_context: prepared.declared.is_some()
@@ -66,31 +66,31 @@ impl Statement {
 /// A portal made by Bind.
 #[derive(Debug)]
 pub(super) struct Portal {
-    pub(super) statement: Arc<Statement>,
-    pub(super) formats: Formats,
+    pub(super) statement: Arc<ProtocolStatement>,
+    pub(super) formats: WireFormats,
     /// The progress of the unnamed portal; the session keeps that of named ones.
-    pub(super) progress: Progress,
+    pub(super) progress: CursorProgress,
 }
 
 /// A portal that has not ended.
 pub(super) struct OpenPortal<'a> {
-    pub(super) statement: &'a Arc<Statement>,
-    pub(super) formats: &'a Formats,
-    pub(super) progress: &'a mut Progress,
+    pub(super) statement: &'a Arc<ProtocolStatement>,
+    pub(super) formats: &'a WireFormats,
+    pub(super) progress: &'a mut CursorProgress,
 }
 
 /// The statements and portals of a connection.
 #[derive(Debug, Default)]
-pub(super) struct Names {
+pub(super) struct PreparedObjects {
     /// By name; the empty name is the unnamed statement.
-    statements: AHashMap<Box<str>, Arc<Statement>>,
+    statements: AHashMap<Box<str>, Arc<ProtocolStatement>>,
     unnamed: Option<Portal>,
     /// The other portals, by name.
     portals: BTreeMap<Box<str>, Portal>,
 }
 
-impl Names {
-    pub(super) fn add_statement(&mut self, name: &str, statement: Statement) -> Result<()> {
+impl PreparedObjects {
+    pub(super) fn add_statement(&mut self, name: &str, statement: ProtocolStatement) -> Result<()> {
         if !name.is_empty() && self.statements.contains_key(name) {
             let message = format!("prepared statement \"{name}\" already exists");
             return Err(Error::new(SqlState::DUPLICATE_PREPARED_STATEMENT, message));
@@ -100,12 +100,12 @@ impl Names {
     }
 
     /// The statement of a name; `session` knows those that PREPARE made.
-    pub(super) fn statement(&self, name: &str, session: &Session) -> Result<Arc<Statement>> {
+    pub(super) fn statement(&self, name: &str, session: &Session) -> Result<Arc<ProtocolStatement>> {
         if let Some(statement) = self.statements.get(name) {
             return Ok(statement.clone());
         }
         if let Some(prepared) = session.kept_statement(name) {
-            return Ok(Arc::new(Statement::new(prepared.clone())));
+            return Ok(Arc::new(ProtocolStatement::new(prepared.clone())));
         }
         let message = match name {
             "" => "unnamed prepared statement does not exist".to_owned(),
@@ -152,7 +152,7 @@ impl Names {
 
     /// Whether the unnamed portal is suspended, and so has to be closed when it ends.
     pub(super) fn is_unnamed_running(&self) -> bool {
-        self.unnamed.as_ref().is_some_and(|portal| matches!(portal.progress, Progress::Running(_)))
+        self.unnamed.as_ref().is_some_and(|portal| matches!(portal.progress, CursorProgress::Running(_)))
     }
 
     /// Removes any one portal.
@@ -213,11 +213,11 @@ mod tests {
 
     #[test]
     fn names_are_unique_but_for_the_unnamed() {
-        let mut names = Names::default();
+        let mut names = PreparedObjects::default();
         for name in ["", "", "a"] {
-            names.add_statement(name, Statement::empty()).unwrap();
+            names.add_statement(name, ProtocolStatement::empty()).unwrap();
         }
-        let twice = names.add_statement("a", Statement::empty()).unwrap_err();
+        let twice = names.add_statement("a", ProtocolStatement::empty()).unwrap_err();
         assert_eq!(twice.to_string(), "ERROR 42P05: prepared statement \"a\" already exists");
     }
 }

@@ -4,7 +4,7 @@
 
 use super::options::ServerOptions;
 use crate::error::{Error, SqlState};
-use crate::session::{CancelHandle, Standing};
+use crate::session::{CancelHandle, LoginFacts};
 use parking_lot::Mutex;
 use quorate_net::runtime::Runtime;
 use std::collections::BTreeMap;
@@ -14,7 +14,7 @@ use std::time::Duration;
 use tokio::sync::Notify;
 
 /// All connections of a listener that have started a session.
-pub(super) struct Registry {
+pub(super) struct ConnectionRegistry {
     limit: usize,
     reserved: usize,
     /// Held for moments only.
@@ -24,13 +24,13 @@ pub(super) struct Registry {
 #[derive(Default)]
 struct Seats {
     last: u64,
-    by_number: BTreeMap<u64, Arc<Seat>>,
+    by_number: BTreeMap<u64, Arc<RegistryEntry>>,
     draining: bool,
 }
 
 /// One connection's entry in the registry, by which it can be drained or ended.
-pub(super) struct Seat {
-    standing: Standing,
+pub(super) struct RegistryEntry {
+    standing: LoginFacts,
     cancel: CancelHandle,
     runtime: Runtime,
     draining: AtomicBool,
@@ -41,20 +41,20 @@ pub(super) struct Seat {
 
 /// An occupied seat; freed when this is dropped.
 pub(super) struct SeatGuard {
-    pub(super) seat: Arc<Seat>,
+    pub(super) seat: Arc<RegistryEntry>,
     number: u64,
-    registry: Arc<Registry>,
+    registry: Arc<ConnectionRegistry>,
 }
 
-impl Registry {
-    pub(super) fn new(options: &ServerOptions) -> Registry {
-        Registry { limit: options.max_connections, reserved: options.reserved(), seats: Mutex::default() }
+impl ConnectionRegistry {
+    pub(super) fn new(options: &ServerOptions) -> ConnectionRegistry {
+        ConnectionRegistry { limit: options.max_connections, reserved: options.reserved(), seats: Mutex::default() }
     }
 
     /// Takes a seat for a session, if one is free for it.
     pub(super) fn enter(
         self: &Arc<Self>,
-        standing: Standing,
+        standing: LoginFacts,
         cancel: CancelHandle,
         runtime: &Runtime,
     ) -> Result<SeatGuard, Error> {
@@ -66,12 +66,13 @@ impl Registry {
         seats.last += 1;
         let number = seats.last;
         let (draining, terminating, changed) = Default::default();
-        let seat = Arc::new(Seat { standing, cancel, runtime: runtime.clone(), draining, terminating, changed });
+        let seat =
+            Arc::new(RegistryEntry { standing, cancel, runtime: runtime.clone(), draining, terminating, changed });
         seats.by_number.insert(number, seat.clone());
         Ok(SeatGuard { seat, number, registry: self.clone() })
     }
 
-    fn check(&self, seats: &Seats, standing: &Standing) -> Result<(), Error> {
+    fn check(&self, seats: &Seats, standing: &LoginFacts) -> Result<(), Error> {
         let full = |message: String| Err(Error::new(SqlState::TOO_MANY_CONNECTIONS, message));
         let free = self.limit.saturating_sub(seats.by_number.len());
         if free == 0 {
@@ -116,7 +117,7 @@ impl Registry {
     }
 }
 
-impl Seat {
+impl RegistryEntry {
     /// Whether the listener wants the connection to end.
     pub(super) fn is_draining(&self) -> bool {
         self.draining.load(Ordering::Acquire)
@@ -128,7 +129,7 @@ impl Seat {
     }
 
     /// Waits until one of those two holds.
-    pub(super) async fn until(self: Arc<Self>, holds: fn(&Seat) -> bool) {
+    pub(super) async fn until(self: Arc<Self>, holds: fn(&RegistryEntry) -> bool) {
         loop {
             let changed = self.changed.notified();
             if holds(&self) {
@@ -155,12 +156,12 @@ impl Drop for SeatGuard {
 mod tests {
     use super::*;
 
-    fn registry(max_connections: usize) -> Arc<Registry> {
-        Arc::new(Registry::new(&ServerOptions::default().with_max_connections(max_connections)))
+    fn registry(max_connections: usize) -> Arc<ConnectionRegistry> {
+        Arc::new(ConnectionRegistry::new(&ServerOptions::default().with_max_connections(max_connections)))
     }
 
-    fn enter(registry: &Arc<Registry>, role: &str, limit: Option<usize>) -> Result<SeatGuard, String> {
-        let standing = Standing { role: role.into(), superuser: role == "root", limit };
+    fn enter(registry: &Arc<ConnectionRegistry>, role: &str, limit: Option<usize>) -> Result<SeatGuard, String> {
+        let standing = LoginFacts { role: role.into(), superuser: role == "root", limit };
         registry.enter(standing, CancelHandle::default(), &Runtime::seeded(1)).map_err(|error| error.to_string())
     }
 

@@ -1,24 +1,24 @@
 //! The simple protocol: a text with any number of statements.
 
-use super::backend::{Bare, Loudness};
-use super::connection::Connection;
-use super::ending::{Ending, Flow};
-use super::frontend::{self, Format, Formats};
-use super::output::Output;
+use super::backend::{EmptyMessage, ErrorSeverity};
+use super::connection::ClientConnection;
+use super::ending::{ConnectionResult, Disconnect};
+use super::frontend::{self, WireFormat, WireFormats};
+use super::output::MessageWriter;
 use super::replication::is_command;
 use crate::error::{Error, SqlState};
-use crate::session::{ColumnDesc, CommandTag, CopyFormat, CopyRows, Declared, Notice, ResultSink, Row};
+use crate::session::{ColumnDesc, CommandTag, CopyFormat, CopyRows, DeclaredTypes, Notice, ResultSink, Row};
 use crate::sql::types::TypeContext;
 use async_trait::async_trait;
 use quorate_exec::UndecodedRows;
 use quorate_net::runtime::boxed;
 use std::sync::Arc;
 
-const TEXT: Formats = Formats::All(Format::Text);
+const TEXT: WireFormats = WireFormats::All(WireFormat::Text);
 
-impl Connection {
+impl ClientConnection {
     /// Runs a text and sends its results, up to ReadyForQuery.
-    pub(super) async fn query(&mut self, body: &[u8]) -> Flow<()> {
+    pub(super) async fn query(&mut self, body: &[u8]) -> ConnectionResult<()> {
         self.names.remove_statement("");
         if let Some(portal) = self.names.remove_portal("") {
             self.close_portal(portal.progress).await;
@@ -32,7 +32,7 @@ impl Connection {
     }
 
     /// The end of a text or of a function call: nothing implicit stays open.
-    pub(super) async fn end_text(&mut self, succeeded: bool) -> Flow<()> {
+    pub(super) async fn end_text(&mut self, succeeded: bool) -> ConnectionResult<()> {
         if self.pipelined || !succeeded {
             self.end_implicit().await?;
         }
@@ -41,8 +41,8 @@ impl Connection {
     }
 
     /// Runs a text. Returns whether all of it succeeded.
-    async fn run_text(&mut self, sql: &str) -> Flow<bool> {
-        let mut sink = Sink::new(&mut self.output, true);
+    async fn run_text(&mut self, sql: &str) -> ConnectionResult<bool> {
+        let mut sink = MessageSink::new(&mut self.output, true);
         let mut outcome = self.input.attended(&self.seat, self.session.simple(sql, &mut sink)).await;
         let mut effects = sink.into_effects()?;
         while let Ok(Some(copy)) = outcome {
@@ -63,50 +63,50 @@ impl Connection {
         }
     }
 
-    pub(super) fn fail_text(&mut self, error: &Error, sql: Option<&str>) -> Flow<bool> {
+    pub(super) fn fail_text(&mut self, error: &Error, sql: Option<&str>) -> ConnectionResult<bool> {
         self.send_notices()?;
-        self.output.error(Loudness::Error, error, sql)?;
+        self.output.error(ErrorSeverity::Error, error, sql)?;
         self.session.fail();
         Ok(false)
     }
 }
 
 /// Writes the results of statements as messages.
-pub(super) struct Sink<'a> {
-    output: &'a mut Output,
+pub(super) struct MessageSink<'a> {
+    output: &'a mut MessageWriter,
     /// Whether results begin with a RowDescription.
     describe: bool,
     columns: Option<Arc<[ColumnDesc]>>,
-    declared: Declared,
+    declared: DeclaredTypes,
     context: TypeContext,
     copying: bool,
     copies_binary: bool,
-    effects: Effects,
+    effects: StatementEffects,
     /// Why writing failed, while the session unwinds.
-    ending: Option<Ending>,
+    ending: Option<Disconnect>,
 }
 
 /// The effects of finished statements on the connection.
 #[derive(Debug, Default)]
-pub(super) struct Effects {
+pub(super) struct StatementEffects {
     /// Prepared statements are gone.
     pub(super) forget_statements: bool,
 }
 
-impl Effects {
+impl StatementEffects {
     /// Records the effects of a finished statement.
     pub(super) fn note(&mut self, tag: &CommandTag) {
         self.forget_statements |= matches!(tag.verb.as_ref(), "DEALLOCATE" | "DEALLOCATE ALL" | "DISCARD ALL");
     }
 
-    fn merge(&mut self, other: Effects) {
+    fn merge(&mut self, other: StatementEffects) {
         self.forget_statements |= other.forget_statements;
     }
 }
 
-impl<'a> Sink<'a> {
-    pub(super) fn new(output: &'a mut Output, describe: bool) -> Sink<'a> {
-        Sink {
+impl<'a> MessageSink<'a> {
+    pub(super) fn new(output: &'a mut MessageWriter, describe: bool) -> MessageSink<'a> {
+        MessageSink {
             output,
             describe,
             columns: None,
@@ -114,18 +114,18 @@ impl<'a> Sink<'a> {
             context: TypeContext::default(),
             copying: false,
             copies_binary: false,
-            effects: Effects::default(),
+            effects: StatementEffects::default(),
             ending: None,
         }
     }
 
     /// Returns the effects, or the end of the connection if writing failed.
-    pub(super) fn into_effects(self) -> Flow<Effects> {
+    pub(super) fn into_effects(self) -> ConnectionResult<StatementEffects> {
         self.ending.map_or(Ok(self.effects), Err)
     }
 
     /// Remembers why the connection ends, and stops the statement.
-    fn check<T>(&mut self, flow: Flow<T>) -> Result<T, Error> {
+    fn check<T>(&mut self, flow: ConnectionResult<T>) -> Result<T, Error> {
         flow.map_err(|ending| {
             self.ending = Some(ending);
             Error::new(SqlState::CONNECTION_FAILURE, "connection to client lost")
@@ -134,7 +134,7 @@ impl<'a> Sink<'a> {
 }
 
 #[async_trait]
-impl ResultSink for Sink<'_> {
+impl ResultSink for MessageSink<'_> {
     fn declare(&mut self, types: Option<&Arc<[quorate_types::Type]>>) {
         self.declared = types.cloned();
     }
@@ -175,7 +175,7 @@ impl ResultSink for Sink<'_> {
 
     async fn complete(&mut self, tag: &CommandTag) -> Result<(), Error> {
         if std::mem::take(&mut self.copying) {
-            self.output.bare(Bare::CopyDone);
+            self.output.bare(EmptyMessage::CopyDone);
         }
         self.columns = None;
         self.effects.note(tag);
@@ -184,7 +184,7 @@ impl ResultSink for Sink<'_> {
     }
 
     async fn empty(&mut self) -> Result<(), Error> {
-        self.output.bare(Bare::EmptyQueryResponse);
+        self.output.bare(EmptyMessage::EmptyQueryResponse);
         Ok(())
     }
 

@@ -6,17 +6,17 @@ use tokio::net::tcp::{OwnedReadHalf, OwnedWriteHalf};
 use tokio_util::either::Either;
 
 /// Any other than a plain socket, whose halves need no lock.
-type Layered = Box<dyn quorate_pgclient::Stream>;
+type Layered = Box<dyn quorate_pgclient::ByteStream>;
 
 /// A socket that is not split.
 pub(super) type Socket = Either<TcpStream, Layered>;
 /// The half that is read.
-pub(super) type Reader = Either<OwnedReadHalf, ReadHalf<Layered>>;
+pub(super) type SocketReader = Either<OwnedReadHalf, ReadHalf<Layered>>;
 /// The half that is written. TLS keeps what it cannot send at once: it has to be flushed.
-pub(super) type Writer = Either<OwnedWriteHalf, WriteHalf<Layered>>;
+pub(super) type SocketWriter = Either<OwnedWriteHalf, WriteHalf<Layered>>;
 
 /// Splits a socket into its halves.
-pub(super) fn split(socket: Socket) -> (Reader, Writer) {
+pub(super) fn split(socket: Socket) -> (SocketReader, SocketWriter) {
     match socket {
         Either::Left(plain) => {
             let (read, write) = plain.into_split();

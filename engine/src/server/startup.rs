@@ -8,8 +8,8 @@
 //!          StartupMessage 3.x          NegotiateProtocolVersion if x > 0 or `_pq_.` options are asked for
 //! ```
 
-use super::certificate::{Certificates, PROTOCOL, Shown};
-use super::ending::{Ending, Flow};
+use super::certificate::{LoadedCertificate, PROTOCOL, ServerCertificates};
+use super::ending::{ConnectionResult, Disconnect};
 use super::frontend::{startup_pairs, violation};
 use super::input::{SMALL_MESSAGE_BYTES, checked};
 use super::socket::Socket;
@@ -34,16 +34,16 @@ const SESSION_AUTHORIZATION: &str = "session_authorization";
 
 /// The purpose of a new connection.
 #[derive(Debug, PartialEq, Eq)]
-pub(super) enum Purpose {
+pub(super) enum ConnectionPurpose {
     /// Starting a session.
-    Session(Wish),
+    Session(StartupParameters),
     /// Cancelling the statement of another connection.
     Cancel { process_id: i32, secret: i32 },
 }
 
 /// The contents of a StartupMessage.
 #[derive(Debug, Default, PartialEq, Eq)]
-pub(super) struct Wish {
+pub(super) struct StartupParameters {
     pub(super) user: String,
     pub(super) database: String,
     pub(super) settings: Vec<(String, String)>,
@@ -55,36 +55,39 @@ pub(super) struct Wish {
 }
 
 /// A client that has no session yet.
-pub(super) struct Arrival {
+pub(super) struct NewClient {
     /// None once a TLS handshake has failed.
     pub(super) socket: Option<Socket>,
     /// The certificate of the TLS connection, if there is one.
-    pub(super) shown: Option<Arc<Shown>>,
+    pub(super) shown: Option<Arc<LoadedCertificate>>,
     /// The client's address.
     pub(super) from: IpAddr,
     /// The address of this machine that the client connected to.
     at: IpAddr,
 }
 
-impl Arrival {
-    pub(super) fn new(socket: TcpStream) -> io::Result<Arrival> {
+impl NewClient {
+    pub(super) fn new(socket: TcpStream) -> io::Result<NewClient> {
         let (from, at) = (socket.peer_addr()?.ip().to_canonical(), socket.local_addr()?.ip().to_canonical());
-        Ok(Arrival { socket: Some(Either::Left(socket)), shown: None, from, at })
+        Ok(NewClient { socket: Some(Either::Left(socket)), shown: None, from, at })
     }
 
     /// A client in this process.
-    pub(super) fn local(stream: Box<dyn quorate_pgclient::Stream>) -> Arrival {
+    pub(super) fn local(stream: Box<dyn quorate_pgclient::ByteStream>) -> NewClient {
         let here = IpAddr::from(std::net::Ipv4Addr::LOCALHOST);
-        Arrival { socket: Some(Either::Right(stream)), shown: None, from: here, at: here }
+        NewClient { socket: Some(Either::Right(stream)), shown: None, from: here, at: here }
     }
 
     /// Reads up to the client's startup or cancel request, and nothing beyond it. The bytes after an SSLRequest are
     /// treated as TLS, so that plain text cannot be injected before the handshake (CVE-2021-23214).
-    pub(super) async fn negotiate(&mut self, certificates: Option<&Certificates>) -> Flow<Purpose> {
+    pub(super) async fn negotiate(
+        &mut self,
+        certificates: Option<&ServerCertificates>,
+    ) -> ConnectionResult<ConnectionPurpose> {
         if let Some(certificates) = certificates
             && self.begins_tls().await?
         {
-            self.secure(certificates.shown(self.at).await.map_err(Ending::Fatal)?, true).await?;
+            self.secure(certificates.shown(self.at).await.map_err(Disconnect::Fatal)?, true).await?;
         }
         let (mut ssl_asked, mut gss_asked) = (self.shown.is_some(), self.shown.is_some());
         loop {
@@ -101,20 +104,22 @@ impl Arrival {
                         // The first certificate needs a majority. Clients do not show an error that is sent instead of
                         // TLS, so one that may continue in plain text learns at its login which nodes are missing.
                         Err(error) if self.from.is_loopback() && error.is(SqlState::RANGE_UNAVAILABLE) => {}
-                        Err(error) => return Err(Ending::Fatal(error)),
+                        Err(error) => return Err(Disconnect::Fatal(error)),
                     }
                 }
                 (SSL_REQUEST, None) if !ssl_asked => ssl_asked = true,
                 (GSSENC_REQUEST, _) if !gss_asked => gss_asked = true,
                 (CANCEL_REQUEST, _) => return cancel(packet),
-                (version, _) => return wish(version, &packet).map(Purpose::Session).map_err(Ending::Fatal),
+                (version, _) => {
+                    return wish(version, &packet).map(ConnectionPurpose::Session).map_err(Disconnect::Fatal);
+                }
             }
             self.answer(SslResponse::BYTE_REFUSE).await?;
         }
     }
 
     /// Whether the client's first byte is that of a TLS handshake; a length never begins so.
-    async fn begins_tls(&self) -> Flow<bool> {
+    async fn begins_tls(&self) -> ConnectionResult<bool> {
         let Some(Either::Left(plain)) = &self.socket else { return Ok(false) };
         let mut first = [0];
         let count = plain.peek(&mut first).await?;
@@ -123,12 +128,12 @@ impl Arrival {
 
     /// Runs the TLS handshake. A client that began it without an SSLRequest must name the protocol by ALPN, since its
     /// bytes could otherwise be meant for a server of another protocol.
-    async fn secure(&mut self, shown: Arc<Shown>, direct: bool) -> Flow<()> {
-        let Some(Either::Left(plain)) = self.socket.take() else { return Err(Ending::Gone) };
+    async fn secure(&mut self, shown: Arc<LoadedCertificate>, direct: bool) -> ConnectionResult<()> {
+        let Some(Either::Left(plain)) = self.socket.take() else { return Err(Disconnect::Gone) };
         let secured = shown.acceptor.accept(plain).await?;
         if direct && secured.get_ref().1.alpn_protocol() != Some(PROTOCOL) {
             tracing::debug!(from = %self.from, "a client began TLS at once without naming the protocol (ALPN)");
-            return Err(Ending::Gone);
+            return Err(Disconnect::Gone);
         }
         self.socket = Some(Either::Right(Box::new(secured)));
         self.shown = Some(shown);
@@ -136,35 +141,35 @@ impl Arrival {
     }
 
     /// The body of the next packet, of at least four bytes.
-    async fn packet(&mut self) -> Flow<Bytes> {
-        let Some(socket) = &mut self.socket else { return Err(Ending::Gone) };
+    async fn packet(&mut self) -> ConnectionResult<Bytes> {
+        let Some(socket) = &mut self.socket else { return Err(Disconnect::Gone) };
         let length = checked(socket.read_i32().await?, 8, SMALL_MESSAGE_BYTES)?;
         let mut packet = vec![0; length - 4];
         socket.read_exact(&mut packet).await?;
         Ok(packet.into())
     }
 
-    async fn answer(&mut self, answer: u8) -> Flow<()> {
-        let Some(socket) = &mut self.socket else { return Err(Ending::Gone) };
+    async fn answer(&mut self, answer: u8) -> ConnectionResult<()> {
+        let Some(socket) = &mut self.socket else { return Err(Disconnect::Gone) };
         socket.write_all(&[answer]).await?;
         Ok(socket.flush().await?)
     }
 }
 
-fn cancel(mut packet: Bytes) -> Flow<Purpose> {
+fn cancel(mut packet: Bytes) -> ConnectionResult<ConnectionPurpose> {
     if packet.len() != 8 {
-        return Err(Ending::Fatal(violation("invalid length of cancel request")));
+        return Err(Disconnect::Fatal(violation("invalid length of cancel request")));
     }
-    Ok(Purpose::Cancel { process_id: packet.get_i32(), secret: packet.get_i32() })
+    Ok(ConnectionPurpose::Cancel { process_id: packet.get_i32(), secret: packet.get_i32() })
 }
 
-fn wish(version: i32, body: &[u8]) -> Result<Wish> {
+fn wish(version: i32, body: &[u8]) -> Result<StartupParameters> {
     let (major, minor) = ((version >> 16) as u16, version as u16);
     if major != PROTOCOL_MAJOR {
         let message = format!("unsupported frontend protocol {major}.{minor}: server supports 3.0 to 3.0");
         return Err(Error::new(SqlState::FEATURE_NOT_SUPPORTED, message));
     }
-    let mut wish = Wish { newer_minor: minor > 0, ..Wish::default() };
+    let mut wish = StartupParameters { newer_minor: minor > 0, ..StartupParameters::default() };
     for (name, value) in startup_pairs(body)? {
         wish.take(name, value)?;
     }
@@ -178,7 +183,7 @@ fn wish(version: i32, body: &[u8]) -> Result<Wish> {
     Ok(wish)
 }
 
-impl Wish {
+impl StartupParameters {
     fn take(&mut self, name: &str, value: &str) -> Result<()> {
         match name {
             "user" => value.clone_into(&mut self.user),
@@ -253,11 +258,11 @@ mod tests {
     fn reads_a_startup_message() {
         let wish = wish(0x0003_0000, b"user\0ann\0application_name\0psql\0options\0-c a=b\\ c --d-e=f\0\0").unwrap();
         let settings = [("application_name", "psql"), ("a", "b c"), ("d_e", "f")];
-        let expected = Wish {
+        let expected = StartupParameters {
             user: "ann".to_owned(),
             database: "ann".to_owned(),
             settings: settings.map(|(name, value)| (name.to_owned(), value.to_owned())).to_vec(),
-            ..Wish::default()
+            ..StartupParameters::default()
         };
         assert_eq!(wish, expected);
     }

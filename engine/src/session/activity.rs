@@ -9,14 +9,14 @@
 use super::statement::execution::Execution;
 use super::{Prepared, Session, TransactionStatus};
 use crate::error::{Error, SqlState};
-use quorate_exec::monitor::{Finished, Shape, SlowStatement, State};
+use quorate_exec::monitor::{ActivityState, FinishedStatement, SlowStatement, StatementStats};
 use quorate_net::runtime::Instant;
 use quorate_txn::Gate;
 use std::sync::Arc;
 
 /// The statement that a session is measuring.
 #[derive(Default)]
-pub(super) struct Measure {
+pub(super) struct StatementMeasurement {
     /// The time at which the current text was shown, until its first statement begins.
     shown: Option<Instant>,
     running: Option<Running>,
@@ -25,9 +25,9 @@ pub(super) struct Measure {
 }
 
 struct Running {
-    shape: Arc<Shape>,
+    shape: Arc<StatementStats>,
     began: Instant,
-    so_far: Finished,
+    so_far: FinishedStatement,
     /// Its call has returned, and the client is fetching its rows or sending its data.
     is_open: bool,
     /// The stream of those rows.
@@ -42,7 +42,7 @@ impl Session {
     }
 
     /// Notes the connection that the session serves.
-    pub(crate) fn set_peer(&self, peer: quorate_exec::monitor::Peer, server: std::net::IpAddr) {
+    pub(crate) fn set_peer(&self, peer: quorate_exec::monitor::ClientPeer, server: std::net::IpAddr) {
         self.state.activity.set_peer(peer, server);
     }
 
@@ -66,7 +66,7 @@ impl Session {
         let (role, database) = (self.identity.current_role().0, self.database_id.0);
         let shape = self.gateway.monitor.shapes.of(&prepared.shape, text, role, database);
         self.measure.running =
-            Some(Running { shape, began, so_far: Finished::default(), is_open: false, stream: None });
+            Some(Running { shape, began, so_far: FinishedStatement::default(), is_open: false, stream: None });
     }
 
     /// When the running statement began, if it is measured.
@@ -141,16 +141,16 @@ impl Session {
 
     fn end_measure(&mut self, rows: Result<u64, &Error>) {
         let state = match self.transaction_status() {
-            TransactionStatus::Idle => State::Idle,
-            TransactionStatus::Open => State::InTransaction,
-            TransactionStatus::Failed => State::Failed,
+            TransactionStatus::Idle => ActivityState::Idle,
+            TransactionStatus::Open => ActivityState::InTransaction,
+            TransactionStatus::Failed => ActivityState::Failed,
         };
         let transaction = self.block.as_ref().filter(|block| block.explicit).map(|block| block.now);
         let now = self.gateway.runtime.now();
         let Some(Running { shape, began, so_far, .. }) = self.measure.running.take() else {
             return self.state.activity.rest(state, transaction, now, None);
         };
-        let finished = Finished {
+        let finished = FinishedStatement {
             took: now - began,
             rows: rows.unwrap_or(0),
             lock_wait: self.state.keeper.take_lock_wait(),
@@ -165,7 +165,7 @@ impl Session {
     }
 
     #[cold]
-    fn log_slow(&self, shape: &Shape, finished: &Finished) {
+    fn log_slow(&self, shape: &StatementStats, finished: &FinishedStatement) {
         let last = self.last_commit.as_ref().filter(|_| finished.path.is_some());
         let commit_id = last.and_then(|last| last.committed.commit_id).map(|id| id.0);
         let sqlstate = finished.error.map(|state| state.as_str().to_owned());

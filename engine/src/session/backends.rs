@@ -21,14 +21,14 @@ use std::sync::Arc;
 /// Bits of a process id that count sessions.
 const SESSION_BITS: u32 = 16;
 /// The number of node ids that process ids can distinguish.
-const NODES: u64 = (1 << 15) - 1;
+const MAX_NODES: u64 = (1 << 15) - 1;
 
 /// The stream of random numbers that secrets come from.
-const SECRETS: u64 = 0xbac_4e2d;
+const SECRET_RANDOM_STREAM: u64 = 0xbac_4e2d;
 
 /// The part of process ids that names a node.
 fn part_of(node: u64) -> i32 {
-    i32::try_from(node.saturating_sub(1) % NODES + 1).unwrap_or(0)
+    i32::try_from(node.saturating_sub(1) % MAX_NODES + 1).unwrap_or(0)
 }
 
 /// Whether a node may have given out a process id.
@@ -61,7 +61,7 @@ pub(crate) struct Backend {
 
 impl Backends {
     pub(super) fn new(node: u64, runtime: &Runtime) -> Backends {
-        let known = Known { secrets: runtime.rng(SECRETS), last: 0, by_number: HashMap::new() };
+        let known = Known { secrets: runtime.rng(SECRET_RANDOM_STREAM), last: 0, by_number: HashMap::new() };
         Backends { node, known: Mutex::new(known) }
     }
 

@@ -7,7 +7,7 @@ use parking_lot::Mutex;
 use quorate_net::Runtime;
 use quorate_net::runtime::Instant;
 use quorate_planner::catalog::DatabaseId;
-use quorate_types::interrupt::{Interrupt, Signals, canceled};
+use quorate_types::interrupt::{Interrupt, InterruptSignals, canceled};
 use std::future::poll_fn;
 use std::pin::{Pin, pin};
 use std::sync::atomic::{AtomicBool, Ordering};
@@ -24,7 +24,7 @@ pub struct CancelHandle {
 
 #[derive(Debug, Default)]
 struct Inner {
-    signals: Arc<Signals>,
+    signals: Arc<InterruptSignals>,
     /// The session ends, too.
     ends: AtomicBool,
     /// The database of the session, once it has started.
@@ -74,7 +74,7 @@ impl CancelHandle {
     }
 
     /// The signals by which the running statement learns that it has been cancelled.
-    pub(super) fn signals(&self) -> Arc<Signals> {
+    pub(super) fn signals(&self) -> Arc<InterruptSignals> {
         self.inner.signals.clone()
     }
 
@@ -212,7 +212,7 @@ pub(super) fn told_why(error: Error, cancel: &CancelHandle) -> Error {
 
 /// The means to end the work of a statement early.
 #[derive(Default)]
-pub(crate) struct Stop {
+pub(crate) struct StopHandle {
     pub cancel: CancelHandle,
     pub left: Option<Duration>,
 }

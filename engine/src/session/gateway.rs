@@ -6,12 +6,12 @@ use crate::error::{Error, SqlState};
 use quorate_exec::catalog::CatalogCache;
 pub use quorate_exec::cluster::{ClusterInfo, NodeStatus, RangeStatus};
 use quorate_exec::monitor::Monitor;
-use quorate_exec::notify::Hub;
-use quorate_exec::statistics::Statistics;
-use quorate_exec::{Broadcast, QueryMemory, Sequences, VectorIndexes, wall_to_pg};
+use quorate_exec::notify::NotificationHub;
+use quorate_exec::statistics::StatisticsCache;
+use quorate_exec::{Broadcast, QueryMemory, SequenceCache, VectorIndexes, wall_to_pg};
 use quorate_net::runtime::Runtime;
 use quorate_planner::catalog::CatalogView;
-use quorate_txn::{Listener, TxnOptions};
+use quorate_txn::{BroadcastListener, TxnOptions};
 use std::sync::Arc;
 use std::sync::atomic::{AtomicBool, Ordering};
 
@@ -33,19 +33,19 @@ pub struct Gateway {
     /// Memory for the rows that statements hold.
     pub(crate) memory: Arc<QueryMemory>,
     /// The temporary schemas that the sessions hold.
-    pub(crate) temporaries: Arc<super::temporary::Temporaries>,
+    pub(crate) temporaries: Arc<super::temporary::TemporarySchemas>,
     /// The runner of durable jobs, and the relays to clients that keep a backup store.
-    pub(crate) jobs: Arc<crate::job::Jobs>,
+    pub(crate) jobs: Arc<crate::job::JobRunner>,
     /// The statistics of tables.
-    pub(crate) statistics: Arc<Statistics>,
+    pub(crate) statistics: Arc<StatisticsCache>,
     /// The centroids and the workers of vector indexes.
     pub(crate) vectors: Arc<VectorIndexes>,
     /// The listeners of the sessions.
-    pub(super) hub: Arc<Hub>,
+    pub(super) hub: Arc<NotificationHub>,
     /// Plans of statements sent as text.
     pub(crate) plans: PlanCache,
     /// Blocks of sequence values.
-    pub(super) sequences: Arc<Sequences>,
+    pub(super) sequences: Arc<SequenceCache>,
     /// When the node started, in microseconds since 2000.
     pub(super) started: i64,
     /// Whether a task of [`Gateway::read_catalog_later`] runs.
@@ -54,15 +54,15 @@ pub struct Gateway {
 
 /// Acts on the broadcasts of the sessions of all nodes.
 struct Words {
-    statistics: Arc<Statistics>,
-    hub: std::sync::Weak<Hub>,
-    jobs: Arc<crate::job::Jobs>,
-    sequences: Arc<Sequences>,
+    statistics: Arc<StatisticsCache>,
+    hub: std::sync::Weak<NotificationHub>,
+    jobs: Arc<crate::job::JobRunner>,
+    sequences: Arc<SequenceCache>,
     backends: Arc<Backends>,
     monitor: std::sync::Weak<Monitor>,
 }
 
-impl Listener for Words {
+impl BroadcastListener for Words {
     fn hear(&self, broadcast: &[u8]) {
         match Broadcast::from_bytes(broadcast) {
             Some(Broadcast::SequenceSet(id)) => self.sequences.forget(id),
@@ -88,12 +88,12 @@ impl Listener for Words {
 impl Gateway {
     /// The gateway of a node.
     pub fn new(client: quorate_txn::Client, runtime: Runtime, cluster: Arc<dyn ClusterInfo>) -> Gateway {
-        let jobs = Arc::<crate::job::Jobs>::default();
-        let sequences = Arc::<Sequences>::default();
-        let statistics = Arc::<Statistics>::default();
+        let jobs = Arc::<crate::job::JobRunner>::default();
+        let sequences = Arc::<SequenceCache>::default();
+        let statistics = Arc::<StatisticsCache>::default();
         let backends = Arc::new(Backends::new(cluster.node_id(), &runtime));
         let monitor = cluster.monitor().unwrap_or_else(|| Arc::new(Monitor::new(runtime.clone())));
-        let hub = Hub::new(client.clone(), runtime.clone(), cluster.node_id());
+        let hub = NotificationHub::new(client.clone(), runtime.clone(), cluster.node_id());
         let words = Words {
             hub: Arc::downgrade(&hub),
             statistics: statistics.clone(),

@@ -1,7 +1,7 @@
 //! The roles of a session, and their privileges.
 //!
 //! ```text
-//!   login ── SET SESSION AUTHORIZATION ──► session ── SET ROLE ──► the role whose rights count (`Actor`)
+//!   login ── SET SESSION AUTHORIZATION ──► session ── SET ROLE ──► the role whose rights count (`ActingRole`)
 //! ```
 //! The names are settings, and undone with the transaction that set them; the roles behind them are looked up when the names
 //! change, so that a role may be renamed meanwhile. Rights are those of the newest catalog (`transaction/rights.rs`): a
@@ -12,10 +12,10 @@
 
 use super::Session;
 use crate::error::{Error, SqlState};
-use quorate_exec::settings::Setter;
+use quorate_exec::settings::SettingRole;
 use quorate_exec::{Authority, Notice};
 use quorate_planner::catalog::acl::{ObjectClass, Rights};
-use quorate_planner::catalog::{Actor, CatalogView, DatabaseId, Ownership, Role, RoleId, SearchPath};
+use quorate_planner::catalog::{ActingRole, CatalogView, DatabaseId, Ownership, Role, RoleId, SearchPath};
 use std::sync::{Arc, Weak};
 
 /// Settings that name a role.
@@ -23,7 +23,7 @@ const ROLE: &str = "role";
 const AUTHORIZATION: &str = "session_authorization";
 
 /// The roles of a session.
-pub(crate) struct Identity {
+pub(crate) struct SessionRoles {
     /// The role that logged in.
     pub login: RoleId,
     /// The role after SET SESSION AUTHORIZATION, with the value of that setting.
@@ -33,37 +33,44 @@ pub(crate) struct Identity {
     /// The name of the session's role now.
     pub session_user: Arc<str>,
     /// The privileges of the current role.
-    pub actor: Arc<Actor>,
+    pub actor: Arc<ActingRole>,
     /// The catalog that all this is taken from.
     seen: Weak<CatalogView>,
 }
 
-impl Default for Identity {
+impl Default for SessionRoles {
     /// The identity before login.
-    fn default() -> Identity {
+    fn default() -> SessionRoles {
         let unset = || (String::new(), RoleId::default());
-        Identity {
+        SessionRoles {
             login: RoleId::default(),
             session: unset(),
             current: unset(),
             session_user: "".into(),
-            actor: Arc::new(Actor::public()),
+            actor: Arc::new(ActingRole::public()),
             seen: Weak::new(),
         }
     }
 }
 
-impl Identity {
+impl SessionRoles {
     /// The identity right after login.
-    pub(super) fn of(role: &Role, view: &CatalogView, database: DatabaseId) -> Identity {
-        let actor = Arc::new(Actor::new(view, database, role.id));
-        Identity { login: role.id, session: (role.name.clone(), role.id), actor, ..Identity::default() }
+    pub(super) fn of(role: &Role, view: &CatalogView, database: DatabaseId) -> SessionRoles {
+        let actor = Arc::new(ActingRole::new(view, database, role.id));
+        SessionRoles { login: role.id, session: (role.name.clone(), role.id), actor, ..SessionRoles::default() }
     }
 
     /// The current role as it changes settings outside of a transaction.
-    pub(super) fn setter<'s>(&'s self, rights: &'s CatalogView, database: DatabaseId) -> Setter<'s> {
+    pub(super) fn setter<'s>(&'s self, rights: &'s CatalogView, database: DatabaseId) -> SettingRole<'s> {
         let roles = (self.login, self.session_role());
-        Setter { actor: &self.actor, authority: Authority::Session, rights, roles, database, in_transaction: false }
+        SettingRole {
+            actor: &self.actor,
+            authority: Authority::Session,
+            rights,
+            roles,
+            database,
+            in_transaction: false,
+        }
     }
 
     /// The session's role, regardless of SET ROLE.
@@ -114,7 +121,7 @@ impl Session {
             identity.current = (current, role.id);
         }
         identity.session_user = view.role(identity.session.1).map_or("", |role| &role.name).into();
-        identity.actor = Arc::new(Actor::new(view, self.database_id, identity.current.1));
+        identity.actor = Arc::new(ActingRole::new(view, self.database_id, identity.current.1));
         identity.seen = Arc::downgrade(view);
         let is_superuser = if identity.actor.superuser { "on" } else { "off" };
         if self.settings.get("is_superuser") != Some(is_superuser) {
@@ -173,7 +180,7 @@ impl Session {
 
     /// 42501 unless the role may connect to the database.
     pub(super) fn may_connect(&self, view: &CatalogView, role: &Role, database: DatabaseId) -> Result<(), Error> {
-        let actor = Actor::new(view, database, role.id);
+        let actor = ActingRole::new(view, database, role.id);
         if actor.rights_on(view, ObjectClass::Database, database.0).has(Rights::CONNECT) {
             return Ok(());
         }

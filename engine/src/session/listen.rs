@@ -2,13 +2,13 @@
 
 use super::{CommandTag, ExecuteMode, Notification, Session};
 use crate::error::Error;
-use quorate_exec::notify::{Inbox, Listen};
+use quorate_exec::notify::{ListenChange, NotificationInbox};
 use std::sync::Arc;
 
 impl Session {
     /// Runs LISTEN or UNLISTEN.
-    pub(super) async fn listen(&mut self, change: Listen, mode: ExecuteMode) -> Result<CommandTag, Error> {
-        let tag = CommandTag::new(if matches!(change, Listen::On(_)) { "LISTEN" } else { "UNLISTEN" });
+    pub(super) async fn listen(&mut self, change: ListenChange, mode: ExecuteMode) -> Result<CommandTag, Error> {
+        let tag = CommandTag::new(if matches!(change, ListenChange::On(_)) { "LISTEN" } else { "UNLISTEN" });
         self.end_left_statement().await?;
         self.state.channels.change(self.database_id, change)?;
         if self.block.is_none() {
@@ -41,7 +41,7 @@ impl Session {
         self.inbox().filled().await;
     }
 
-    pub(crate) fn inbox(&self) -> &Arc<Inbox> {
+    pub(crate) fn inbox(&self) -> &Arc<NotificationInbox> {
         self.state.channels.inbox()
     }
 }

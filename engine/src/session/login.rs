@@ -7,7 +7,7 @@ use std::sync::Arc;
 
 /// The facts about a session that connection limits depend on.
 #[derive(Clone, Debug, PartialEq, Eq)]
-pub(crate) struct Standing {
+pub(crate) struct LoginFacts {
     /// The session's role.
     pub(crate) role: Arc<str>,
     /// Whether the role is a superuser.
@@ -28,10 +28,10 @@ impl Session {
     }
 
     /// The session's standing for connection limits, once it has started.
-    pub(crate) fn standing(&self) -> Standing {
+    pub(crate) fn standing(&self) -> LoginFacts {
         let view = self.gateway.catalog.latest();
         let role = view.as_ref().and_then(|view| view.role_named(&self.user));
-        Standing {
+        LoginFacts {
             role: self.user.clone(),
             superuser: role.is_some_and(|role| role.superuser),
             // A negative limit means no limit.

@@ -71,19 +71,19 @@ pub use backends::gives_out;
 pub use cancel::CancelHandle;
 pub(crate) use cancel::terminated;
 pub use copy::CopyIn;
-pub(crate) use copy::apply::Applier;
+pub(crate) use copy::apply::ChangeApplier;
 pub use copy::out::CopyRows;
-pub(crate) use cursor::Progress;
+pub(crate) use cursor::CursorProgress;
 pub use gateway::{ClusterInfo, Gateway, NodeStatus, RangeStatus};
-pub(crate) use login::Standing;
-pub(crate) use quorate_exec::Streamed;
+pub(crate) use login::LoginFacts;
+pub(crate) use quorate_exec::StreamedChange;
 pub use quorate_exec::notify::Notification;
 pub use result::{ColumnDesc, CommandTag, CopyFormat, Fetch, Notice, ResultSink, Row, Severity};
 pub(crate) use sender::{NewSlot, SnapshotUse};
 pub use state::{Session, StartupParams, TransactionStatus};
-pub(crate) use statement::declared::{Declared, column_type};
+pub(crate) use statement::declared::{DeclaredTypes, column_type};
 pub use statement::execution::{ExecuteMode, Execution};
-pub(crate) use statement::execution::{Started, failed_transaction};
+pub(crate) use statement::execution::{StartedStatement, failed_transaction};
 pub use statement::prepared::Prepared;
 
 #[cfg(test)]

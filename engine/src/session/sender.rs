@@ -4,7 +4,7 @@ use super::cancel::unless_stopped;
 use super::{Session, failed_transaction};
 use crate::error::{Error, SqlState};
 use quorate_exec::history::slots::{SlotUser, end_of, may_replicate, newest_position};
-use quorate_exec::publish::{Page, Progress, Stream, StreamOptions};
+use quorate_exec::publish::{MessagePage, PublicationStream, SlotProgress, StreamOptions};
 use quorate_exec::snapshot_name;
 use quorate_pgclient::replication::Lsn;
 use quorate_txn::Isolation;
@@ -105,7 +105,7 @@ impl Session {
         self.unless_cancelled(async { self.slot_user().await?.remove(name, waits).await }).await
     }
 
-    /// START_REPLICATION, of which `text` is the whole. The caller ends with [`Progress::finish`].
+    /// START_REPLICATION, of which `text` is the whole. The caller ends with [`SlotProgress::finish`].
     #[crate::boxed]
     pub(crate) async fn open_stream(
         &mut self,
@@ -113,7 +113,7 @@ impl Session {
         slot: &str,
         start: Lsn,
         options: StreamOptions,
-    ) -> Result<(Stream, Progress), Error> {
+    ) -> Result<(PublicationStream, SlotProgress), Error> {
         if self.block.is_some() {
             let message = "START_REPLICATION cannot run inside a transaction block";
             return Err(Error::new(SqlState::ACTIVE_SQL_TRANSACTION, message));
@@ -123,12 +123,17 @@ impl Session {
         self.begin_job(text.into(), self.gateway.runtime.now());
         let env = begun.and_then(|()| self.env(Vec::new()));
         self.abandon().await;
-        self.unless_cancelled(Stream::open(env?, slot, start, options)).await
+        self.unless_cancelled(PublicationStream::open(env?, slot, start, options)).await
     }
 
     /// Sends the pages of a stream and moves its slot, until it fails or is cancelled.
     #[crate::boxed]
-    pub(crate) async fn send_changes(&self, stream: Stream, progress: &Progress, pages: mpsc::Sender<Page>) -> Error {
+    pub(crate) async fn send_changes(
+        &self,
+        stream: PublicationStream,
+        progress: &SlotProgress,
+        pages: mpsc::Sender<MessagePage>,
+    ) -> Error {
         let work = async {
             Err::<std::convert::Infallible, Error>(tokio::select! {
                 biased;

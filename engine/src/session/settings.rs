@@ -5,11 +5,11 @@
 
 use super::statement::execution::{ExecuteMode, Execution};
 use super::statement::prepared::describe;
-use super::transaction::begin::Purpose;
+use super::transaction::begin::BeginPurpose;
 use super::{ColumnDesc, CommandTag, Notice, Row, Session};
 use crate::error::{Error, SqlState};
-use quorate_exec::settings::{Setter, boolean, joined, may_read, names, needs_rights, unknown_setting};
-use quorate_planner::catalog::{Actor, CatalogView};
+use quorate_exec::settings::{SettingRole, boolean, joined, may_read, names, needs_rights, unknown_setting};
+use quorate_planner::catalog::{ActingRole, CatalogView};
 use quorate_planner::parser::{IsolationLevel, TransactionModes};
 use quorate_planner::plan::OutputColumn;
 use quorate_types::{Text, Type, Value};
@@ -83,7 +83,7 @@ impl Session {
             };
         }
         if needs_rights(name) {
-            self.follow_rights(Purpose::Statement, self.gateway.runtime.now()).await?;
+            self.follow_rights(BeginPurpose::Statement, self.gateway.runtime.now()).await?;
         }
         let rights = match self.rights_view().cloned() {
             None if needs_rights(name) => Some(self.catalog_for_statement().await?),
@@ -121,7 +121,7 @@ impl Session {
             self.identify(&rights);
         }
         let in_transaction = self.shares_transaction(mode);
-        let setter = Setter { in_transaction, ..self.identity.setter(&rights, self.database_id) };
+        let setter = SettingRole { in_transaction, ..self.identity.setter(&rights, self.database_id) };
         setter.set(Arc::make_mut(&mut self.settings), name, value, local)?;
         self.settings_changed();
         Ok(())
@@ -130,7 +130,7 @@ impl Session {
     pub(super) fn show(&self, name: Option<&str>) -> Result<Execution, Error> {
         let text = |text: &str| Value::Text(Text::new(text));
         let rights = self.gateway.catalog.latest().unwrap_or_default();
-        let actor = Actor::new(&rights, self.database_id, self.identity.current_role());
+        let actor = ActingRole::new(&rights, self.database_id, self.identity.current_role());
         let rows: Vec<Row> = match name {
             Some(name) => {
                 may_read(&actor, name)?;

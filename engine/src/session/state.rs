@@ -1,21 +1,21 @@
 //! The state of a session: its identity, settings and open transaction.
 
-use super::activity::Measure;
+use super::activity::StatementMeasurement;
 use super::backends::Backend;
 use super::cursor::SqlCursor;
-use super::identity::Identity;
+use super::identity::SessionRoles;
 use super::login::too_many;
-use super::statement::environment::Environment;
+use super::statement::environment::EnvCache;
 use super::statement::named::NamedStatement;
 use super::statement::stamp::StampedPlans;
-use super::temporary::Temporary;
-use super::transaction::block::Block;
+use super::temporary::TemporarySchema;
+use super::transaction::block::TransactionBlock;
 use super::transaction::commit_trace::LastCommit;
 use super::{CancelHandle, Gateway, Notice, Row};
 use crate::error::{Error, SqlState};
 use crate::sql::types::{ObjectKind, TextStyle};
 use quorate_exec::catalog::store;
-use quorate_exec::monitor::Activity;
+use quorate_exec::monitor::SessionActivity;
 use quorate_exec::settings::Settings;
 use quorate_exec::statistics::SessionStatistics;
 use quorate_exec::{PointRun, SessionLists, SessionMemory, SessionSequences, SessionState};
@@ -29,7 +29,7 @@ use std::sync::Arc;
 use std::time::Duration;
 
 /// How long a login waits for the catalog. Its client cannot cancel yet.
-const LOGIN_PATIENCE: Duration = Duration::from_secs(60);
+const LOGIN_TIMEOUT: Duration = Duration::from_secs(60);
 
 /// The role, database and settings that a client connects with.
 #[derive(Clone, Debug)]
@@ -68,7 +68,7 @@ pub struct Session {
     pub(crate) gateway: Arc<Gateway>,
     /// The login role.
     pub(crate) user: Arc<str>,
-    pub(crate) identity: Identity,
+    pub(crate) identity: SessionRoles,
     pub(crate) database: Arc<str>,
     pub(super) database_id: DatabaseId,
     pub(crate) process_id: i32,
@@ -77,10 +77,10 @@ pub struct Session {
     startup: Vec<(String, String)>,
     pub(super) settings: Arc<Settings>,
     /// The open transaction, implicit or not.
-    pub(crate) block: Option<Block>,
+    pub(crate) block: Option<TransactionBlock>,
     /// Named statements, from PREPARE or from the wire protocol.
     pub(super) prepared: BTreeMap<String, NamedStatement>,
-    pub(super) controls: super::statement::controls::Controls,
+    pub(super) controls: super::statement::controls::ControlStatementCache,
     pub(crate) notices: Vec<Notice>,
     /// The cursors and statements as the running statement sees them, if it may look.
     pub(super) lists: Option<Arc<SessionLists>>,
@@ -89,17 +89,17 @@ pub struct Session {
     pub(crate) cancel: CancelHandle,
     pub(super) sequences: Arc<SessionSequences>,
     /// The deferred constraints of the open transaction.
-    pub(super) deferred: Arc<quorate_exec::Deferred>,
+    pub(super) deferred: Arc<quorate_exec::DeferredWork>,
     pub(super) state: Arc<SessionState>,
     /// The statement that runs, or ran last.
     pub(super) job: Arc<Job>,
     /// The transaction that `job` is registered with.
     job_attempt: Option<Attempt>,
-    pub(super) measure: Measure,
+    pub(super) measure: StatementMeasurement,
     pub(super) memory: Arc<SessionMemory>,
     pub(crate) path: Arc<SearchPath>,
-    pub(super) temporary: Option<Temporary>,
-    pub(super) environment: Environment,
+    pub(super) temporary: Option<TemporarySchema>,
+    pub(super) environment: EnvCache,
     pub(super) stamped: StampedPlans,
     pub(super) point: PointRun,
     /// The list of rows of an earlier result, with at most one empty row, for the next result to fill.
@@ -149,15 +149,15 @@ impl Session {
             memory,
             state: Arc::new(SessionState::new(
                 gateway.client.clone(),
-                Activity::new(gateway.monitor.clone()),
+                SessionActivity::new(gateway.monitor.clone()),
                 SessionStatistics::new(gateway.statistics.clone()),
                 quorate_exec::SessionNotes::new(gateway.vectors.clone()),
                 gateway.hub.clone(),
             )),
-            measure: Measure::default(),
+            measure: StatementMeasurement::default(),
             gateway,
             user,
-            identity: Identity::default(),
+            identity: SessionRoles::default(),
             database: params.database.into(),
             database_id: DatabaseId::default(),
             process_id,
@@ -175,7 +175,7 @@ impl Session {
             deferred: Arc::default(),
             path: Arc::new(path),
             temporary: None,
-            environment: Environment::default(),
+            environment: EnvCache::default(),
             stamped: StampedPlans::default(),
             point: PointRun::default(),
             spare_rows: Vec::new(),
@@ -200,7 +200,7 @@ impl Session {
             self.gateway.read_catalog_later();
             Err(Error::new(SqlState::RANGE_UNAVAILABLE, "the catalog cannot be read"))
         };
-        let read = self.gateway.runtime.timeout(LOGIN_PATIENCE, self.current_catalog()).await;
+        let read = self.gateway.runtime.timeout(LOGIN_TIMEOUT, self.current_catalog()).await;
         let mut view = read.unwrap_or_else(unread).map_err(|error| self.gateway.told(error))?;
         if view.databases().next().is_none() {
             store::bootstrap(&self.gateway.client).await?;
@@ -231,7 +231,7 @@ impl Session {
             self.database = database.name.as_str().into();
         }
         self.cancel.belongs_to(database.id);
-        self.identity = Identity::of(&role, &view, database.id);
+        self.identity = SessionRoles::of(&role, &view, database.id);
         let version = self.gateway.client.version().reached().to_string();
         Arc::make_mut(&mut self.settings).set_fixed("cluster_version", version);
         if let Some(level) = self.gateway.cluster.default_isolation().await? {

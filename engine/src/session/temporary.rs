@@ -9,10 +9,10 @@ use super::statement::execution::ExecuteMode;
 use super::{Gateway, Session, StartupParams};
 use crate::error::Error;
 use parking_lot::Mutex;
-use quorate_exec::{CatalogChange, DdlContext, Program, Run, run_ddl};
+use quorate_exec::{CatalogChange, DdlContext, PlanRun, Program, run_ddl};
 use quorate_planner::binder::BindContext;
 use quorate_planner::catalog::{Schema, SchemaId, SearchPath};
-use quorate_planner::plan::{Ddl, Need, Plan};
+use quorate_planner::plan::{Ddl, Plan, RequiredPrivilege};
 use quorate_planner::{compile, optimizer, parser};
 use std::collections::BTreeSet;
 use std::sync::Arc;
@@ -20,14 +20,14 @@ use tokio::sync::Notify;
 
 /// The temporary schemas that the sessions of a node hold.
 #[derive(Debug, Default)]
-pub(crate) struct Temporaries {
+pub(crate) struct TemporarySchemas {
     /// The lock is held for one look-up.
     held: Mutex<BTreeSet<SchemaId>>,
     /// Notified when a session releases its schema.
     pub(crate) released: Notify,
 }
 
-impl Temporaries {
+impl TemporarySchemas {
     pub(crate) fn is_held(&self, schema: SchemaId) -> bool {
         self.held.lock().contains(&schema)
     }
@@ -35,14 +35,14 @@ impl Temporaries {
 
 /// A session's hold on its temporary schema.
 #[derive(Debug)]
-pub(super) struct Temporary {
+pub(super) struct TemporarySchema {
     schema: SchemaId,
-    all: Arc<Temporaries>,
+    all: Arc<TemporarySchemas>,
     /// The serial number of the last transaction that used a relation in it.
     used_in: u64,
 }
 
-impl Drop for Temporary {
+impl Drop for TemporarySchema {
     fn drop(&mut self) {
         self.all.held.lock().remove(&self.schema);
         self.all.released.notify_one();
@@ -58,7 +58,7 @@ impl Session {
         let Some(schema) = change.temporary else { return };
         let all = self.gateway.temporaries.clone();
         all.held.lock().insert(schema);
-        self.temporary = Some(Temporary { schema, all, used_in: self.serial });
+        self.temporary = Some(TemporarySchema { schema, all, used_in: self.serial });
         self.path = Arc::new(SearchPath { temporary: Some(schema), ..self.path.as_ref().clone() });
     }
 
@@ -67,7 +67,11 @@ impl Session {
         let Some(temporary) = &mut self.temporary else { return };
         let Some(view) = self.block.as_ref().and_then(|block| block.view.as_ref()) else { return };
         let is_temporary = |id| view.relation(id).is_some_and(|relation| relation.schema() == temporary.schema);
-        if plan.needs.iter().any(|need| matches!(need, Need::Rows { relation, .. } if is_temporary(*relation))) {
+        if plan
+            .needs
+            .iter()
+            .any(|need| matches!(need, RequiredPrivilege::Rows { relation, .. } if is_temporary(*relation)))
+        {
             temporary.used_in = self.serial;
         }
     }
@@ -132,13 +136,13 @@ impl Session {
     }
 
     /// A run that gives a context to work without a plan, in the open transaction. Any program will do.
-    pub(crate) fn bare_run(&mut self) -> Result<Run, Error> {
+    pub(crate) fn bare_run(&mut self) -> Result<PlanRun, Error> {
         let env = self.env(Vec::new())?;
         let (catalog, path, sql) = (&*env.facts.catalog, &*self.path, "SELECT");
         let context = BindContext { catalog, path, sql, parameters: &[], literals: false, actor: None };
         let statement = parser::parse(sql)?.pop().unwrap_or_else(parser::Statement::nothing);
-        let plan = compile::plan(&statement, context, optimizer::Options::default())?;
-        Ok(Run::new(Arc::new(Program::new(Arc::new(plan))?), env))
+        let plan = compile::plan(&statement, context, optimizer::OptimizerOptions::default())?;
+        Ok(PlanRun::new(Arc::new(Program::new(Arc::new(plan))?), env))
     }
 
     /// Runs internal DDL, which no statement has asked for, in the open transaction.

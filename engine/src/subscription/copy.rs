@@ -3,25 +3,25 @@
 //! Each table is one transaction, which spills to disk like any large one. It becomes visible whole, together with the position
 //! of its snapshot. A snapshot ends with its connection, so the next attempt copies the remaining tables at a new one.
 
-use super::source::{Published, Source};
-use super::worker::{Worker, outdated};
+use super::source::{SourceConnection, SourceTable};
+use super::worker::{SubscriptionWorker, outdated};
 use crate::error::{Error, Result, SqlState};
 use quorate_exec::records;
-use quorate_exec::subscription::Member;
+use quorate_exec::subscription::SubscribedTable;
 use quorate_pgclient::replication::Lsn;
 
 /// The bytes that are passed to COPY at a time.
 const CHUNK_BYTES: usize = 64 << 10;
 
-impl Worker<'_> {
+impl SubscriptionWorker<'_> {
     /// Copies all tables that wait for it.
-    pub(super) async fn copy_tables(&mut self, mut source: Source) -> Result<()> {
+    pub(super) async fn copy_tables(&mut self, mut source: SourceConnection) -> Result<()> {
         let slot = format!("quorate_copy_{}_{:016x}", self.subscription.id, self.job.runtime.random_u64());
         let snapshot = source.begin_snapshot(&slot).await?;
         let published = source.tables(&self.subscription.publications).await?;
         let waiting = self.members.values().filter(|member| member.copied_at.is_none());
         let waiting = waiting.map(|member| Ok((member.clone(), published.get(&member.remote).ok_or_else(withdrawn)?)));
-        let waiting: Vec<(Member, &Published)> = waiting.collect::<Result<_>>()?;
+        let waiting: Vec<(SubscribedTable, &SourceTable)> = waiting.collect::<Result<_>>()?;
         source.pin(&waiting.iter().map(|(_, table)| *table).collect::<Vec<_>>()).await?;
         let (total, done) = (self.members.len(), self.members.len() - waiting.len());
         for (at, (member, table)) in waiting.into_iter().enumerate() {
@@ -33,20 +33,20 @@ impl Worker<'_> {
             self.made_progress();
         }
         self.job.show(|activity| activity.copying = None);
-        self.job.report(|pulse| pulse.stage = None);
+        self.job.report(|heartbeat| heartbeat.stage = None);
         source.close().await;
         Ok(())
     }
 
     async fn copy_table(
         &mut self,
-        source: &mut Source,
-        from: &Published,
-        member: Member,
+        source: &mut SourceConnection,
+        from: &SourceTable,
+        member: SubscribedTable,
         snapshot: Lsn,
-    ) -> Result<Member> {
+    ) -> Result<SubscribedTable> {
         let view = self.begin().await?;
-        let stored: Option<Member> = records::get(self.txn()?, &member.suffix()).await?;
+        let stored: Option<SubscribedTable> = records::get(self.txn()?, &member.suffix()).await?;
         if view.table(member.table).is_none() || stored.as_ref() != Some(&member) {
             return Err(outdated());
         }
@@ -67,7 +67,7 @@ impl Worker<'_> {
                 self.session.copy_data(&mut copy, &chunk).await?;
                 chunk.clear();
                 self.job.show(|activity| activity.copying = Some((member.table, received)));
-                self.job.report(|pulse| pulse.rows_read += received - std::mem::replace(&mut shown, received));
+                self.job.report(|heartbeat| heartbeat.rows_read += received - std::mem::replace(&mut shown, received));
                 // The heartbeat shares this task, and neither side of the copy need ever wait.
                 tokio::task::yield_now().await;
             }
@@ -76,12 +76,12 @@ impl Worker<'_> {
         let rows = self.session.copy_end(copy).await?;
         // The notices of triggers have no reader.
         self.session.notices.clear();
-        let member = Member { copied_at: Some(snapshot.0), rows, ..member };
+        let member = SubscribedTable { copied_at: Some(snapshot.0), rows, ..member };
         member.put(self.txn()?);
         self.session.commit_serializable().await?;
-        self.job.report(|pulse| {
-            pulse.rows_read += received - shown;
-            pulse.rows_written += rows;
+        self.job.report(|heartbeat| {
+            heartbeat.rows_read += received - shown;
+            heartbeat.rows_written += rows;
         });
         Ok(member)
     }

@@ -1,38 +1,40 @@
 //! The changes that statements and a recovery make to the stored rows of a subscription.
 
-use super::source::{BEGIN_ANEW, Published, unfit};
+use super::source::{BEGIN_ANEW, SourceTable, unfit};
 use crate::error::{Error, Result, SqlState};
 use crate::job;
-use quorate_exec::backup::records::{StoredJob, SubscriptionWork, Work};
+use quorate_exec::backup::records::{JobState, StoredJob, SubscriptionWork};
 use quorate_exec::records;
-use quorate_exec::subscription::{Activity, Failure, Member, Position, Subscription};
+use quorate_exec::subscription::{
+    SubscribedTable, Subscription, SubscriptionActivity, SubscriptionFailure, SubscriptionPosition,
+};
 use quorate_planner::catalog::{CatalogView, DatabaseId, Relation, TableId};
 use quorate_txn::Transaction;
 use quorate_types::identifier::quote_ident;
 use std::collections::{BTreeMap, BTreeSet};
 
 /// The tables that a source publishes.
-pub(super) struct Listing {
+pub(super) struct TableListing {
     /// The source's position before they were listed.
     pub position: u64,
-    pub tables: BTreeMap<u32, Published>,
+    pub tables: BTreeMap<u32, SourceTable>,
     /// Whether new tables get a first copy.
     pub copy_data: bool,
 }
 
 /// The change of one subscription.
-pub(super) struct Edit {
+pub(super) struct SubscriptionEdit {
     /// The subscription as the statement has found it.
     pub before: Option<Subscription>,
     pub after: Option<Subscription>,
     /// Whether it gets a job.
     pub enabled: bool,
     /// The position of a new subscription.
-    pub start: Option<Position>,
-    pub listing: Option<Listing>,
+    pub start: Option<SubscriptionPosition>,
+    pub listing: Option<TableListing>,
 }
 
-impl Edit {
+impl SubscriptionEdit {
     /// Makes the change. The new job waits for `node`, which takes it at once. `now` is in microseconds since 1970.
     pub(super) async fn apply(&self, txn: &mut Transaction, view: &CatalogView, node: u64, now: u64) -> Result<()> {
         if let Some(before) = &self.before {
@@ -58,7 +60,8 @@ impl Edit {
         after.job = None;
         if self.enabled {
             let job = job::enqueue(txn, job_of(&after, view, node, now)).await?;
-            Activity { subscription: after.id, job, node, time: now, ..Activity::default() }.put(txn);
+            SubscriptionActivity { subscription: after.id, job, node, time: now, ..SubscriptionActivity::default() }
+                .put(txn);
             after.job = Some(job);
         }
         after.put(txn);
@@ -78,33 +81,35 @@ fn job_of(subscription: &Subscription, view: &CatalogView, node: u64, now: u64) 
         database: view.database(*database).map(|database| database.name.clone()).unwrap_or_default(),
         statement: format!("CREATE SUBSCRIPTION {}", quote_ident(name)),
         created: now,
-        work: Work::Subscription(SubscriptionWork { id: *id, database: database.0, name: name.clone() }),
+        work: JobState::Subscription(SubscriptionWork { id: *id, database: database.0, name: name.clone() }),
     }
 }
 
 /// Makes the members those of the listing. A table stays a member under any name, on either side.
-async fn refresh(txn: &mut Transaction, view: &CatalogView, of: &Subscription, listing: &Listing) -> Result<()> {
-    let stays = |member: &Member| listing.tables.contains_key(&member.remote) && view.table(member.table).is_some();
-    let (kept, gone): (Vec<Member>, Vec<Member>) = of.members(txn).await?.into_iter().partition(stays);
+async fn refresh(txn: &mut Transaction, view: &CatalogView, of: &Subscription, listing: &TableListing) -> Result<()> {
+    let stays =
+        |member: &SubscribedTable| listing.tables.contains_key(&member.remote) && view.table(member.table).is_some();
+    let (kept, gone): (Vec<SubscribedTable>, Vec<SubscribedTable>) =
+        of.members(txn).await?.into_iter().partition(stays);
     gone.iter().for_each(|member| member.remove(txn));
     let (known, mut used): (BTreeSet<u32>, BTreeSet<TableId>) = kept.iter().map(|it| (it.remote, it.table)).unzip();
     for published in listing.tables.values().filter(|published| !known.contains(&published.id)) {
         let table = target_of(view, of.database, published)?;
         if !used.insert(table) {
-            let Published { schema, name, .. } = published;
+            let SourceTable { schema, name, .. } = published;
             let message = format!("table \"{schema}.{name}\" already takes the changes of another table");
             return Err(Error::new(SqlState::DUPLICATE_OBJECT, message)
                 .with_hint("That table was renamed at the source. Rename it here too, and create the new one."));
         }
         let copied_at = (!listing.copy_data).then_some(0);
-        Member { subscription: of.id, remote: published.id, table, copied_at, rows: 0 }.put(txn);
+        SubscribedTable { subscription: of.id, remote: published.id, table, copied_at, rows: 0 }.put(txn);
     }
     Ok(())
 }
 
 /// The table that has the name of a published one.
-pub(super) fn target_of(view: &CatalogView, database: DatabaseId, published: &Published) -> Result<TableId> {
-    let Published { schema, name, .. } = published;
+pub(super) fn target_of(view: &CatalogView, database: DatabaseId, published: &SourceTable) -> Result<TableId> {
+    let SourceTable { schema, name, .. } = published;
     let no_schema = || Error::new(SqlState::INVALID_SCHEMA_NAME, format!("schema \"{schema}\" does not exist"));
     match view.relation_in(view.schema_named(database, schema).ok_or_else(no_schema)?, name) {
         Some(Relation::Table(table)) if table.view.is_none() => Ok(table.id),
@@ -119,7 +124,7 @@ pub(super) fn target_of(view: &CatalogView, database: DatabaseId, published: &Pu
 
 /// Disables the subscription of a job that is being cancelled.
 pub(crate) async fn forget_job(txn: &mut Transaction, job: &StoredJob) -> Result<()> {
-    if let Work::Subscription(work) = &job.work
+    if let JobState::Subscription(work) = &job.work
         && let Some(subscription) = Subscription::lock(txn, DatabaseId(work.database), &work.name).await?
     {
         Subscription { job: None, ..subscription }.put(txn);
@@ -131,7 +136,7 @@ pub(crate) async fn forget_job(txn: &mut Transaction, job: &StoredJob) -> Result
 /// rows that were committed with it lie in different ranges, of which either may be the older one.
 pub(crate) async fn stop_after_loss(txn: &mut Transaction, now: u64) -> Result<()> {
     let error = unfit("the cluster was recovered, and may have lost changes that were applied".to_owned());
-    let failure = Failure::new(&error.with_hint(BEGIN_ANEW), now);
+    let failure = SubscriptionFailure::new(&error.with_hint(BEGIN_ANEW), now);
     for subscription in records::all::<Subscription>(txn).await? {
         subscription.job.into_iter().for_each(|id| job::remove(txn, id));
         Subscription { job: None, failure: Some(failure.clone()), ..subscription }.put(txn);

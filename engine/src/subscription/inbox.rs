@@ -3,17 +3,17 @@
 //! The receiver runs beside the code that applies the queue. While the queue is full it reads nothing, but goes on sending its
 //! status, so the source waits for as long as a commit takes.
 
-use super::replay::{Digest, Replay};
+use super::replay::{AppliedPrefix, StableDigest};
 use super::source::{answer, of_source, silent};
-use super::worker::SILENCE;
+use super::worker::SOURCE_TIMEOUT;
 use crate::error::{Error, Result, SqlState};
-use crate::job::Job;
+use crate::job::OwnedJob;
 use bytes::Bytes;
 use parking_lot::Mutex;
-use quorate_exec::subscription::Fingerprint;
+use quorate_exec::subscription::CommitFingerprint;
 use quorate_exec::{pg_to_wall, wall_to_pg};
 use quorate_pgclient::Client;
-use quorate_pgclient::replication::{Change, FromSender, Lsn, Malformed, Message, Relation, Status};
+use quorate_pgclient::replication::{Change, FromSender, Lsn, MalformedMessage, Message, Relation, StandbyStatus};
 use quorate_storage::mutation::planted;
 use smallvec::SmallVec;
 use std::collections::{BTreeMap, VecDeque};
@@ -24,27 +24,27 @@ use tokio::sync::Notify;
 
 /// The queue is full with so many events, or with messages of so many bytes. That also bounds a commit, unless one source
 /// transaction is larger.
-const MOST_EVENTS: usize = 5_000;
-const MOST_BYTES: usize = 4 << 20;
+const MAX_EVENTS: usize = 5_000;
+const MAX_BYTES: usize = 4 << 20;
 /// The pause between two reports to the source. Each asks for a keepalive, which brings the source's position.
-const REPORT: Duration = Duration::from_millis(500);
+const REPORT_INTERVAL: Duration = Duration::from_millis(500);
 
 /// One step of the stream.
-pub(super) enum Event {
+pub(super) enum StreamEvent {
     /// A change of the transaction that commits at this position, with its tables as they were described then.
     Change { commit: Lsn, change: Change, tables: SmallVec<[Arc<Relation>; 1]> },
     /// The end of a transaction.
-    Commit { commit: Lsn, end: Lsn, fingerprint: Fingerprint },
+    Commit { commit: Lsn, end: Lsn, fingerprint: CommitFingerprint },
     /// Between two transactions: no other one ends at or below this position.
     Idle(Lsn),
 }
 
-impl Event {
+impl StreamEvent {
     /// The position that is reached with this event, if no transaction is open after it.
     pub(super) fn end(&self) -> Option<Lsn> {
         match self {
-            Event::Change { .. } => None,
-            Event::Commit { end, .. } | Event::Idle(end) => Some(*end),
+            StreamEvent::Change { .. } => None,
+            StreamEvent::Commit { end, .. } | StreamEvent::Idle(end) => Some(*end),
         }
     }
 }
@@ -52,7 +52,7 @@ impl Event {
 #[derive(Default)]
 struct Queue {
     /// Each with the size of its message.
-    events: VecDeque<(Event, usize)>,
+    events: VecDeque<(StreamEvent, usize)>,
     bytes: usize,
     /// The position that is stored.
     stored: Lsn,
@@ -62,12 +62,12 @@ struct Queue {
 
 impl Queue {
     fn is_full(&self) -> bool {
-        self.events.len() >= MOST_EVENTS || self.bytes >= MOST_BYTES
+        self.events.len() >= MAX_EVENTS || self.bytes >= MAX_BYTES
     }
 }
 
 /// The queue between the two sides.
-pub(super) struct Inbox {
+pub(super) struct StreamInbox {
     /// Held for one change.
     queue: Mutex<Queue>,
     /// Notified when there may be something to take.
@@ -76,14 +76,18 @@ pub(super) struct Inbox {
     moved: Notify,
 }
 
-impl Inbox {
-    pub(super) fn new(stored: Lsn) -> Inbox {
-        Inbox { queue: Mutex::new(Queue { stored, ..Queue::default() }), filled: Notify::new(), moved: Notify::new() }
+impl StreamInbox {
+    pub(super) fn new(stored: Lsn) -> StreamInbox {
+        StreamInbox {
+            queue: Mutex::new(Queue { stored, ..Queue::default() }),
+            filled: Notify::new(),
+            moved: Notify::new(),
+        }
     }
 
     /// Takes all whole transactions, or only up to the `first` end of one. If the queue is full without any end, it is taken
     /// as a piece of a large transaction. Cancel-safe.
-    pub(super) async fn take(&self, first: bool) -> Vec<Event> {
+    pub(super) async fn take(&self, first: bool) -> Vec<StreamEvent> {
         loop {
             if let Some(events) = self.try_take(first) {
                 self.moved.notify_one();
@@ -93,12 +97,12 @@ impl Inbox {
         }
     }
 
-    fn try_take(&self, first: bool) -> Option<Vec<Event>> {
+    fn try_take(&self, first: bool) -> Option<Vec<StreamEvent>> {
         let mut queue = self.queue.lock();
-        let is_end = |(event, _): &(Event, usize)| event.end().is_some();
+        let is_end = |(event, _): &(StreamEvent, usize)| event.end().is_some();
         let last = if first { queue.events.iter().position(is_end) } else { queue.events.iter().rposition(is_end) };
         let count = last.map(|last| last + 1).or(queue.is_full().then_some(queue.events.len()))?;
-        let (events, sizes): (Vec<Event>, Vec<usize>) = queue.events.drain(..count).unzip();
+        let (events, sizes): (Vec<StreamEvent>, Vec<usize>) = queue.events.drain(..count).unzip();
         queue.bytes -= sizes.iter().sum::<usize>();
         Some(events)
     }
@@ -112,9 +116,9 @@ impl Inbox {
         self.moved.notify_one();
     }
 
-    fn push(&self, event: Event, bytes: usize) {
+    fn push(&self, event: StreamEvent, bytes: usize) {
         let mut queue = self.queue.lock();
-        if matches!((&event, queue.events.back()), (Event::Idle(_), Some((Event::Idle(_), _)))) {
+        if matches!((&event, queue.events.back()), (StreamEvent::Idle(_), Some((StreamEvent::Idle(_), _)))) {
             queue.events.pop_back();
         }
         let is_end = event.end().is_some();
@@ -136,7 +140,12 @@ impl Inbox {
     }
 
     /// Fills the queue until the connection fails.
-    pub(super) async fn receive(&self, mut client: Client, replay: Option<Replay>, job: &Job) -> Result<Infallible> {
+    pub(super) async fn receive(
+        &self,
+        mut client: Client,
+        replay: Option<AppliedPrefix>,
+        job: &OwnedJob,
+    ) -> Result<Infallible> {
         let (runtime, mut decoder) = (&job.runtime, Decoder { replay, ..Decoder::default() });
         let (mut heard, mut due, mut told) = (runtime.now(), runtime.now(), Lsn(0));
         loop {
@@ -148,9 +157,9 @@ impl Inbox {
                 let (written, time) = (decoder.received.max(stored), wall_to_pg(runtime.wall()));
                 let mut status = Vec::new();
                 let flushed = if planted("subscription-confirms-unstored") { written } else { stored };
-                Status { written, flushed, applied: stored, time, wants_reply }.encode(&mut status);
-                answer(runtime, Some(SILENCE), client.send(&status)).await?;
-                (told, due) = (stored, if wants_reply { now + REPORT } else { due });
+                StandbyStatus { written, flushed, applied: stored, time, wants_reply }.encode(&mut status);
+                answer(runtime, Some(SOURCE_TIMEOUT), client.send(&status)).await?;
+                (told, due) = (stored, if wants_reply { now + REPORT_INTERVAL } else { due });
             }
             let data = tokio::select! {
                 biased;
@@ -160,8 +169,8 @@ impl Inbox {
             };
             if data.is_some() || is_full {
                 heard = runtime.now();
-            } else if runtime.now().saturating_duration_since(heard) >= SILENCE {
-                return Err(silent(SILENCE));
+            } else if runtime.now().saturating_duration_since(heard) >= SOURCE_TIMEOUT {
+                return Err(silent(SOURCE_TIMEOUT));
             }
             let Some(mut data) = data else { continue };
             loop {
@@ -169,7 +178,7 @@ impl Inbox {
                 let event = decoder.read(data)?;
                 self.queue.lock().unstored.extend(decoder.begun.take());
                 match event {
-                    Some(event @ Event::Idle(_)) => self.push(event, 0),
+                    Some(event @ StreamEvent::Idle(_)) => self.push(event, 0),
                     Some(event) => self.push(event, bytes),
                     None => {}
                 }
@@ -188,11 +197,11 @@ impl Inbox {
 #[derive(Default)]
 struct Decoder {
     /// Set while the source repeats what is applied already. Those events are only checked.
-    replay: Option<Replay>,
+    replay: Option<AppliedPrefix>,
     /// The position of the open transaction's commit.
     open: Option<Lsn>,
     /// The changes of the open transaction so far.
-    changes: Digest,
+    changes: StableDigest,
     /// The position and time of the commit that the last message has announced.
     begun: Option<(Lsn, u64)>,
     tables: BTreeMap<u32, Arc<Relation>>,
@@ -204,12 +213,12 @@ struct Decoder {
 }
 
 impl Decoder {
-    fn read(&mut self, data: Bytes) -> Result<Option<Event>> {
-        let unreadable = |why: Malformed| broken(&why.to_string());
+    fn read(&mut self, data: Bytes) -> Result<Option<StreamEvent>> {
+        let unreadable = |why: MalformedMessage| broken(&why.to_string());
         let event = match FromSender::decode(data).map_err(unreadable)? {
             FromSender::Keepalive { sent, time, wants_reply } => {
                 (self.sent_at, self.wants_reply) = (time, self.wants_reply || wants_reply);
-                self.open.is_none().then_some(Event::Idle(sent.max(self.received)))
+                self.open.is_none().then_some(StreamEvent::Idle(sent.max(self.received)))
             }
             FromSender::Data { time, body, .. } => {
                 self.sent_at = time;
@@ -220,7 +229,7 @@ impl Decoder {
                 self.event_of(message)?
             }
         };
-        self.received = event.as_ref().and_then(Event::end).map_or(self.received, |end| end.max(self.received));
+        self.received = event.as_ref().and_then(StreamEvent::end).map_or(self.received, |end| end.max(self.received));
         if let Some(replay) = &mut self.replay {
             self.begun.take_if(|(commit, _)| *commit < replay.until);
             if !event.as_ref().map_or(Ok(false), |event| replay.ends_before(event))? {
@@ -231,21 +240,21 @@ impl Decoder {
         Ok(event)
     }
 
-    fn event_of(&mut self, message: Message) -> Result<Option<Event>> {
+    fn event_of(&mut self, message: Message) -> Result<Option<StreamEvent>> {
         match (message, self.open) {
             (Message::Begin { commit, time, .. }, None) => {
                 (self.open, self.begun) = (Some(commit), Some((commit, pg_to_wall(time))))
             }
             (Message::Commit { commit, end, time }, Some(open)) if commit == open && end > commit => {
                 self.open = None;
-                let fingerprint = Fingerprint { time, changes: std::mem::take(&mut self.changes).finish() };
-                return Ok(Some(Event::Commit { commit, end, fingerprint }));
+                let fingerprint = CommitFingerprint { time, changes: std::mem::take(&mut self.changes).finish() };
+                return Ok(Some(StreamEvent::Commit { commit, end, fingerprint }));
             }
             (Message::Change(change), Some(commit)) => {
                 let ids = change.relations();
                 let tables: Option<SmallVec<_>> = ids.iter().map(|id| self.tables.get(id).cloned()).collect();
                 let tables = tables.ok_or_else(|| broken("a change names a table that was not described"))?;
-                return Ok(Some(Event::Change { commit, change, tables }));
+                return Ok(Some(StreamEvent::Change { commit, change, tables }));
             }
             (Message::Relation(relation), _) => drop(self.tables.insert(relation.id, Arc::new(relation))),
             (Message::Origin { .. } | Message::Type { .. } | Message::Logical { .. }, _) => {}

@@ -2,29 +2,29 @@
 //!
 //! A source that goes back to an older copy keeps its identifier and its slots, and uses positions a second time. Once it has
 //! written past the subscription, a stream from there would leave its new commits out. Its slot is behind the subscription
-//! then, as it also is after a mere crash. So the stream begins earlier, and must repeat the stored [`Trail`].
+//! then, as it also is after a mere crash. So the stream begins earlier, and must repeat the stored [`AppliedTail`].
 //!
 //! Invariant: nothing is confirmed until it has, since a slot that has moved would hide the difference from the next attempt.
 
-use super::inbox::Event;
+use super::inbox::StreamEvent;
 use super::source::{BEGIN_ANEW, unfit};
 use crate::error::{Error, Result};
-use quorate_exec::subscription::{Fingerprint, Position, Subscription, Trail};
+use quorate_exec::subscription::{AppliedTail, CommitFingerprint, Subscription, SubscriptionPosition};
 use quorate_pgclient::replication::Lsn;
 use ring::digest::{Context, SHA256};
 
 const DIVERGED: &str = "the source has another history than the one that was applied here";
 
 /// A digest that is stored, and so is the same in every release.
-pub(super) struct Digest(Context);
+pub(super) struct StableDigest(Context);
 
-impl Default for Digest {
-    fn default() -> Digest {
-        Digest(Context::new(&SHA256))
+impl Default for StableDigest {
+    fn default() -> StableDigest {
+        StableDigest(Context::new(&SHA256))
     }
 }
 
-impl Digest {
+impl StableDigest {
     pub(super) fn add(&mut self, bytes: &[u8]) {
         self.0.update(bytes);
     }
@@ -35,38 +35,42 @@ impl Digest {
 }
 
 /// The trail that leads to a position. Other publications have another stream, of which nothing is known yet.
-pub(super) fn trail_of(position: &Position, subscription: &Subscription) -> Trail {
-    let mut digest = Digest::default();
+pub(super) fn trail_of(position: &SubscriptionPosition, subscription: &Subscription) -> AppliedTail {
+    let mut digest = StableDigest::default();
     digest.add(subscription.publications.join("\0").as_bytes());
     let publications = digest.finish();
     let stored = position.trail.filter(|trail| trail.publications == publications);
-    stored.unwrap_or(Trail { publications, from: position.applied, commit: None })
+    stored.unwrap_or(AppliedTail { publications, from: position.applied, commit: None })
 }
 
 /// The part of a stream that has been applied before.
-pub(super) struct Replay {
+pub(super) struct AppliedPrefix {
     pub from: Lsn,
     pub until: Lsn,
     /// The commit at `from`, until it has come.
-    expected: Option<Fingerprint>,
+    expected: Option<CommitFingerprint>,
 }
 
-impl Replay {
+impl AppliedPrefix {
     /// The part of the trail that a slot at `confirmed` can send again, if any.
-    pub(super) fn of(position: &Position, subscription: &Subscription, confirmed: Lsn) -> Option<Replay> {
+    pub(super) fn of(
+        position: &SubscriptionPosition,
+        subscription: &Subscription,
+        confirmed: Lsn,
+    ) -> Option<AppliedPrefix> {
         let trail = trail_of(position, subscription);
         let (from, until) = (confirmed.max(Lsn(trail.from)), Lsn(position.applied));
-        (from < until).then_some(Replay { from, until, expected: trail.commit.filter(|_| from.0 == trail.from) })
+        (from < until).then_some(AppliedPrefix { from, until, expected: trail.commit.filter(|_| from.0 == trail.from) })
     }
 
     /// Checks the next event, and returns whether it is the first one behind the replay.
-    pub(super) fn ends_before(&mut self, event: &Event) -> Result<bool> {
+    pub(super) fn ends_before(&mut self, event: &StreamEvent) -> Result<bool> {
         match event {
-            Event::Commit { commit, fingerprint, .. } if *commit < self.until => match self.expected.take() {
+            StreamEvent::Commit { commit, fingerprint, .. } if *commit < self.until => match self.expected.take() {
                 Some(expected) if *commit == self.from && expected.matches(*fingerprint) => Ok(false),
                 _ => Err(diverged(format!("Its commit at {commit} is not one that it has sent before."))),
             },
-            Event::Change { commit: at, .. } | Event::Idle(at) if *at < self.until => Ok(false),
+            StreamEvent::Change { commit: at, .. } | StreamEvent::Idle(at) if *at < self.until => Ok(false),
             _ if self.expected.is_some() => Err(diverged(format!("It no longer has the commit at {}.", self.from))),
             _ => Ok(true),
         }

@@ -5,17 +5,17 @@
 use crate::error::{Error, Result, SqlState};
 use crate::session::Gateway;
 use bytes::Bytes;
-use quorate_exec::subscription::{Position, Subscription};
+use quorate_exec::subscription::{Subscription, SubscriptionPosition};
 use quorate_net::Runtime;
 use quorate_pgclient::replication::{Lsn, Relation};
-use quorate_pgclient::{Client, Config, Defaults, Row, without_password};
+use quorate_pgclient::{Client, Config, ConnectionDefaults, Row, without_password};
 use quorate_planner::catalog::stored::quoted;
 use quorate_planner::parser::maintenance::Secret;
 use std::collections::{BTreeMap, BTreeSet};
 use std::time::Duration;
 
 /// Maximum bytes of a connection string.
-const LONGEST_CONNECTION: usize = 64 << 10;
+const MAX_CONNECTION: usize = 64 << 10;
 /// Maximum bytes of one message. It is well above the largest row that can be stored, in any spelling.
 const LARGEST_MESSAGE: usize = 128 << 20;
 
@@ -35,23 +35,23 @@ pub(super) const SETTINGS: [(&str, &str); 10] = [
 
 /// Reads a connection string.
 pub(super) fn config_of(connection: &Secret) -> Result<Config> {
-    if connection.0.len() > LONGEST_CONNECTION {
+    if connection.0.len() > MAX_CONNECTION {
         return Err(Error::new(SqlState::PROGRAM_LIMIT_EXCEEDED, "a connection string is limited to 64 KiB"));
     }
     let invalid = |why| Error::new(SqlState::SYNTAX_ERROR, format!("invalid connection string syntax: {why}"));
-    Config::parse(&connection.0, Defaults::POSTGRES, None).map_err(invalid)
+    Config::parse(&connection.0, ConnectionDefaults::POSTGRES, None).map_err(invalid)
 }
 
 /// An open connection.
-pub(super) struct Source {
+pub(super) struct SourceConnection {
     client: Client,
     runtime: Runtime,
     /// How long an answer may take; `None` for a statement, which its client can cancel.
-    patience: Option<Duration>,
+    timeout: Option<Duration>,
 }
 
 /// The answer to IDENTIFY_SYSTEM.
-pub(super) struct System {
+pub(super) struct SystemIdentity {
     pub id: String,
     pub newest: Lsn,
     database: String,
@@ -59,7 +59,7 @@ pub(super) struct System {
 
 /// A table of the source, as the publications of a subscription have it.
 #[derive(Clone, Debug, Default)]
-pub(super) struct Published {
+pub(super) struct SourceTable {
     pub id: u32,
     pub schema: String,
     pub name: String,
@@ -68,7 +68,7 @@ pub(super) struct Published {
     parts: BTreeMap<String, (Vec<String>, Option<String>)>,
 }
 
-impl Published {
+impl SourceTable {
     /// The table in a FROM clause, without the tables that inherit from it.
     pub(super) fn relation(&self) -> String {
         format!("{}{}", if self.is_partitioned { "" } else { "ONLY " }, self.qualified())
@@ -112,9 +112,9 @@ impl PartialKey {
     }
 }
 
-impl System {
+impl SystemIdentity {
     /// Fails unless this is the system that the subscription has been reading.
-    pub(super) fn check(&self, position: &Position) -> Result<()> {
+    pub(super) fn check(&self, position: &SubscriptionPosition) -> Result<()> {
         match &position.system {
             Some(known) if *known != self.id => Err(unfit("the source is another system than before".to_owned())
                 .with_detail(format!("Its identifier is {}, and was {known}.", self.id))
@@ -124,8 +124,12 @@ impl System {
     }
 }
 
-impl Source {
-    pub(super) async fn connect(gateway: &Gateway, of: &Subscription, patience: Option<Duration>) -> Result<Source> {
+impl SourceConnection {
+    pub(super) async fn connect(
+        gateway: &Gateway,
+        of: &Subscription,
+        timeout: Option<Duration>,
+    ) -> Result<SourceConnection> {
         // A policy at the source would hide rows from the first copy; without row security it is an error instead.
         let own = [("replication", "database"), ("row_security", "off")];
         let names_itself = without_password(&of.connection.0).contains("application_name=");
@@ -137,7 +141,7 @@ impl Source {
         let client = config.connect(&*dial, &runtime).await.map_err(|error| {
             Error::new(SqlState::CONNECTION_FAILURE, format!("could not connect to the publisher: {error}"))
         })?;
-        let mut source = Source { client, runtime, patience };
+        let mut source = SourceConnection { client, runtime, timeout };
         match source.client.server_version() {
             ..15 => {
                 let message = format!("the source is PostgreSQL {}", source.client.server_version());
@@ -150,17 +154,21 @@ impl Source {
     }
 
     pub(super) async fn query(&mut self, sql: &str) -> Result<Vec<Row>> {
-        answer(&self.runtime, self.patience, self.client.query(sql)).await
+        answer(&self.runtime, self.timeout, self.client.query(sql)).await
     }
 
-    pub(super) async fn identify(&mut self) -> Result<System> {
+    pub(super) async fn identify(&mut self) -> Result<SystemIdentity> {
         let rows = self.query("IDENTIFY_SYSTEM").await?;
         let row = rows.first().ok_or_else(odd_answer)?;
-        Ok(System { id: field(row, 0)?.to_owned(), newest: parsed(row, 2)?, database: field(row, 3)?.to_owned() })
+        Ok(SystemIdentity {
+            id: field(row, 0)?.to_owned(),
+            newest: parsed(row, 2)?,
+            database: field(row, 3)?.to_owned(),
+        })
     }
 
     /// The position up to which a slot has been read, if it can be read on.
-    pub(super) async fn slot_position(&mut self, slot: &str, system: &System) -> Result<Lsn> {
+    pub(super) async fn slot_position(&mut self, slot: &str, system: &SystemIdentity) -> Result<Lsn> {
         let sql = "SELECT plugin, database, wal_status, confirmed_flush_lsn FROM pg_catalog.pg_replication_slots";
         let rows = self.query(&format!("{sql} WHERE slot_name = {}", quoted(slot))).await?;
         let refuse = |fault: &str| unfit(format!("replication slot \"{slot}\" {fault}"));
@@ -201,7 +209,7 @@ impl Source {
     /// Makes sure that reading these tables gives their rows in the snapshot. PostgreSQL finds a table and its partitions in its
     /// newest catalog, and shows one that was truncated or rewritten as empty to an older snapshot. Reading a table keeps such
     /// statements out from now on, except ATTACH PARTITION and ALTER SCHEMA; one that came before asks for a new snapshot.
-    pub(super) async fn pin(&mut self, tables: &[&Published]) -> Result<()> {
+    pub(super) async fn pin(&mut self, tables: &[&SourceTable]) -> Result<()> {
         let changed = |what: &str| {
             Error::new(SqlState::SERIALIZATION_FAILURE, format!("{what} has changed as its first copy began"))
         };
@@ -215,7 +223,7 @@ impl Source {
             }
             locked => drop(locked?),
         }
-        let row = |table: &&Published| format!("({}::oid, {})", table.id, quoted(&table.qualified()));
+        let row = |table: &&SourceTable| format!("({}::oid, {})", table.id, quoted(&table.qualified()));
         // The catalog's tables are those of the snapshot, while its functions know the newest state.
         let sql = format!(
             "WITH t (id, name) AS (VALUES {}), \
@@ -251,7 +259,7 @@ impl Source {
     }
 
     /// The tables under whose OIDs the changes of these publications are sent.
-    pub(super) async fn tables(&mut self, publications: &[String]) -> Result<BTreeMap<u32, Published>> {
+    pub(super) async fn tables(&mut self, publications: &[String]) -> Result<BTreeMap<u32, SourceTable>> {
         // Before version 18, generated columns are listed but not sent.
         let are_sent = if self.client.server_version() < 18 { "AND a.attgenerated = ''" } else { "" };
         let sql = format!(
@@ -262,10 +270,10 @@ impl Source {
              WHERE t.pubname IN ({}) ORDER BY c.oid, t.pubname, a.attnum",
             literals(publications)
         );
-        let mut tables = BTreeMap::<u32, Published>::new();
+        let mut tables = BTreeMap::<u32, SourceTable>::new();
         for row in &self.query(&sql).await? {
             let (id, schema, name) = (parsed(row, 0)?, field(row, 1)?.to_owned(), field(row, 2)?.to_owned());
-            let table = Published { id, schema, name, is_partitioned: field(row, 3)? == "p", parts: BTreeMap::new() };
+            let table = SourceTable { id, schema, name, is_partitioned: field(row, 3)? == "p", parts: BTreeMap::new() };
             let (columns, filter) =
                 tables.entry(id).or_insert(table).parts.entry(field(row, 4)?.to_owned()).or_default();
             *filter = field(row, 5).ok().map(str::to_owned);
@@ -280,7 +288,7 @@ impl Source {
     }
 
     /// The partitions below the partitioned tables. One publication may list them while another sends them as their root.
-    async fn partitions_of(&mut self, tables: &BTreeMap<u32, Published>) -> Result<BTreeSet<u32>> {
+    async fn partitions_of(&mut self, tables: &BTreeMap<u32, SourceTable>) -> Result<BTreeSet<u32>> {
         let mut parents: Vec<u32> = tables.values().filter(|it| it.is_partitioned).map(|it| it.id).collect();
         let mut partitions = BTreeSet::new();
         while !parents.is_empty() {
@@ -326,14 +334,14 @@ impl Source {
 
     /// Begins a COPY TO STDOUT.
     pub(super) async fn copy_out(&mut self, sql: &str) -> Result<()> {
-        answer(&self.runtime, self.patience, self.client.copy_out(sql)).await
+        answer(&self.runtime, self.timeout, self.client.copy_out(sql)).await
     }
 
     /// The next row of a COPY; `None` at its end.
     pub(super) async fn copied_row(&mut self) -> Result<Option<Bytes>> {
         match self.client.receive_buffered() {
             Some(row) => Ok(Some(row)),
-            None => answer(&self.runtime, self.patience, self.client.receive()).await,
+            None => answer(&self.runtime, self.timeout, self.client.receive()).await,
         }
     }
 
@@ -342,7 +350,7 @@ impl Source {
         let names = quoted(&of.publications.iter().map(|it| name(it)).collect::<Vec<_>>().join(","));
         let options = format!("proto_version '1', publication_names {names}");
         let sql = format!("START_REPLICATION SLOT {} LOGICAL {from} ({options})", name(slot));
-        answer(&self.runtime, self.patience, self.client.copy_both(&sql)).await?;
+        answer(&self.runtime, self.timeout, self.client.copy_both(&sql)).await?;
         Ok(self.client)
     }
 
@@ -356,11 +364,11 @@ pub(super) const BEGIN_ANEW: &str = "Drop the subscription, empty its tables, an
 
 pub(super) async fn answer<T>(
     runtime: &Runtime,
-    patience: Option<Duration>,
+    timeout: Option<Duration>,
     request: impl Future<Output = Result<T, quorate_pgclient::Error>>,
 ) -> Result<T> {
-    match patience {
-        Some(patience) => runtime.timeout(patience, request).await.ok_or_else(|| silent(patience))?.map_err(of_source),
+    match timeout {
+        Some(timeout) => runtime.timeout(timeout, request).await.ok_or_else(|| silent(timeout))?.map_err(of_source),
         None => request.await.map_err(of_source),
     }
 }

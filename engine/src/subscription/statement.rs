@@ -1,41 +1,43 @@
 //! CREATE, ALTER and DROP SUBSCRIPTION in their client's session.
 //!
-//! A statement reads the subscription, talks to the source if it has to, and then stores an [`Edit`]. As in PostgreSQL, the
+//! A statement reads the subscription, talks to the source if it has to, and then stores an [`SubscriptionEdit`]. As in PostgreSQL, the
 //! forms that make or drop a slot, or list tables anew, refuse a transaction block; the others are part of it.
 
-use super::edit::{Edit, Listing, taken, target_of};
-use super::source::{Source, config_of};
+use super::edit::{SubscriptionEdit, TableListing, taken, target_of};
+use super::source::{SourceConnection, config_of};
 use crate::error::{Error, Result, SqlState};
-use crate::session::cancel::{Stop, unless_stopped};
+use crate::session::cancel::{StopHandle, unless_stopped};
 use crate::session::{CommandTag, ExecuteMode, Notice, Session};
 use futures::future::BoxFuture;
 use quorate_exec::catalog::store::allocate_ids;
 use quorate_exec::records::reading;
-use quorate_exec::subscription::{Position, Subscription};
+use quorate_exec::subscription::{Subscription, SubscriptionPosition};
 use quorate_net::Runtime;
 use quorate_pgclient::replication::Lsn;
 use quorate_pgclient::without_password;
 use quorate_planner::catalog::{CatalogView, RoleId};
 use quorate_planner::parser::RoleSpec;
 use quorate_planner::parser::maintenance::Secret;
-use quorate_planner::parser::subscription::{Action, Alter, Create, ListVerb, Settings, SubscriptionStatement};
+use quorate_planner::parser::subscription::{
+    AlterSubscription, CreateSubscription, ListVerb, SubscriptionAction, SubscriptionOptions, SubscriptionStatement,
+};
 use quorate_storage::Feature;
 use std::sync::Arc;
 use std::time::Duration;
 
 /// Attempts at a statement that commits by itself.
-const ATTEMPTS: u32 = 16;
+const MAX_ATTEMPTS: u32 = 16;
 /// How long a statement that has failed tries to drop the slot that it has made.
-const CLEANUP: Duration = Duration::from_secs(10);
+const CLEANUP_TIMEOUT: Duration = Duration::from_secs(10);
 /// Maximum number of publications of a subscription.
-const MOST_PUBLICATIONS: usize = 10_000;
+const MAX_PUBLICATIONS: usize = 10_000;
 
 /// The circumstances of one statement.
 struct Call {
     /// Whether no transaction was open before it.
     is_first: bool,
     mode: ExecuteMode,
-    stop: Stop,
+    stop: StopHandle,
     runtime: Runtime,
 }
 
@@ -68,7 +70,7 @@ impl Session {
         mode: ExecuteMode,
     ) -> Result<CommandTag> {
         self.end_left_statement().await?;
-        let stop = Stop { cancel: self.cancel.clone(), left: self.time_left() };
+        let stop = StopHandle { cancel: self.cancel.clone(), left: self.time_left() };
         let mut call = Call { is_first: self.block.is_none(), mode, stop, runtime: self.gateway.runtime.clone() };
         let (mut attempt, told) = (0, self.notices.len());
         loop {
@@ -79,7 +81,7 @@ impl Session {
             if call.is_first {
                 self.abandon().await;
             }
-            if !(call.is_first && error.is(SqlState::SERIALIZATION_FAILURE) && attempt < ATTEMPTS) {
+            if !(call.is_first && error.is(SqlState::SERIALIZATION_FAILURE) && attempt < MAX_ATTEMPTS) {
                 return Err(self.gateway.told(error));
             }
             self.notices.truncate(told);
@@ -100,7 +102,7 @@ impl Session {
         let denied = |message: String| Err(Error::new(SqlState::INSUFFICIENT_PRIVILEGE, message));
         let missing = format!("subscription \"{name}\" does not exist");
         match (&statement.action, found) {
-            (Action::Create(create), found) => {
+            (SubscriptionAction::Create(create), found) => {
                 if create.create_slot {
                     call.stand_alone("CREATE SUBSCRIPTION ... WITH (create_slot = true)")?;
                 }
@@ -110,7 +112,7 @@ impl Session {
                     None => self.create_subscription(name, create, &view, call).await,
                 }
             }
-            (Action::Drop { if_exists: true }, None) => {
+            (SubscriptionAction::Drop { if_exists: true }, None) => {
                 self.notices.push(Notice::new(format!("{missing}, skipping")));
                 Ok(())
             }
@@ -119,8 +121,8 @@ impl Session {
                 denied(format!("must be superuser to run {tag}"))
             }
             (_, Some(_)) if !is_superuser => denied(format!("must be owner of subscription {name}")),
-            (Action::Alter(alter), Some(found)) => self.alter_subscription(found, alter, &view, call).await,
-            (Action::Drop { .. }, Some(found)) => self.drop_subscription(found, call).await,
+            (SubscriptionAction::Alter(alter), Some(found)) => self.alter_subscription(found, alter, &view, call).await,
+            (SubscriptionAction::Drop { .. }, Some(found)) => self.drop_subscription(found, call).await,
         }
     }
 
@@ -134,7 +136,7 @@ impl Session {
     async fn create_subscription(
         &mut self,
         name: &str,
-        create: &Create,
+        create: &CreateSubscription,
         view: &CatalogView,
         call: &mut Call,
     ) -> Result<()> {
@@ -157,15 +159,20 @@ impl Session {
             refreshed: 0,
         };
         set(&mut new, &create.settings);
-        let mut edit =
-            Edit { before: None, after: Some(new.clone()), enabled: create.enabled, start: None, listing: None };
+        let mut edit = SubscriptionEdit {
+            before: None,
+            after: Some(new.clone()),
+            enabled: create.enabled,
+            start: None,
+            listing: None,
+        };
         if !create.connect {
             let message = "tables were not subscribed, you will have to run ALTER SUBSCRIPTION ... REFRESH PUBLICATION to \
                            subscribe the tables";
             self.notices.push(Notice::warning(SqlState::WARNING, message));
             return self.store_edit(&edit, call).await;
         }
-        let mut start = Position { subscription: new.id, ..Position::default() };
+        let mut start = SubscriptionPosition { subscription: new.id, ..SubscriptionPosition::default() };
         let (mut source, listing) = call.watch(Box::pin(self.list_tables(&new, &mut start, create.copy_data))).await?;
         listing.tables.values().try_for_each(|published| target_of(view, new.database, published).map(drop))?;
         let slot = new.slot.as_deref().filter(|_| create.create_slot);
@@ -180,7 +187,9 @@ impl Session {
             }
             (Err(error), Some(slot)) => {
                 let drops = !error.is_ambiguous();
-                if !drops || !matches!(gateway.runtime.timeout(CLEANUP, source.drop_slot(slot)).await, Some(Ok(_))) {
+                if !drops
+                    || !matches!(gateway.runtime.timeout(CLEANUP_TIMEOUT, source.drop_slot(slot)).await, Some(Ok(_)))
+                {
                     let message = format!(
                         "replication slot \"{slot}\" remains at the source; drop it unless the subscription exists"
                     );
@@ -197,56 +206,59 @@ impl Session {
     async fn list_tables(
         &mut self,
         of: &Subscription,
-        position: &mut Position,
+        position: &mut SubscriptionPosition,
         copy_data: bool,
-    ) -> Result<(Source, Listing)> {
-        let mut source = Source::connect(&self.gateway, of, None).await?;
+    ) -> Result<(SourceConnection, TableListing)> {
+        let mut source = SourceConnection::connect(&self.gateway, of, None).await?;
         let system = source.identify().await?;
         system.check(position)?;
         for name in source.missing(&of.publications).await? {
             let message = format!("publication \"{name}\" does not exist on the publisher");
             self.notices.push(Notice::warning(SqlState::UNDEFINED_OBJECT, message));
         }
-        let listing = Listing { position: system.newest.0, tables: source.tables(&of.publications).await?, copy_data };
+        let listing =
+            TableListing { position: system.newest.0, tables: source.tables(&of.publications).await?, copy_data };
         position.system = Some(system.id);
         Ok((source, listing))
     }
 
     /// The position of a subscription. It is read in a transaction of its own, since the job keeps changing it.
-    async fn position_of(&self, subscription: &Subscription) -> Result<Position> {
+    async fn position_of(&self, subscription: &Subscription) -> Result<SubscriptionPosition> {
         subscription.position(&mut reading(&self.gateway.client).await?).await
     }
 
     async fn alter_subscription(
         &mut self,
         before: Subscription,
-        alter: &Alter,
+        alter: &AlterSubscription,
         view: &CatalogView,
         call: &mut Call,
     ) -> Result<()> {
         let (mut after, mut enabled, mut refresh) = (before.clone(), before.job.is_some(), None);
         match alter {
-            Alter::Enable(true) if after.slot.is_none() => {
+            AlterSubscription::Enable(true) if after.slot.is_none() => {
                 return Err(not_now("cannot enable subscription that does not have a slot name"));
             }
-            Alter::Enable(enable) => (enabled, after.failure) = (*enable, None),
-            Alter::Connection(connection) => {
+            AlterSubscription::Enable(enable) => (enabled, after.failure) = (*enable, None),
+            AlterSubscription::Connection(connection) => {
                 (after.shown_connection, after.connection) = (shown(connection)?, connection.clone())
             }
-            Alter::Publications { verb, names, refresh: refreshes, copy_data } => {
+            AlterSubscription::Publications { verb, names, refresh: refreshes, copy_data } => {
                 after.publications = publications_after(&before, *verb, names)?;
                 refresh = refreshes.then_some(("ALTER SUBSCRIPTION with refresh", *copy_data));
             }
-            Alter::Refresh { copy_data } => refresh = Some(("ALTER SUBSCRIPTION ... REFRESH", *copy_data)),
-            Alter::Set(Settings { slot_name: Some(None), .. }) if enabled => {
+            AlterSubscription::Refresh { copy_data } => refresh = Some(("ALTER SUBSCRIPTION ... REFRESH", *copy_data)),
+            AlterSubscription::Set(SubscriptionOptions { slot_name: Some(None), .. }) if enabled => {
                 return Err(not_now("cannot set slot_name = NONE for enabled subscription"));
             }
-            Alter::Set(settings) => set(&mut after, settings),
-            Alter::Skip(None) => after.skip = None,
-            Alter::Skip(Some(text)) => after.skip = Some(skipped(text, Lsn(self.position_of(&before).await?.applied))?),
-            Alter::Rename(name) if *name == before.name => return Err(taken(name)),
-            Alter::Rename(name) => after.name = name.clone(),
-            Alter::Owner(spec) => after.owner = self.new_owner(&before, spec, view)?,
+            AlterSubscription::Set(settings) => set(&mut after, settings),
+            AlterSubscription::Skip(None) => after.skip = None,
+            AlterSubscription::Skip(Some(text)) => {
+                after.skip = Some(skipped(text, Lsn(self.position_of(&before).await?.applied))?)
+            }
+            AlterSubscription::Rename(name) if *name == before.name => return Err(taken(name)),
+            AlterSubscription::Rename(name) => after.name = name.clone(),
+            AlterSubscription::Owner(spec) => after.owner = self.new_owner(&before, spec, view)?,
         }
         let mut listing = None;
         if let Some((what, copy_data)) = refresh {
@@ -265,7 +277,11 @@ impl Session {
             // A new job would begin the copy of a table again.
             return Ok(());
         }
-        self.store_edit(&Edit { before: Some(before), after: Some(after), enabled, start: None, listing }, call).await
+        self.store_edit(
+            &SubscriptionEdit { before: Some(before), after: Some(after), enabled, start: None, listing },
+            call,
+        )
+        .await
     }
 
     fn new_owner(&self, of: &Subscription, spec: &RoleSpec, view: &CatalogView) -> Result<RoleId> {
@@ -283,7 +299,7 @@ impl Session {
 
     /// Drops the slot before the subscription, so that an interrupted statement can be repeated and no slot is forgotten.
     async fn drop_subscription(&mut self, mut found: Subscription, call: &mut Call) -> Result<()> {
-        let edit = |before: &Subscription, after| Edit {
+        let edit = |before: &Subscription, after| SubscriptionEdit {
             before: Some(before.clone()),
             after,
             enabled: false,
@@ -310,13 +326,13 @@ impl Session {
     }
 
     /// Connects to the source, unless another system has taken its place.
-    async fn reach_source(&self, of: &Subscription) -> Result<Source> {
-        let mut source = Source::connect(&self.gateway, of, None).await?;
+    async fn reach_source(&self, of: &Subscription) -> Result<SourceConnection> {
+        let mut source = SourceConnection::connect(&self.gateway, of, None).await?;
         let system = source.identify().await?;
         system.check(&self.position_of(of).await?).map(|()| source)
     }
 
-    async fn store_edit(&mut self, edit: &Edit, call: &mut Call) -> Result<()> {
+    async fn store_edit(&mut self, edit: &SubscriptionEdit, call: &mut Call) -> Result<()> {
         let (node, now) = (self.gateway.cluster.node_id(), self.gateway.runtime.wall());
         call.watch(Box::pin(async {
             self.join_transaction().await?;
@@ -336,8 +352,8 @@ fn shown(connection: &Secret) -> Result<String> {
     config_of(connection).map(|_| without_password(&connection.0))
 }
 
-fn set(subscription: &mut Subscription, settings: &Settings) {
-    let Settings { slot_name, synchronous_commit, disable_on_error } = settings.clone();
+fn set(subscription: &mut Subscription, settings: &SubscriptionOptions) {
+    let SubscriptionOptions { slot_name, synchronous_commit, disable_on_error } = settings.clone();
     subscription.slot = slot_name.unwrap_or(subscription.slot.take());
     subscription.synchronous_commit =
         synchronous_commit.unwrap_or(std::mem::take(&mut subscription.synchronous_commit));
@@ -363,9 +379,9 @@ fn publications_after(subscription: &Subscription, verb: ListVerb, names: &[Stri
         0 => {
             Err(Error::new(SqlState::INVALID_OBJECT_DEFINITION, "cannot drop all the publications from a subscription"))
         }
-        1..=MOST_PUBLICATIONS => Ok(after),
+        1..=MAX_PUBLICATIONS => Ok(after),
         _ => {
-            let message = format!("a subscription can have at most {MOST_PUBLICATIONS} publications");
+            let message = format!("a subscription can have at most {MAX_PUBLICATIONS} publications");
             Err(Error::new(SqlState::PROGRAM_LIMIT_EXCEEDED, message))
         }
     }

@@ -3,13 +3,13 @@
 //! Whole transactions stay in memory until they are committed, so a conflict costs no new connection. If one of several
 //! cannot be applied, they are applied one by one: the subscription then stops right before the one that needs a repair.
 
-use super::inbox::{Event, Inbox};
-use super::replay::{Replay, trail_of};
+use super::inbox::{StreamEvent, StreamInbox};
+use super::replay::{AppliedPrefix, trail_of};
 use super::source::PartialKey;
-use super::worker::{Worker, may_pass};
+use super::worker::{SubscriptionWorker, may_pass};
 use crate::error::{Error, Result, SqlState};
-use crate::session::{Applier, Streamed};
-use quorate_exec::subscription::Position;
+use crate::session::{ChangeApplier, StreamedChange};
+use quorate_exec::subscription::SubscriptionPosition;
 use quorate_net::Backoff;
 use quorate_pgclient::Client;
 use quorate_pgclient::replication::{Change, Lsn, Relation};
@@ -24,20 +24,20 @@ use std::time::Duration;
 /// source's position too.
 const IDLE_PAUSE: Duration = Duration::from_millis(500);
 /// Attempts at a commit that meets conflicts, and the pauses between them.
-const ATTEMPTS: u32 = 10;
+const MAX_ATTEMPTS: u32 = 10;
 const PAUSES: Backoff = Backoff::new(Duration::from_millis(5), Duration::from_secs(1));
 
-impl Worker<'_> {
+impl SubscriptionWorker<'_> {
     /// Follows the stream until something fails.
     pub(super) async fn follow(
         &mut self,
         client: Client,
-        replay: Option<Replay>,
+        replay: Option<AppliedPrefix>,
         keys: BTreeMap<u32, PartialKey>,
     ) -> Result<Infallible> {
-        let (inbox, job) = (Inbox::new(Lsn(self.position.applied)), self.job);
+        let (inbox, job) = (StreamInbox::new(Lsn(self.position.applied)), self.job);
         let mut stream =
-            Stream { worker: self, inbox: &inbox, applier: Applier::default(), described: BTreeMap::new(), keys };
+            Stream { worker: self, inbox: &inbox, applier: ChangeApplier::default(), described: BTreeMap::new(), keys };
         tokio::select! {
             biased;
             failed = inbox.receive(client, replay, job) => failed,
@@ -47,9 +47,9 @@ impl Worker<'_> {
 }
 
 struct Stream<'s, 'j> {
-    worker: &'s mut Worker<'j>,
-    inbox: &'s Inbox,
-    applier: Applier,
+    worker: &'s mut SubscriptionWorker<'j>,
+    inbox: &'s StreamInbox,
+    applier: ChangeApplier,
     /// The description of each table that the applier has.
     described: BTreeMap<u32, Arc<Relation>>,
     /// The keys that the source did not send whole when the stream began, by the OIDs of their tables.
@@ -63,7 +63,7 @@ impl Stream<'_, '_> {
         loop {
             let is_behind = idle_at.0 > self.worker.position.applied;
             if is_behind && runtime.now() >= due {
-                self.commit_retrying(&[Event::Idle(idle_at)]).await?;
+                self.commit_retrying(&[StreamEvent::Idle(idle_at)]).await?;
                 due = runtime.now() + IDLE_PAUSE;
                 continue;
             }
@@ -73,7 +73,7 @@ impl Stream<'_, '_> {
                 () = runtime.sleep_until(due), if is_behind => continue,
             };
             match events.as_slice() {
-                [Event::Idle(position)] => {
+                [StreamEvent::Idle(position)] => {
                     idle_at = *position;
                     // An earlier error may lie in the very next commit, unless the source has none.
                     if idle_at >= newest {
@@ -86,7 +86,7 @@ impl Stream<'_, '_> {
         }
     }
 
-    async fn commit_whole(&mut self, events: &[Event]) -> Result<()> {
+    async fn commit_whole(&mut self, events: &[StreamEvent]) -> Result<()> {
         match self.commit_retrying(events).await {
             Err(error) if !may_pass(&error) => {
                 for transaction in events.split_inclusive(|event| event.end().is_some()) {
@@ -98,7 +98,7 @@ impl Stream<'_, '_> {
         }
     }
 
-    async fn commit_retrying(&mut self, events: &[Event]) -> Result<()> {
+    async fn commit_retrying(&mut self, events: &[StreamEvent]) -> Result<()> {
         let (mut pauses, mut attempt) = (PAUSES, 0);
         loop {
             attempt += 1;
@@ -110,7 +110,7 @@ impl Stream<'_, '_> {
             let Err(error) = committed.await else { return Ok(()) };
             self.worker.session.abandon().await;
             let is_refused = error.is_retryable() || error.is_ambiguous() && planted("subscription-retries-unknown");
-            if !is_refused || error.is(SqlState::ADMIN_SHUTDOWN) || attempt == ATTEMPTS {
+            if !is_refused || error.is(SqlState::ADMIN_SHUTDOWN) || attempt == MAX_ATTEMPTS {
                 return Err(error);
             }
             pauses.wait(&self.worker.job.runtime).await;
@@ -118,13 +118,13 @@ impl Stream<'_, '_> {
     }
 
     /// Applies a transaction that does not fit into the queue. After a conflict, the source has to send it again.
-    async fn commit_large(&mut self, mut piece: Vec<Event>) -> Result<()> {
+    async fn commit_large(&mut self, mut piece: Vec<StreamEvent>) -> Result<()> {
         let (commit, mut changes) = (commit_of(&piece), 0);
         let committed = async {
             let view = self.worker.begin().await?;
             loop {
                 changes += self.apply(&piece, &view).await?;
-                if piece.last().and_then(Event::end).is_some() {
+                if piece.last().and_then(StreamEvent::end).is_some() {
                     return self.commit(&piece, changes).await;
                 }
                 // The heartbeat shares this task, and neither side need ever wait.
@@ -136,10 +136,10 @@ impl Stream<'_, '_> {
     }
 
     /// Passes the changes that are wanted to the applier, and returns their number.
-    async fn apply(&mut self, events: &[Event], view: &CatalogView) -> Result<u64> {
+    async fn apply(&mut self, events: &[StreamEvent], view: &CatalogView) -> Result<u64> {
         let (mut pending, mut count) = (Vec::with_capacity(events.len()), 0);
         for event in events {
-            let Event::Change { commit, change, tables } = event else { continue };
+            let StreamEvent::Change { commit, change, tables } = event else { continue };
             let (mut change, mut is_wanted) = (change.clone(), false);
             for relation in tables {
                 let Some(table) = self.target(relation, *commit, view)? else {
@@ -158,13 +158,13 @@ impl Stream<'_, '_> {
             }
             if is_wanted {
                 count += 1;
-                pending.push(Streamed { commit: *commit, change });
+                pending.push(StreamedChange { commit: *commit, change });
             }
         }
         self.flush(&mut pending).await.map(|()| count)
     }
 
-    async fn flush(&mut self, pending: &mut Vec<Streamed>) -> Result<()> {
+    async fn flush(&mut self, pending: &mut Vec<StreamedChange>) -> Result<()> {
         if !pending.is_empty() {
             self.worker.session.apply(&mut self.applier, pending).await?;
             pending.clear();
@@ -174,7 +174,7 @@ impl Stream<'_, '_> {
 
     /// The table that takes a change of this commit; `None` if the change is there already, or is not wanted.
     fn target(&self, relation: &Relation, commit: Lsn, view: &CatalogView) -> Result<Option<TableId>> {
-        let Worker { subscription, position, members, .. } = &*self.worker;
+        let SubscriptionWorker { subscription, position, members, .. } = &*self.worker;
         if commit.0 < position.applied || subscription.skip == Some(commit.0) {
             return Ok(None);
         }
@@ -201,24 +201,25 @@ impl Stream<'_, '_> {
     }
 
     /// Commits at the end of the last event.
-    async fn commit(&mut self, events: &[Event], changes: u64) -> Result<()> {
+    async fn commit(&mut self, events: &[StreamEvent], changes: u64) -> Result<()> {
         let worker = &mut *self.worker;
-        let applied = events.last().and_then(Event::end).unwrap_or_default().0.max(worker.position.applied);
+        let applied = events.last().and_then(StreamEvent::end).unwrap_or_default().0.max(worker.position.applied);
         let (skip, moves) = (worker.subscription.skip, applied > worker.position.applied);
         let mut trail = trail_of(&worker.position, &worker.subscription);
         for event in events {
-            if let Event::Commit { commit, fingerprint, .. } = event {
+            if let StreamEvent::Commit { commit, fingerprint, .. } = event {
                 (trail.from, trail.commit) = (commit.0, Some(*fingerprint));
             }
         }
-        worker.commit(Position { applied, trail: Some(trail), ..worker.position.clone() }).await?;
+        worker.commit(SubscriptionPosition { applied, trail: Some(trail), ..worker.position.clone() }).await?;
         self.inbox.confirm(Lsn(applied));
         if let Some(skip) = skip.filter(|_| worker.subscription.skip.is_none()).map(Lsn) {
-            let was_found = events.iter().any(|event| matches!(event, Event::Commit { commit, .. } if *commit == skip));
+            let was_found =
+                events.iter().any(|event| matches!(event, StreamEvent::Commit { commit, .. } if *commit == skip));
             let outcome = if was_found { "a transaction was skipped" } else { "no transaction to skip commits there" };
             tracing::warn!(subscription = worker.subscription.name, position = %skip, "{outcome}");
         }
-        worker.job.report(|pulse| pulse.rows_written += changes);
+        worker.job.report(|heartbeat| heartbeat.rows_written += changes);
         if moves {
             worker.made_progress();
         }
@@ -227,10 +228,10 @@ impl Stream<'_, '_> {
 }
 
 /// The position of the commit to which the first event belongs.
-fn commit_of(events: &[Event]) -> Option<Lsn> {
+fn commit_of(events: &[StreamEvent]) -> Option<Lsn> {
     match events.first()? {
-        Event::Change { commit, .. } | Event::Commit { commit, .. } => Some(*commit),
-        Event::Idle(_) => None,
+        StreamEvent::Change { commit, .. } | StreamEvent::Commit { commit, .. } => Some(*commit),
+        StreamEvent::Idle(_) => None,
     }
 }
 

@@ -8,15 +8,17 @@
 //! ```
 //! An attempt keeps nothing of the one before, so a commit with an unknown outcome needs no further care.
 
-use super::replay::{Replay, is_divergence};
-use super::source::{BEGIN_ANEW, SETTINGS, Source, unfit};
+use super::replay::{AppliedPrefix, is_divergence};
+use super::source::{BEGIN_ANEW, SETTINGS, SourceConnection, unfit};
 use crate::error::{Error, Result, SqlState};
-use crate::job::{Job, Jobs, Tenure};
+use crate::job::{JobOwnership, JobRunner, OwnedJob};
 use crate::session::{Gateway, Session, StartupParams};
-use quorate_exec::backup::records::{SubscriptionWork, Work};
+use quorate_exec::backup::records::{JobState, SubscriptionWork};
 use quorate_exec::records::reading;
 use quorate_exec::retry;
-use quorate_exec::subscription::{Activity, Failure, Member, Position, Subscription};
+use quorate_exec::subscription::{
+    SubscribedTable, Subscription, SubscriptionActivity, SubscriptionFailure, SubscriptionPosition,
+};
 use quorate_net::Backoff;
 use quorate_net::runtime::Instant;
 use quorate_pgclient::replication::Lsn;
@@ -33,7 +35,7 @@ use std::time::Duration;
 const PAUSES: Backoff = Backoff::new(Duration::from_millis(100), Duration::from_secs(5));
 /// How long the source may be silent. A snapshot or a filtered copy may need longer, so for those the time is doubled after
 /// each attempt that it has ended, this often.
-pub(super) const SILENCE: Duration = Duration::from_secs(60);
+pub(super) const SOURCE_TIMEOUT: Duration = Duration::from_secs(60);
 const DOUBLINGS: u32 = 8;
 /// The pause between two looks at whether the node is still in use.
 const IN_USE: Duration = Duration::from_secs(1);
@@ -65,9 +67,11 @@ impl Shortages {
 
 /// Runs the job until the subscription stops, the job is no longer ours, or the node has gone.
 #[crate::boxed]
-pub(crate) async fn run(gateway: &Weak<Gateway>, jobs: &Jobs, job: &Job, work: &SubscriptionWork) {
+pub(crate) async fn run(gateway: &Weak<Gateway>, jobs: &JobRunner, job: &OwnedJob, work: &SubscriptionWork) {
     let (subscription, node) = (work.id, job.client.router().node().0);
-    job.show(|activity| *activity = Activity { subscription, job: job.tenure.id, node, ..Activity::default() });
+    job.show(|activity| {
+        *activity = SubscriptionActivity { subscription, job: job.tenure.id, node, ..SubscriptionActivity::default() }
+    });
     let attempts = async {
         tokio::select! {
             biased;
@@ -81,7 +85,7 @@ pub(crate) async fn run(gateway: &Weak<Gateway>, jobs: &Jobs, job: &Job, work: &
 }
 
 /// Waits until a statement has removed the job, which the heartbeat would notice only seconds later.
-async fn replaced(jobs: &Jobs, job: &Job) -> Error {
+async fn replaced(jobs: &JobRunner, job: &OwnedJob) -> Error {
     let mut changed = Box::pin(jobs.changed.notified());
     loop {
         changed.await;
@@ -93,20 +97,20 @@ async fn replaced(jobs: &Jobs, job: &Job) -> Error {
 }
 
 /// The reason why the job is no longer ours, if that can be seen now.
-async fn lost(job: &Job) -> Option<Error> {
-    job.tenure.fence(&mut reading(&job.client).await.ok()?).await.err().filter(Tenure::is_over)
+async fn lost(job: &OwnedJob) -> Option<Error> {
+    job.tenure.fence(&mut reading(&job.client).await.ok()?).await.err().filter(JobOwnership::is_over)
 }
 
-async fn keep_trying(gateway: &Weak<Gateway>, jobs: &Jobs, job: &Job, work: &SubscriptionWork) {
+async fn keep_trying(gateway: &Weak<Gateway>, jobs: &JobRunner, job: &OwnedJob, work: &SubscriptionWork) {
     let (mut pauses, mut silences, mut since, progressed) = (PAUSES, 0, 0, AtomicBool::new(true));
     let mut shortages = Shortages::default();
     while let Some(gateway) = gateway.upgrade() {
-        let (holder, patience) = (jobs.holders.clone(), SILENCE * 2u32.pow(silences));
+        let (holder, timeout) = (jobs.holders.clone(), SOURCE_TIMEOUT * 2u32.pow(silences));
         let weak = Arc::downgrade(&gateway);
         let outcome = tokio::select! {
             biased;
             () = abandoned(&weak, &holder, job) => None,
-            Err(error) = attempt(gateway, job, work, patience, &progressed) => Some(error),
+            Err(error) = attempt(gateway, job, work, timeout, &progressed) => Some(error),
         };
         drop(holder);
         let mut was_copying = false;
@@ -123,11 +127,11 @@ async fn keep_trying(gateway: &Weak<Gateway>, jobs: &Jobs, job: &Job, work: &Sub
             shortages = Shortages::default();
         }
         let needs_repair = !may_pass(&error) || shortages.note(&error, job.runtime.now(), was_copying);
-        if Tenure::is_over(&error) && lost(job).await.is_some() || needs_repair && stop(job, work, &error).await {
+        if JobOwnership::is_over(&error) && lost(job).await.is_some() || needs_repair && stop(job, work, &error).await {
             return;
         }
         let is_silent = error.is(SqlState::SQLCLIENT_UNABLE_TO_ESTABLISH_SQLCONNECTION);
-        let trouble = Failure::new(&error, since);
+        let trouble = SubscriptionFailure::new(&error, since);
         job.attempted(Some(Error::new(SqlState::WARNING, trouble.headline())));
         job.show(|activity| activity.trouble = Some(trouble));
         silences = DOUBLINGS.min(silences + u32::from(is_silent));
@@ -137,7 +141,7 @@ async fn keep_trying(gateway: &Weak<Gateway>, jobs: &Jobs, job: &Job, work: &Sub
 
 /// Waits until only the sessions of jobs hold the gateway. They then let go of it, since a node ends with its last handle.
 /// A wrong guess costs one attempt.
-async fn abandoned(gateway: &Weak<Gateway>, holder: &Arc<()>, job: &Job) {
+async fn abandoned(gateway: &Weak<Gateway>, holder: &Arc<()>, job: &OwnedJob) {
     loop {
         job.runtime.sleep(IN_USE).await;
         if gateway.strong_count() < Arc::strong_count(holder) {
@@ -156,14 +160,14 @@ pub(super) fn may_pass(error: &Error) -> bool {
 }
 
 /// Disables the subscription with its error, unless it is set to retry. Returns whether the job has ended.
-async fn stop(job: &Job, work: &SubscriptionWork, error: &Error) -> bool {
-    let (tenure, failure) = (job.tenure, Failure::new(error, job.runtime.wall()));
+async fn stop(job: &OwnedJob, work: &SubscriptionWork, error: &Error) -> bool {
+    let (tenure, failure) = (job.tenure, SubscriptionFailure::new(error, job.runtime.wall()));
     let stopped = retry(&job.client, |txn| {
         let (work, failure) = (work.clone(), failure.clone());
         Box::pin(async move {
             let found = Subscription::lock(txn, DatabaseId(work.database), &work.name).await?;
             let Some(found) = found.filter(|found| found.disable_on_error) else { return Ok(false) };
-            tenure.end(txn, Some(Work::Ended(failure.since, Some(failure.headline())))).await?;
+            tenure.end(txn, Some(JobState::Ended(failure.since, Some(failure.headline())))).await?;
             Subscription { job: None, failure: Some(failure), ..found }.put(txn);
             Ok(true)
         })
@@ -183,26 +187,26 @@ async fn stop(job: &Job, work: &SubscriptionWork, error: &Error) -> bool {
 #[crate::boxed]
 async fn attempt(
     gateway: Arc<Gateway>,
-    job: &Job,
+    job: &OwnedJob,
     work: &SubscriptionWork,
-    patience: Duration,
+    timeout: Duration,
     progressed: &AtomicBool,
 ) -> Result<Infallible> {
-    let mut worker = Worker::start(gateway, job, work, progressed).await?;
+    let mut worker = SubscriptionWorker::start(gateway, job, work, progressed).await?;
     if worker.members.values().any(|member| member.copied_at.is_none()) {
-        let (source, _) = worker.connect(patience).await?;
+        let (source, _) = worker.connect(timeout).await?;
         worker.copy_tables(source).await?;
     }
-    let (mut source, slot) = worker.connect(SILENCE).await?;
+    let (mut source, slot) = worker.connect(SOURCE_TIMEOUT).await?;
     let keys = source.partial_keys(worker.members.keys().copied()).await?;
     let confirmed = worker.confirmed;
-    let replay = Replay::of(&worker.position, &worker.subscription, confirmed);
+    let replay = AppliedPrefix::of(&worker.position, &worker.subscription, confirmed);
     let from = replay.as_ref().map_or(Lsn(worker.position.applied), |replay| replay.from);
     let client = source.start(&worker.subscription, &slot, from).await?;
     let Err(error) = worker.follow(client, replay, keys).await;
     // A commit is also left out if the last report of an earlier connection has moved the slot since it was read.
     if is_divergence(&error) {
-        worker.connect(SILENCE).await?;
+        worker.connect(SOURCE_TIMEOUT).await?;
         if worker.confirmed != confirmed {
             return Err(Error::new(
                 SqlState::OBJECT_IN_USE,
@@ -214,29 +218,29 @@ async fn attempt(
 }
 
 /// The state of one attempt.
-pub(super) struct Worker<'j> {
-    pub job: &'j Job,
+pub(super) struct SubscriptionWorker<'j> {
+    pub job: &'j OwnedJob,
     /// A session of the owner, in the replica role.
     pub session: Session,
     pub subscription: Subscription,
     /// The position as it is stored.
-    pub position: Position,
+    pub position: SubscriptionPosition,
     /// The positions of the source and of its slot when it was last connected to.
     pub newest: Lsn,
     confirmed: Lsn,
     /// The tables, by their OIDs at the source.
-    pub members: BTreeMap<u32, Member>,
+    pub members: BTreeMap<u32, SubscribedTable>,
     /// Whether something has lasted since the last error.
     progressed: &'j AtomicBool,
 }
 
-impl<'j> Worker<'j> {
+impl<'j> SubscriptionWorker<'j> {
     async fn start(
         gateway: Arc<Gateway>,
-        job: &'j Job,
+        job: &'j OwnedJob,
         work: &SubscriptionWork,
         progressed: &'j AtomicBool,
-    ) -> Result<Worker<'j>> {
+    ) -> Result<SubscriptionWorker<'j>> {
         let mut txn = reading(&gateway.client).await?;
         job.tenure.fence(&mut txn).await?;
         let found = Subscription::get(&mut txn, DatabaseId(work.database), &work.name).await?;
@@ -250,14 +254,23 @@ impl<'j> Worker<'j> {
         let session = session_for(gateway, user, database.map_or("", |it| &it.name), &subscription.name).await?;
         job.show(|activity| activity.session = Some(session.process_id()));
         let members = members.into_iter().map(|member| (member.remote, member)).collect();
-        Ok(Worker { job, session, subscription, position, newest: Lsn(0), confirmed: Lsn(0), members, progressed })
+        Ok(SubscriptionWorker {
+            job,
+            session,
+            subscription,
+            position,
+            newest: Lsn(0),
+            confirmed: Lsn(0),
+            members,
+            progressed,
+        })
     }
 
     /// Connects to the source, checks that its slot goes on where the subscription stands, and returns the slot's name too.
-    async fn connect(&mut self, patience: Duration) -> Result<(Source, String)> {
+    async fn connect(&mut self, timeout: Duration) -> Result<(SourceConnection, String)> {
         let slot =
             self.subscription.slot.clone().ok_or_else(|| Error::internal("an enabled subscription has no slot"))?;
-        let mut source = Source::connect(&self.session.gateway, &self.subscription, Some(patience)).await?;
+        let mut source = SourceConnection::connect(&self.session.gateway, &self.subscription, Some(timeout)).await?;
         let system = source.identify().await?;
         system.check(&self.position)?;
         let (confirmed, applied) = (source.slot_position(&slot, &system).await?, Lsn(self.position.applied));
@@ -265,7 +278,7 @@ impl<'j> Worker<'j> {
         self.job.show(|activity| activity.received = system.newest.0);
         let detail = |theirs: Lsn| format!("It is at {theirs}, and the subscription at {applied}.");
         if applied == Lsn(0) {
-            let first = Position { system: Some(system.id), applied: confirmed.0, ..self.position.clone() };
+            let first = SubscriptionPosition { system: Some(system.id), applied: confirmed.0, ..self.position.clone() };
             self.begin().await?;
             self.commit(first).await?;
         } else if confirmed > applied {
@@ -297,7 +310,7 @@ impl<'j> Worker<'j> {
     }
 
     /// Commits together with a new position. A request to skip a commit ends once that is passed.
-    pub(super) async fn commit(&mut self, position: Position) -> Result<()> {
+    pub(super) async fn commit(&mut self, position: SubscriptionPosition) -> Result<()> {
         let skip = self.subscription.skip.filter(|skip| *skip >= position.applied);
         let changed = (skip != self.subscription.skip).then(|| Subscription { skip, ..self.subscription.clone() });
         let txn = self.txn()?;

@@ -1,6 +1,6 @@
 //! Syntax errors as PostgreSQL words them, with the place and a hint for misspelt keywords.
 
-use crate::lex::place::Places;
+use crate::lex::place::SourceText;
 use crate::words;
 use quorate_types::error::{Error, SqlState};
 use sqlparser::parser::ParserError;
@@ -9,7 +9,7 @@ use sqlparser::tokenizer::{Location, Token, TokenWithSpan};
 const UNREADABLE: &str = "syntax error ";
 
 /// `syntax error at or near "x"`, at this token.
-pub(crate) fn at_token(places: &Places<'_>, token: &TokenWithSpan, begins_statement: bool) -> Error {
+pub(crate) fn at_token(places: &SourceText<'_>, token: &TokenWithSpan, begins_statement: bool) -> Error {
     let Some((start, end)) = places.span(token.span).filter(|_| token.token != Token::EOF) else {
         return at_end(places);
     };
@@ -25,7 +25,7 @@ pub(crate) fn at_token(places: &Places<'_>, token: &TokenWithSpan, begins_statem
 }
 
 /// `syntax error at end of input`.
-pub(crate) fn at_end(places: &Places<'_>) -> Error {
+pub(crate) fn at_end(places: &SourceText<'_>) -> Error {
     syntax("syntax error at end of input".to_string()).at(places.end())
 }
 
@@ -55,7 +55,7 @@ pub(crate) fn newer_option(statement: &str, name: &str) -> Error {
 }
 
 /// Converts an error of sqlparser, which stopped before the token at index `next`.
-pub(crate) fn of_parser(places: &Places<'_>, error: ParserError, tokens: &[TokenWithSpan], next: usize) -> Error {
+pub(crate) fn of_parser(places: &SourceText<'_>, error: ParserError, tokens: &[TokenWithSpan], next: usize) -> Error {
     let message = match error {
         ParserError::RecursionLimitExceeded => return too_deep("nesting", crate::lex::depth::MAX_NESTED),
         ParserError::TokenizerError(message) | ParserError::ParserError(message) => message,

@@ -27,30 +27,30 @@ mod words;
 
 pub use adapter::conflict::conflict_key;
 pub use adapter::dialect::prefix_operator_name;
-pub use adapter::elements::Like;
+pub use adapter::elements::LikeClause;
 pub use adapter::extent::ExpressionTexts;
-pub use adapter::marks::{Mark, Sample};
-pub use adapter::rows::{BulkRows, Constant};
+pub use adapter::marks::{ClauseMark, SampledTable};
+pub use adapter::rows::{BulkRows, RowConstant};
 pub use adapter::spellings::{MAX_ROWS_FROM, ROWS_FROM, TARGET, WEAK};
 pub use adapter::table::{DeleteSets, KeyOptions};
 pub use adapter::targets::parse_steps;
 pub use front::room_of;
 pub use front::script::Script;
 pub use front::{no_parameter, parse, parse_expr};
-pub use lex::depth::most_room;
+pub use lex::depth::max_room;
 pub use lex::fingerprint::{Fingerprint, Literal, LiteralKind, fingerprint};
-pub use lex::lexer::{Lexeme, Lexer, Rare, Token as LexemeKind};
+pub use lex::lexer::{Lexeme, Lexer, RareToken, Token as LexemeKind};
 pub use lex::long_names::cut_long_names;
 pub use lex::outline::{Outline, PieceKind};
-pub use lex::place::{Places, bytes_of};
+pub use lex::place::{SourceText, bytes_of};
 pub use lex::shape::shape;
 pub use statement::absent::{AbsentObject, DropAbsent};
 pub use statement::access::{
-    Access, Grant, Granted, GrantedOn, MembershipOptions, RoleOption, RoleSpec, SettingChange,
+    AccessStatement, GrantClauses, GrantedItems, GrantedOn, MembershipOptions, RoleOption, RoleSpec, SettingChange,
 };
 pub use statement::aggregate::{AggregateOptions, CreateAggregate};
 pub use statement::collation::CollationStatement;
-pub use statement::definition::{Change, Commented, Definition, TableAction};
+pub use statement::definition::{CommentTarget, DdlStatement, ObjectChange, TableAction};
 pub use statement::extension::ExtensionStatement;
 pub use statement::maintenance;
 pub use statement::partition::{BoundSpec, CreatePartitioned, PartitionStatement, PartitionStrategy};
@@ -58,15 +58,15 @@ pub use statement::policy::{PolicyAction, PolicyClauses, PolicyCommand, PolicySt
 pub use statement::publication::{PublicationAction, PublicationStatement, PublishedObject, PublishedTable};
 pub use statement::reindex::ReindexScope;
 pub use statement::routine::{
-    CreateRoutine, ParameterClause, ParameterMode, RoutineName, RoutineStatement, Trait, TypeClause,
+    CreateRoutine, ParameterClause, ParameterMode, RoutineName, RoutineOption, RoutineStatement, TypeClause,
 };
 pub use statement::sequence::SequenceClauses;
 pub use statement::statistics::{CreateStatistics, StatisticsStatement};
 pub use statement::subscription;
 pub use statement::trigger::{CreateTrigger, TriggerEvents, TriggerTiming};
 pub use statement::user_type::{Attribute, AttributeAction, DomainClause, TypeAction, TypeStatement};
-pub use statement::view::{CreateView, Options, Refresh};
+pub use statement::view::{CreateView, RefreshView, ViewOptions};
 pub use statement::{
-    AsOf, Copy, CopyFormat, CopySource, Direction, Discard, ExplainFormat, ExplainOptions, IsolationLevel, Statement,
-    StatementKind, TableLock, TransactionModes,
+    AsOf, CopyFormat, CopySource, CopyStatement, DiscardTarget, ExplainFormat, ExplainOptions, FetchDirection,
+    IsolationLevel, Statement, StatementKind, TableLock, TransactionModes,
 };

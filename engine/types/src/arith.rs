@@ -15,7 +15,7 @@ mod dates;
 mod resolve;
 
 pub use bits::{bit_and, bit_not, bit_or, bit_xor, shift_left, shift_right};
-pub use resolve::{Signature, resolve};
+pub use resolve::{OperatorSignature, resolve};
 
 use super::{Numeric, Type, TypeContext, Value};
 use crate::error::{Error, Result, SqlState};

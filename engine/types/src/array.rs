@@ -1,7 +1,7 @@
 //! Arrays: values of one type in up to six dimensions, and their text form `{1,NULL,"a b"}`.
 
 use super::{AsType, Text, Type, TypeContext, Value, stable};
-use crate::budget::{Budget, ListBuilder, weight};
+use crate::budget::{ListBuilder, ValueBudget, weight};
 use crate::error::{Error, Result, SqlState};
 use crate::interrupt;
 
@@ -47,7 +47,7 @@ impl Array {
     /// The array whose outermost dimension runs over `rows`, which are arrays of one shape; SQLSTATE 2202E if they differ.
     pub fn from_rows(element: impl Into<stable::Type>, rows: &[Value]) -> Result<Array> {
         let mut shape: Option<&[Dimension]> = None;
-        let (mut values, mut budget) = (Vec::new(), Budget::default());
+        let (mut values, mut budget) = (Vec::new(), ValueBudget::default());
         for row in rows {
             budget.grow(weight(row)?)?;
             let (dimensions, elements): (&[Dimension], &[Value]) = match row {

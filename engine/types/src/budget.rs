@@ -1,7 +1,7 @@
 //! The memory of values that a statement computes.
 //!
 //! ```text
-//!   Budget        counts the bytes and the steps of one value under construction, and charges the session for them
+//!   ValueBudget   counts the bytes and the steps of one value under construction, and charges the session for them
 //!   TextBuilder   a text on a budget
 //!   ListBuilder   a list of values on a budget
 //!   weight        the bytes that a finished value counts for
@@ -20,14 +20,14 @@ use std::sync::Arc;
 /// The largest value, as in PostgreSQL.
 pub const MAX_BYTES: usize = 1 << 30;
 /// The unit in which the session is charged. Smaller values are free.
-pub const UNIT: usize = 64 << 10;
+pub const CHARGE_UNIT_BYTES: usize = 64 << 10;
 /// Bytes that are copied in the time of one step.
 const STEP_BYTES: usize = 16;
 /// Bytes of a text that are worked on between two checks.
 const PIECE_BYTES: usize = 8 << 10;
 
 /// The memory of a session.
-pub trait Account: Debug + Send + Sync {
+pub trait MemoryAccount: Debug + Send + Sync {
     /// `purpose` completes "out of memory for ...".
     fn charge_for(&self, bytes: usize, purpose: &str) -> Result<()>;
     fn refund(&self, bytes: usize);
@@ -35,16 +35,16 @@ pub trait Account: Debug + Send + Sync {
 
 /// Bytes that are charged to the running statement's session until the budget is dropped.
 #[derive(Debug, Default)]
-pub struct Budget {
+pub struct ValueBudget {
     used: usize,
     charged: usize,
-    account: Option<Arc<dyn Account>>,
+    account: Option<Arc<dyn MemoryAccount>>,
 }
 
-impl Budget {
+impl ValueBudget {
     /// A budget that holds `bytes` already.
-    pub fn of(bytes: usize) -> Result<Budget> {
-        let mut budget = Budget::default();
+    pub fn of(bytes: usize) -> Result<ValueBudget> {
+        let mut budget = ValueBudget::default();
         budget.grow(bytes)?;
         Ok(budget)
     }
@@ -57,7 +57,7 @@ impl Budget {
     #[inline]
     pub fn grow(&mut self, bytes: usize) -> Result<()> {
         let used = self.used.saturating_add(bytes);
-        if used >= self.charged + UNIT {
+        if used >= self.charged + CHARGE_UNIT_BYTES {
             self.charge(used)?;
         }
         self.used = used;
@@ -94,7 +94,7 @@ impl Budget {
     }
 }
 
-impl Drop for Budget {
+impl Drop for ValueBudget {
     fn drop(&mut self) {
         self.shrink_to(0);
     }
@@ -173,7 +173,7 @@ pub fn pieces(mut text: &str) -> impl Iterator<Item = &str> {
 #[derive(Debug, Default)]
 pub struct TextBuilder {
     text: String,
-    budget: Budget,
+    budget: ValueBudget,
 }
 
 impl TextBuilder {
@@ -196,7 +196,7 @@ impl TextBuilder {
         while let done = self.text.len() - start
             && done < bytes
         {
-            let more = done.min(bytes - done).min(text.len() * UNIT.div_ceil(text.len()));
+            let more = done.min(bytes - done).min(text.len() * CHARGE_UNIT_BYTES.div_ceil(text.len()));
             interrupt::spend(more / STEP_BYTES)?;
             self.text.extend_from_within(start..start + more);
         }
@@ -244,7 +244,7 @@ pub fn text_of(value: &Value, ty: &Type, types: &TypeContext) -> Result<String> 
 #[derive(Debug, Default)]
 pub struct ListBuilder {
     values: Vec<Value>,
-    budget: Budget,
+    budget: ValueBudget,
 }
 
 impl ListBuilder {
@@ -285,7 +285,7 @@ impl ListBuilder {
     }
 
     /// The values with the budget that holds them, for a caller that keeps them.
-    pub fn into_parts(self) -> (Vec<Value>, Budget) {
+    pub fn into_parts(self) -> (Vec<Value>, ValueBudget) {
         (self.values, self.budget)
     }
 

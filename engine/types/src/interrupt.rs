@@ -16,7 +16,7 @@
 //!
 //! Invariant: no loop over rows or over the bytes of a value runs without counting steps.
 
-use crate::budget::Account;
+use crate::budget::MemoryAccount;
 use crate::error::{Error, Result, SqlState};
 use parking_lot::Mutex;
 use quorate_net::runtime::{Instant, Runtime};
@@ -30,15 +30,15 @@ use std::time::Duration;
 use tokio::runtime::{Handle, RuntimeFlavor};
 
 /// Steps between two readings of the clock. A step takes about ten nanoseconds.
-const STEPS: usize = 512;
+const STEPS_PER_CHECK: usize = 512;
 /// How long a statement may keep its thread to itself.
-const SLICE: Duration = Duration::from_millis(2);
+const TIME_SLICE: Duration = Duration::from_millis(2);
 /// The computing after which a request of a client counts as [long work](quorate_net::long_work).
-pub const SHORT_REQUEST: Duration = SLICE.saturating_mul(3);
+pub const SHORT_REQUEST: Duration = TIME_SLICE.saturating_mul(3);
 /// How long other tasks wait for a statement that cannot yield.
-const PATIENCE: Duration = Duration::from_millis(20);
+const BLOCKING_TIMEOUT: Duration = Duration::from_millis(20);
 /// Time for a new thread to take over the tasks of this one.
-const HANDOVER: Duration = Duration::from_micros(200);
+const HANDOVER_TIME: Duration = Duration::from_micros(200);
 
 tokio::task_local! {
     static STATEMENT: Interrupt;
@@ -47,7 +47,7 @@ tokio::task_local! {
 
 thread_local! {
     /// Steps left before this thread next checks for a cancel.
-    static LEFT: Cell<usize> = const { Cell::new(STEPS) };
+    static LEFT: Cell<usize> = const { Cell::new(STEPS_PER_CHECK) };
     /// Steps counted up to the last check.
     static SPENT: Cell<u64> = const { Cell::new(0) };
     /// Inside [`guarded`]: whether the work has been told to stop.
@@ -56,17 +56,17 @@ thread_local! {
 
 /// The state shared by all pieces of work for one statement, whose rows may be fetched in many calls.
 #[derive(Debug, Default)]
-pub struct Signals {
+pub struct InterruptSignals {
     /// Cancellation of the statement was requested.
     pub requested: AtomicBool,
     /// When the statement got its thread, as far as its checks have seen.
     since: Mutex<Option<Instant>>,
-    account: OnceLock<Arc<dyn Account>>,
+    account: OnceLock<Arc<dyn MemoryAccount>>,
 }
 
-impl Signals {
+impl InterruptSignals {
     /// Charges the values that the session's statements compute to `account`.
-    pub fn charge_to(&self, account: Arc<dyn Account>) {
+    pub fn charge_to(&self, account: Arc<dyn MemoryAccount>) {
         self.account.get_or_init(|| account);
     }
 
@@ -80,14 +80,14 @@ impl Signals {
 /// The conditions that end the running statement.
 pub struct Interrupt {
     runtime: Runtime,
-    signals: Arc<Signals>,
+    signals: Arc<InterruptSignals>,
     deadline: Option<Instant>,
     handed_over: Cell<Option<Instant>>,
 }
 
 impl Interrupt {
     /// Ends a statement when that is requested, or after the deadline.
-    pub fn new(runtime: Runtime, signals: Arc<Signals>, deadline: Option<Instant>) -> Interrupt {
+    pub fn new(runtime: Runtime, signals: Arc<InterruptSignals>, deadline: Option<Instant>) -> Interrupt {
         Interrupt { runtime, signals, deadline, handed_over: Cell::new(None) }
     }
 
@@ -111,11 +111,11 @@ impl Interrupt {
             return Err(canceled("statement timeout"));
         }
         let since = *self.signals.since.lock().get_or_insert(now);
-        if now.saturating_duration_since(since.max(self.handed_over.get().unwrap_or(since))) >= PATIENCE {
+        if now.saturating_duration_since(since.max(self.handed_over.get().unwrap_or(since))) >= BLOCKING_TIMEOUT {
             self.handed_over.set(Some(now));
             hand_over();
         }
-        Ok(now.saturating_duration_since(since) >= SLICE)
+        Ok(now.saturating_duration_since(since) >= TIME_SLICE)
     }
 }
 
@@ -130,12 +130,12 @@ pub fn share_thread<F: Future>(task: F) -> impl Future<Output = F::Output> {
 fn hand_over() {
     let has_workers = Handle::try_current().is_ok_and(|handle| handle.runtime_flavor() == RuntimeFlavor::MultiThread);
     if has_workers && SHARES_THREAD.try_with(|()| ()).is_ok() {
-        tokio::task::block_in_place(|| std::thread::sleep(HANDOVER));
+        tokio::task::block_in_place(|| std::thread::sleep(HANDOVER_TIME));
     }
 }
 
 /// The memory of the running statement's session.
-pub(crate) fn account() -> Option<Arc<dyn Account>> {
+pub(crate) fn account() -> Option<Arc<dyn MemoryAccount>> {
     STATEMENT.try_with(|statement| statement.signals.account.get().cloned()).ok().flatten()
 }
 
@@ -202,7 +202,7 @@ pub fn poll_turn(steps: usize, task: &mut Context<'_>) -> Poll<Result<()>> {
         Ok(true) => {
             // Work outside of a statement has no turn to end.
             let _ = STATEMENT.try_with(|statement| *statement.signals.since.lock() = None);
-            LEFT.set(STEPS);
+            LEFT.set(STEPS_PER_CHECK);
             // Unlike a plain wake, this lets the runtime poll timers and sockets first.
             pin!(tokio::task::yield_now()).poll(task).map(Ok)
         }
@@ -223,11 +223,11 @@ fn count(steps: usize) -> Result<bool> {
 
 #[cold]
 fn look(steps: usize) -> Result<bool> {
-    let counted = if LEFT.get() == 0 { steps } else { steps.max(STEPS) };
+    let counted = if LEFT.get() == 0 { steps } else { steps.max(STEPS_PER_CHECK) };
     SPENT.set(SPENT.get().wrapping_add(counted as u64));
     let is_over = STATEMENT.try_with(Interrupt::look).unwrap_or(Ok(false))?;
     // Code that cannot yield leaves that to the next check that can.
-    LEFT.set(if is_over { 0 } else { STEPS });
+    LEFT.set(if is_over { 0 } else { STEPS_PER_CHECK });
     Ok(is_over)
 }
 
@@ -246,7 +246,7 @@ mod tests {
     #[tokio::test]
     async fn what_only_computes_gives_way_and_ends() {
         let runtime = Runtime::real();
-        let signals = Arc::new(Signals::default());
+        let signals = Arc::new(InterruptSignals::default());
         let interrupt = Interrupt::new(runtime.clone(), signals.clone(), None);
         // Both run on one thread, so the request can come only because the loop yields.
         let request = async {
@@ -264,11 +264,11 @@ mod tests {
     #[tokio::test]
     async fn many_short_pieces_give_way_like_a_long_one() {
         let runtime = Runtime::real();
-        let signals = Arc::new(Signals::default());
+        let signals = Arc::new(InterruptSignals::default());
         let pieces = async {
             loop {
                 let piece = async {
-                    for _ in 0..4 * STEPS {
+                    for _ in 0..4 * STEPS_PER_CHECK {
                         turn(1).await?;
                     }
                     Ok::<_, Error>(())

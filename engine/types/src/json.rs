@@ -5,7 +5,7 @@
 //! greater.
 
 use super::{Numeric, Text};
-use crate::budget::{self, Budget};
+use crate::budget::{self, ValueBudget};
 use crate::error::{Error, Result, SqlState};
 use crate::interrupt;
 use crate::json_text::first_value;
@@ -46,18 +46,18 @@ pub enum Selection {
 impl Json {
     /// Reads JSON text; SQLSTATE 22P02 otherwise.
     pub fn parse(text: &str) -> Result<Json> {
-        Parser { text, at: 0, check_only: false, select: None, budget: Budget::default() }.document()
+        Parser { text, at: 0, check_only: false, select: None, budget: ValueBudget::default() }.document()
     }
 
     /// Reads text that is known to be valid, with only those members of its objects that are selected by their keys.
     #[doc(hidden)]
     pub fn parse_selected(text: &str, select: &dyn Fn(&str) -> Selection) -> Result<Json> {
-        Parser { text, at: 0, check_only: false, select: Some(select), budget: Budget::default() }.document()
+        Parser { text, at: 0, check_only: false, select: Some(select), budget: ValueBudget::default() }.document()
     }
 
     /// Checks JSON text by the looser rules of type json: escapes need not stand for characters that exist.
     pub fn check(text: &str) -> Result<()> {
-        Parser { text, at: 0, check_only: true, select: None, budget: Budget::default() }.document().map(|_| ())
+        Parser { text, at: 0, check_only: true, select: None, budget: ValueBudget::default() }.document().map(|_| ())
     }
 
     /// An object of pairs in any order; of equal keys the last stays.
@@ -284,7 +284,7 @@ struct Parser<'a> {
     /// The tree is not wanted: numbers are not converted, escapes not looked up.
     check_only: bool,
     select: Option<&'a dyn Fn(&str) -> Selection>,
-    budget: Budget,
+    budget: ValueBudget,
 }
 
 impl<'a> Parser<'a> {

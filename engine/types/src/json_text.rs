@@ -6,7 +6,7 @@
 //! The text was checked when it became a value, so that a light scan finds where each part ends.
 
 use super::Json;
-use crate::budget::Budget;
+use crate::budget::ValueBudget;
 use crate::error::Result;
 use std::collections::BTreeSet;
 
@@ -24,7 +24,7 @@ pub enum Parts<'a> {
 pub fn parts(text: &str) -> Result<Parts<'_>> {
     let text = text.trim_matches(is_blank);
     crate::interrupt::spend(text.len() / 8)?;
-    let (mut scan, mut budget) = (items(text).map(first_value), Budget::default());
+    let (mut scan, mut budget) = (items(text).map(first_value), ValueBudget::default());
     match text.as_bytes().first() {
         Some(b'{') => {
             let mut members = Vec::new();
@@ -81,7 +81,7 @@ pub fn type_name(text: &str) -> &'static str {
 
 /// Whether no object in a text has a key twice. Fails if a string has an escape that no text can hold.
 pub fn has_unique_keys(text: &str) -> Result<bool> {
-    let (mut open, mut budget) = (Vec::<BTreeSet<String>>::new(), Budget::default());
+    let (mut open, mut budget) = (Vec::<BTreeSet<String>>::new(), ValueBudget::default());
     let mut at = 0;
     while let Some(byte) = text.as_bytes().get(at) {
         let start = at;

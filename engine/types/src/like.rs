@@ -2,7 +2,7 @@
 //!
 //! Matching goes once over the text and steps back to the last `%` only, so its time is at most pattern times text.
 
-use crate::budget::{Budget, pieces};
+use crate::budget::{ValueBudget, pieces};
 use crate::error::{Error, Result, SqlState};
 use crate::interrupt;
 
@@ -42,7 +42,7 @@ impl LikePattern {
         let mut tokens = Vec::new();
         let mut literal = String::new();
         let mut characters = pattern.chars();
-        let mut budget = Budget::default();
+        let mut budget = ValueBudget::default();
         while let Some(character) = characters.next() {
             budget.reach(size_of_val(tokens.as_slice()))?;
             let wildcard = match character {

@@ -13,7 +13,7 @@
 //!
 //! Invariant: work inside `run` changes only what it owns, so it can be abandoned at any step.
 
-use crate::budget::{Account, UNIT};
+use crate::budget::{CHARGE_UNIT_BYTES, MemoryAccount};
 use crate::error::{Error, Result};
 use crate::interrupt;
 use parking_lot::Mutex;
@@ -22,15 +22,15 @@ use std::panic::{AssertUnwindSafe, catch_unwind, resume_unwind};
 use std::sync::Arc;
 
 /// Steps between two checks.
-const STEPS: usize = 1024;
-/// Bytes that count as one step, so that a check comes with each [`UNIT`].
-const STEP_BYTES: usize = UNIT / STEPS;
+const STEPS_PER_CHECK: usize = 1024;
+/// Bytes that count as one step, so that a check comes with each [`CHARGE_UNIT_BYTES`].
+const STEP_BYTES: usize = CHARGE_UNIT_BYTES / STEPS_PER_CHECK;
 /// A result from this size on stays charged for as long as it lives.
 const LARGE_BYTES: usize = 2 << 20;
 
 thread_local! {
     /// Steps left before the next check.
-    static LEFT: Cell<usize> = const { Cell::new(STEPS) };
+    static LEFT: Cell<usize> = const { Cell::new(STEPS_PER_CHECK) };
     /// Bytes counted in the innermost [`run`].
     static KEPT: Cell<usize> = const { Cell::new(0) };
     /// The charge for them; `None` outside of `run`.
@@ -41,12 +41,12 @@ thread_local! {
 #[derive(Debug, Default)]
 struct Charge {
     bytes: usize,
-    account: Option<Arc<dyn Account>>,
+    account: Option<Arc<dyn MemoryAccount>>,
 }
 
 impl Charge {
     fn set(&mut self, bytes: usize) -> Result<()> {
-        if self.account.is_none() && bytes >= UNIT {
+        if self.account.is_none() && bytes >= CHARGE_UNIT_BYTES {
             self.account = interrupt::account();
         }
         let Some(account) = &self.account else { return Ok(()) };
@@ -67,13 +67,13 @@ impl Drop for Charge {
 
 /// The memory of a tree that outlives the work on it.
 #[derive(Clone, Debug, Default)]
-pub struct Footprint {
+pub struct MemoryFootprint {
     bytes: usize,
     /// The lock is held for one access, inside no other.
     charge: Option<Arc<Mutex<Charge>>>,
 }
 
-impl Footprint {
+impl MemoryFootprint {
     pub fn bytes(&self) -> usize {
         self.bytes
     }
@@ -144,14 +144,14 @@ pub fn scratch<T>(work: impl FnOnce() -> T) -> T {
 }
 
 /// Hands the memory that the innermost [`run`] has counted over to its result.
-pub fn retain() -> Result<Footprint> {
+pub fn retain() -> Result<MemoryFootprint> {
     let bytes = KEPT.get();
     if bytes < LARGE_BYTES {
-        return Ok(Footprint { bytes, charge: None });
+        return Ok(MemoryFootprint { bytes, charge: None });
     }
     check(0)?;
     KEPT.set(0);
-    Ok(Footprint {
+    Ok(MemoryFootprint {
         bytes,
         charge: CHARGE.with_borrow_mut(|charge| charge.as_mut().map(std::mem::take)).map(Mutex::new).map(Arc::new),
     })
@@ -161,9 +161,9 @@ pub fn retain() -> Result<Footprint> {
 fn check(steps: usize) -> Result<()> {
     // After a failure the next step checks again: the caller may have been unable to stop.
     LEFT.set(0);
-    interrupt::check(steps.max(STEPS))?;
+    interrupt::check(steps.max(STEPS_PER_CHECK))?;
     CHARGE.with_borrow_mut(|charge| charge.as_mut().map_or(Ok(()), |charge| charge.set(KEPT.get())))?;
-    LEFT.set(STEPS);
+    LEFT.set(STEPS_PER_CHECK);
     Ok(())
 }
 
@@ -178,7 +178,7 @@ fn stop(error: Error) {
 mod tests {
     use super::*;
     use crate::error::SqlState;
-    use crate::interrupt::{Interrupt, Signals};
+    use crate::interrupt::{Interrupt, InterruptSignals};
     use quorate_net::runtime::Runtime;
     use std::sync::atomic::{AtomicUsize, Ordering::Relaxed};
 
@@ -187,7 +187,7 @@ mod tests {
     #[derive(Debug, Default)]
     struct Limited(AtomicUsize);
 
-    impl Account for Limited {
+    impl MemoryAccount for Limited {
         fn charge_for(&self, bytes: usize, _purpose: &str) -> Result<()> {
             let add = |used: usize| Some(used + bytes).filter(|sum| *sum <= LIMIT);
             self.0
@@ -203,7 +203,7 @@ mod tests {
 
     #[tokio::test]
     async fn work_that_cannot_fail_is_stopped_and_its_memory_returned() {
-        let (signals, account) = (Arc::new(Signals::default()), Arc::new(Limited::default()));
+        let (signals, account) = (Arc::new(InterruptSignals::default()), Arc::new(Limited::default()));
         signals.charge_to(account.clone());
         Interrupt::new(Runtime::real(), signals.clone(), None).watch_sync(|| {
             let endless = |each: fn()| {
@@ -228,7 +228,7 @@ mod tests {
 
             signals.requested.store(true, Relaxed);
             assert!(endless(|| step(1)).is(SqlState::QUERY_CANCELED));
-            step(STEPS);
+            step(STEPS_PER_CHECK);
             assert!(spend(1).is_err());
         });
     }

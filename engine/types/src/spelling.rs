@@ -2,7 +2,7 @@
 
 /// A type as it is written.
 #[derive(Debug, Default, PartialEq, Eq)]
-pub struct Spelling {
+pub struct TypeSpelling {
     /// The database and schema, as far as they are given.
     pub qualifiers: Vec<String>,
     /// The content of the quotes, or else the words in lower case with single spaces.
@@ -13,10 +13,10 @@ pub struct Spelling {
     pub is_array: bool,
 }
 
-impl Spelling {
+impl TypeSpelling {
     /// `None` if the text is no name of a type.
-    pub fn parse(text: &str) -> Option<Spelling> {
-        let (mut spelling, mut rest) = (Spelling::default(), text.trim());
+    pub fn parse(text: &str) -> Option<TypeSpelling> {
+        let (mut spelling, mut rest) = (TypeSpelling::default(), text.trim());
         while !rest.is_empty() {
             rest = spelling.read(rest)?.trim_start();
         }
@@ -99,7 +99,7 @@ mod tests {
 
     #[test]
     fn quotes_hide_punctuation() {
-        let spelling = Spelling::parse(r#" App . "a""(b" (5, 2) ARRAY [3]"#).unwrap();
+        let spelling = TypeSpelling::parse(r#" App . "a""(b" (5, 2) ARRAY [3]"#).unwrap();
         assert_eq!((spelling.qualifiers.join("."), spelling.name.as_str()), ("app".to_owned(), "a\"(b"));
         assert_eq!((spelling.modifiers.as_str(), spelling.is_array), ("5, 2", true));
         assert_eq!(
@@ -111,7 +111,7 @@ mod tests {
     #[test]
     fn malformed_names_are_none() {
         for text in ["", "\"", "\"\"", "\"a", "a.", ".a", "a[", "a[x]", "a[] b", "a(", "\"a\" b", "a\"b\"", "(é"] {
-            assert_eq!(Spelling::parse(text), None, "{text}");
+            assert_eq!(TypeSpelling::parse(text), None, "{text}");
         }
     }
 }

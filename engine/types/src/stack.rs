@@ -4,11 +4,11 @@
 //! client's future is polled: a tokio worker has 2 MiB, and an embedder's may have less. So the stack comes with the work:
 //!
 //! ```text
-//!   Room            the stack that the trees of a statement may take: worked out from its tokens before there is a tree, and
+//!   StackAllowance  the stack that the trees of a statement may take: worked out from its tokens before there is a tree, and
 //!                   from the bound tree before it is optimized; derived Clone and Drop rely on it
 //!   deeper          one more level of a recursion of unknown depth: running operators, expressions over rows
 //!   descend         one more level of a walk over a query or a plan, counted as a step of the statement
-//!   Room::descend   a level with large frames, below which a whole tree may be copied or dropped
+//!                   `StackAllowance::descend` is for a level with large frames, below which a whole tree may be copied or dropped
 //! ```
 //! All run their work on the current stack if the thread has enough, which costs a comparison, and on a new stack
 //! otherwise.
@@ -24,9 +24,9 @@ const SEGMENT_BYTES: usize = 4 << 20;
 
 /// Stack that the trees of a statement may take, in bytes.
 #[derive(Clone, Copy, Debug, Default, PartialEq, Eq, PartialOrd, Ord)]
-pub struct Room(usize);
+pub struct StackAllowance(usize);
 
-impl Room {
+impl StackAllowance {
     /// The stack that a statement without any nesting takes.
     const LEAST: usize = 256 << 10;
     /// For each subquery, parenthesis or CASE inside another. Without optimization, sqlparser takes 190 KiB for each subquery in
@@ -43,40 +43,42 @@ impl Room {
     const FRAMES: usize = 1 << 10;
 
     /// For a plan of so many operators above each other, with expressions of so many levels.
-    pub fn of_plan(operators: usize, levels: usize) -> Room {
-        Room(Room::new(0, levels).0 + operators * Room::STACKED)
+    pub fn of_plan(operators: usize, levels: usize) -> StackAllowance {
+        StackAllowance(StackAllowance::new(0, levels).0 + operators * StackAllowance::STACKED)
     }
 
     /// With the room for the lists of a text of so many bytes.
     #[must_use]
-    pub fn with_text(self, bytes: usize) -> Room {
-        Room(self.0.saturating_add(bytes.min(1 << 20) * Room::WRITTEN))
+    pub fn with_text(self, bytes: usize) -> StackAllowance {
+        StackAllowance(self.0.saturating_add(bytes.min(1 << 20) * StackAllowance::WRITTEN))
     }
 
     /// Runs one level of a recursion with large frames, which has this much stack however deep it is.
     pub fn descend<T>(self, work: impl FnOnce() -> T) -> T {
-        meter::keep(Room::FRAMES);
-        let bytes = self.0.max(Room::LEAST);
+        meter::keep(StackAllowance::FRAMES);
+        let bytes = self.0.max(StackAllowance::LEAST);
         stacker::maybe_grow(bytes, 2 * bytes + SEGMENT_BYTES, work)
     }
 
     /// For trees of at most so many levels and links on the way from the root to a leaf.
-    pub fn new(nested: usize, linked: usize) -> Room {
-        Room(Room::LEAST + nested * Room::NESTED + linked * Room::LINKED)
+    pub fn new(nested: usize, linked: usize) -> StackAllowance {
+        StackAllowance(StackAllowance::LEAST + nested * StackAllowance::NESTED + linked * StackAllowance::LINKED)
     }
 
     /// For one tree inside another, which is one more level of nesting.
     #[must_use]
-    pub fn plus(self, other: Room) -> Room {
-        match other.0.checked_sub(Room::LEAST) {
-            Some(nesting) => Room(self.0.max(Room::LEAST).saturating_add(nesting + Room::NESTED)),
+    pub fn plus(self, other: StackAllowance) -> StackAllowance {
+        match other.0.checked_sub(StackAllowance::LEAST) {
+            Some(nesting) => {
+                StackAllowance(self.0.max(StackAllowance::LEAST).saturating_add(nesting + StackAllowance::NESTED))
+            }
             None => self,
         }
     }
 
     /// Runs `work` with this much stack.
     pub fn provide<T>(self, work: impl FnOnce() -> T) -> T {
-        let bytes = self.0.max(Room::LEAST);
+        let bytes = self.0.max(StackAllowance::LEAST);
         stacker::maybe_grow(bytes, bytes, work)
     }
 }

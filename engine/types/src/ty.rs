@@ -11,7 +11,7 @@
 //! ```
 
 use super::datetime::IntervalFields;
-use super::named::{Form, NamedType, base};
+use super::named::{NamedKind, NamedType, base};
 use super::oid::{self, Oid};
 use crate::Value;
 use crate::error::{Error, Result, SqlState};
@@ -288,8 +288,8 @@ impl Type {
             Type::Time(Some(p)) | Type::Timestamp(Some(p)) | Type::Timestamptz(Some(p)) => i32::from(*p),
             Type::Interval(Some(fields)) => fields.typmod(),
             Type::Array(element) => element.typmod(),
-            _ if let Some(Form::Base(_, typmod)) = self.form() => *typmod,
-            _ if let Some(Form::Collated(base, _)) = self.form() => base.typmod(),
+            _ if let Some(NamedKind::Base(_, typmod)) = self.form() => *typmod,
+            _ if let Some(NamedKind::Collated(base, _)) = self.form() => base.typmod(),
             _ => -1,
         }
     }

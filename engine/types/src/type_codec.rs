@@ -7,7 +7,7 @@
 //! A descriptor holds the whole definition of each type that it uses, so it is decoded without a catalog. ALTER TYPE rewrites
 //! those descriptors.
 
-use crate::named::{Form, Labels, NamedType};
+use crate::named::{EnumLabels, NamedKind, NamedType};
 use crate::{Collation, RowType, Type};
 use bincode::de::{BorrowDecoder, Decoder};
 use bincode::enc::Encoder;
@@ -33,13 +33,13 @@ impl Encode for Type {
             Type::Named(named) => {
                 let head = (named.oid, named.array_oid, &named.name);
                 match &named.form {
-                    Form::Enum(labels) => (0u32, ENUM, head, labels).encode(encoder),
-                    Form::Domain(base) => (0u32, DOMAIN, head, base).encode(encoder),
-                    Form::Collated(base, collation) if !collation.is_built_in() => {
+                    NamedKind::Enum(labels) => (0u32, ENUM, head, labels).encode(encoder),
+                    NamedKind::Domain(base) => (0u32, DOMAIN, head, base).encode(encoder),
+                    NamedKind::Collated(base, collation) if !collation.is_built_in() => {
                         (0u32, COLLATED_BY_USER, collation.oid(), collation.rules().0, base).encode(encoder)
                     }
-                    Form::Collated(base, collation) => (0u32, COLLATED, collation.oid(), base).encode(encoder),
-                    Form::Base(_, typmod) => (named.oid, typmod).encode(encoder),
+                    NamedKind::Collated(base, collation) => (0u32, COLLATED, collation.oid(), base).encode(encoder),
+                    NamedKind::Base(_, typmod) => (named.oid, typmod).encode(encoder),
                 }
             }
             _ => (self.oid(), self.typmod()).encode(encoder),
@@ -72,7 +72,7 @@ fn decode<D: Decoder>(decoder: &mut D, depth: u8) -> Result<Type, DecodeError> {
         }
         (0, COLLATED_BY_USER) => {
             let (oid, rules) = <(u32, u64)>::decode(decoder)?;
-            Ok(decode(decoder, depth + 1)?.collated(Collation::defined(oid, crate::collation::Rules(rules))))
+            Ok(decode(decoder, depth + 1)?.collated(Collation::defined(oid, crate::collation::CollationRules(rules))))
         }
         (0, ROW) => {
             let (table, oids, count) = <(Option<String>, Option<(u32, u32)>, u64)>::decode(decoder)?;
@@ -85,8 +85,8 @@ fn decode<D: Decoder>(decoder: &mut D, depth: u8) -> Result<Type, DecodeError> {
         (0, kind @ (ENUM | DOMAIN)) => {
             let (oid, array_oid, name) = <(u32, u32, String)>::decode(decoder)?;
             let form = match kind {
-                ENUM => Form::Enum(Labels::decode(decoder)?),
-                _ => Form::Domain(decode(decoder, depth + 1)?),
+                ENUM => NamedKind::Enum(EnumLabels::decode(decoder)?),
+                _ => NamedKind::Domain(decode(decoder, depth + 1)?),
             };
             Ok(Type::Named(Arc::new(NamedType { oid, array_oid, name, form })))
         }

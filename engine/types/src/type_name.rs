@@ -1,8 +1,8 @@
 //! Names of types: `pg_type.typname`, what `format_type` shows, and the spellings that SQL accepts.
 
 use super::Type;
-use super::named::{Form, base};
-use super::spelling::Spelling;
+use super::named::{NamedKind, base};
+use super::spelling::TypeSpelling;
 use std::fmt;
 
 /// The greatest `p` for which `float(p)` is `real`.
@@ -112,12 +112,12 @@ impl Type {
     /// The built-in type that a text means as SQL: in any case, perhaps with the schema `pg_catalog` and with modifiers, which
     /// do not count.
     pub fn by_spelling(text: &str) -> Option<Type> {
-        Type::spelled(&Spelling::parse(text)?)
+        Type::spelled(&TypeSpelling::parse(text)?)
     }
 
     /// Like [`Type::by_spelling`], for a text that is already parsed.
-    pub fn spelled(spelling: &Spelling) -> Option<Type> {
-        let Spelling { qualifiers, name, is_quoted, modifiers, is_array } = spelling;
+    pub fn spelled(spelling: &TypeSpelling) -> Option<Type> {
+        let TypeSpelling { qualifiers, name, is_quoted, modifiers, is_array } = spelling;
         let ty = match (qualifiers.as_slice(), name.as_str()) {
             ([schema], _) if schema != "pg_catalog" => None,
             ([_, _, ..], _) => None,
@@ -161,8 +161,8 @@ impl fmt::Display for Type {
             Type::Array(element) => write!(f, "{element}[]"),
             // Without quotes it would mean bit(1).
             Type::Named(named) if *self == base::bit::BIT.ty() => write!(f, "\"{}\"", named.name),
-            _ if let Some(Form::Base(base, typmod)) = self.form() => f.write_str(&base.spelled(*typmod)),
-            _ if let Some(Form::Collated(base, _)) = self.form() => write!(f, "{base}"),
+            _ if let Some(NamedKind::Base(base, typmod)) = self.form() => f.write_str(&base.spelled(*typmod)),
+            _ if let Some(NamedKind::Collated(base, _)) = self.form() => write!(f, "{base}"),
             other => f.write_str(&other.sql_name()),
         }
     }

@@ -1,25 +1,25 @@
 //! The steps of k-means over sketches, by Euclidean distance. Each is short, so that its caller can yield in between.
 
-use crate::sketch::Sketch;
+use crate::sketch::QuantizedVector;
 use multiversion::multiversion;
 
 const ROUNDS: usize = 6;
 
 /// The mean of sketches, of which there must be one.
 #[multiversion(targets("x86_64+avx2"))]
-pub fn mean(members: &[Sketch]) -> Sketch {
-    let mut sums = vec![0.0; members.first().map_or(0, Sketch::components)];
+pub fn mean(members: &[QuantizedVector]) -> QuantizedVector {
+    let mut sums = vec![0.0; members.first().map_or(0, QuantizedVector::components)];
     for member in members {
         sums.iter_mut().zip(member.values()).for_each(|(sum, value)| *sum += value);
     }
     sums.iter_mut().for_each(|sum| *sum /= members.len() as f32);
-    Sketch::of(&sums)
+    QuantizedVector::of(&sums)
 }
 
 /// For each member, the position of the nearest centroid, and the first of those that are equally near. One pass over the centroids
 /// serves all members, so pass as many as stay in the processor's first cache: about 16.
 #[multiversion(targets("x86_64+avx2"))]
-pub fn nearest(centroids: &[Sketch], members: &[Sketch]) -> Vec<usize> {
+pub fn nearest(centroids: &[QuantizedVector], members: &[QuantizedVector]) -> Vec<usize> {
     let mut best = vec![(f32::INFINITY, 0); members.len()];
     for (place, centroid) in centroids.iter().enumerate() {
         for (member, best) in members.iter().zip(&mut best) {
@@ -34,7 +34,7 @@ pub fn nearest(centroids: &[Sketch], members: &[Sketch]) -> Vec<usize> {
 
 /// The squared distances of sketches from one.
 #[multiversion(targets("x86_64+avx2"))]
-pub fn distances(from: &Sketch, others: &[Sketch]) -> Vec<f32> {
+pub fn distances(from: &QuantizedVector, others: &[QuantizedVector]) -> Vec<f32> {
     let mut out = vec![0.0; others.len()];
     for (out, other) in out.iter_mut().zip(others) {
         *out = from.apart(other);
@@ -44,7 +44,7 @@ pub fn distances(from: &Sketch, others: &[Sketch]) -> Vec<f32> {
 
 /// Cuts the members in two by 2-means, and returns the centroids and each member's side. Either side gets at least 30 %, even of equal
 /// members, so repeated halving ends. `None` for fewer than two.
-pub fn halve(members: &[Sketch]) -> Option<([Sketch; 2], Vec<usize>)> {
+pub fn halve(members: &[QuantizedVector]) -> Option<([QuantizedVector; 2], Vec<usize>)> {
     let count = Some(members.len()).filter(|count| *count >= 2)?;
     let (mut centroids, mut sides) = ([count / 4, count * 3 / 4].map(|at| members[at].clone()), vec![0; count]);
     let least = (count * 3).div_ceil(10);
@@ -55,7 +55,7 @@ pub fn halve(members: &[Sketch]) -> Option<([Sketch; 2], Vec<usize>)> {
         order.sort_by(|a, b| (first[*a] - second[*a]).total_cmp(&(first[*b] - second[*b])));
         let cut = order.partition_point(|at| first[*at] < second[*at]).clamp(least, count - least);
         order.iter().enumerate().for_each(|(rank, at)| sides[*at] = usize::from(rank >= cut));
-        let ordered: Vec<Sketch> = order.iter().map(|at| members[*at].clone()).collect();
+        let ordered: Vec<QuantizedVector> = order.iter().map(|at| members[*at].clone()).collect();
         centroids = [mean(&ordered[..cut]), mean(&ordered[cut..])];
     }
     Some((centroids, sides))
@@ -67,7 +67,7 @@ mod tests {
     use crate::Metric;
     use crate::sketch::tests::{cloud, point};
 
-    fn sketches(vectors: &[Vec<f32>]) -> Vec<Sketch> {
+    fn sketches(vectors: &[Vec<f32>]) -> Vec<QuantizedVector> {
         vectors.iter().map(|vector| point(Metric::L2, vector).sketch()).collect()
     }
 

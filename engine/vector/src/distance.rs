@@ -34,18 +34,18 @@ impl Metric {
 
 /// A vector that is measured against many: decoded once, with the sum of its squares.
 #[derive(Clone, Debug)]
-pub struct Query {
+pub struct QueryVector {
     metric: Metric,
     precision: Precision,
     elements: Vec<f32>,
     squares: f32,
 }
 
-impl Query {
-    pub fn new(metric: Metric, precision: Precision, stored: &[u8]) -> Query {
+impl QueryVector {
+    pub fn new(metric: Metric, precision: Precision, stored: &[u8]) -> QueryVector {
         let elements: Vec<f32> = precision.elements(stored).collect();
         let [squares] = sums(&elements, &elements, |a, _| [a * a]);
-        Query { metric, precision, elements, squares }
+        QueryVector { metric, precision, elements, squares }
     }
 
     /// The bits that [`Metric::between`] gives for this vector and another.
@@ -63,7 +63,7 @@ fn of_stored(metric: Metric, precision: Precision, one: &[u8], other: &[u8]) -> 
 }
 
 #[multiversion(targets("x86_64+avx2"))]
-fn of_query(query: &Query, stored: &[u8]) -> f64 {
+fn of_query(query: &QueryVector, stored: &[u8]) -> f64 {
     match query.precision {
         Precision::Single => measure(query.metric, stored.as_chunks::<4>().0, &query.elements, Some(query.squares)),
         Precision::Half => measure(query.metric, stored.as_chunks::<2>().0, &query.elements, Some(query.squares)),
@@ -181,9 +181,9 @@ mod tests {
                 let baseline = Some(bits(measure(metric, &a, &b, None)));
                 for (one, other) in [(&one, &other), (&other, &one)] {
                     prop_assert_eq!(metric.between(precision, one, other).map(bits), baseline);
-                    prop_assert_eq!(Query::new(metric, precision, one).distance(other).map(bits), baseline);
+                    prop_assert_eq!(QueryVector::new(metric, precision, one).distance(other).map(bits), baseline);
                 }
-                prop_assert_eq!(Query::new(metric, precision, &one).distance(&other[1..]), None);
+                prop_assert_eq!(QueryVector::new(metric, precision, &one).distance(&other[1..]), None);
             }
             prop_assert_eq!(measure(Metric::InnerProduct, &a, &b, None).to_bits(), scalar_product(&a, &b).to_bits());
         }

@@ -21,10 +21,10 @@ mod quantize;
 mod sketch;
 
 pub use cluster::{distances, halve, mean, nearest};
-pub use distance::{Metric, Query};
+pub use distance::{Metric, QueryVector};
 pub use element::Precision;
-pub use quantize::{Probe, Target, code, code_bytes};
-pub use sketch::{Point, Sketch};
+pub use quantize::{QuantizedQuery, SearchTarget, code, code_bytes};
+pub use sketch::{QuantizedVector, RotatedVector};
 
 /// The version of sketches and codes. An index that was built with another is not used.
 pub const INDEX_VERSION: u32 = 1;

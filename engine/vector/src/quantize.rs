@@ -14,22 +14,22 @@
 
 use crate::Metric;
 use crate::cluster::distances;
-use crate::sketch::{Point, ROUNDER, Sketch, WORD, apart, dot, greatest, padded};
+use crate::sketch::{COMPONENTS_PER_WORD, QuantizedVector, ROUNDER, RotatedVector, apart, dot, greatest, padded};
 use multiversion::multiversion;
 
 /// Bits of a component of y.
-const PLANES: usize = 4;
+const BIT_PLANES: usize = 4;
 /// Bytes of the numbers at the end of a code.
-const NUMBERS: usize = 16;
+const TRAILER_BYTES: usize = 16;
 
 /// The length of the code of a vector with so many dimensions.
 pub fn code_bytes(dimensions: usize) -> usize {
-    padded(dimensions) / 4 + NUMBERS
+    padded(dimensions) / 4 + TRAILER_BYTES
 }
 
 /// The code of a sketch in the cell of `centroid`.
 #[multiversion(targets("x86_64+avx2"))]
-pub fn code(sketch: &Sketch, centroid: &Sketch) -> Vec<u8> {
+pub fn code(sketch: &QuantizedVector, centroid: &QuantizedVector) -> Vec<u8> {
     let centre: Vec<f32> = centroid.values().collect();
     let residual: Vec<f32> = sketch.values().zip(&centre).map(|(value, centre)| value - centre).collect();
     let square = dot(&residual, &residual);
@@ -50,7 +50,7 @@ pub fn code(sketch: &Sketch, centroid: &Sketch) -> Vec<u8> {
 
 /// One bit of each of 64 levels.
 #[inline(always)]
-fn plane(levels: &[u8; WORD], bit: usize) -> u64 {
+fn plane(levels: &[u8; COMPONENTS_PER_WORD], bit: usize) -> u64 {
     // The product gathers the lowest bits of eight bytes in its top byte.
     let gathered = |bytes: &[u8; 8]| {
         ((u64::from_le_bytes(*bytes) >> bit) & 0x0101_0101_0101_0101).wrapping_mul(0x0102_0408_1020_4080) >> 56
@@ -60,17 +60,17 @@ fn plane(levels: &[u8; WORD], bit: usize) -> u64 {
 
 /// A query as the index measures it. Its scores order as the distances of its metric do.
 #[derive(Clone, Debug)]
-pub struct Target {
+pub struct SearchTarget {
     metric: Metric,
-    point: Point,
+    point: RotatedVector,
     length: f32,
     margin: f32,
 }
 
-impl Target {
+impl SearchTarget {
     /// `metric` is one of `L2`, `Cosine` and `NegativeInnerProduct`. With an infinite `margin`, no bound excludes a row.
-    pub fn new(metric: Metric, point: Point, margin: f32) -> Target {
-        Target { metric, length: dot(&point.0, &point.0).sqrt(), point, margin }
+    pub fn new(metric: Metric, point: RotatedVector, margin: f32) -> SearchTarget {
+        SearchTarget { metric, length: dot(&point.0, &point.0).sqrt(), point, margin }
     }
 
     fn is_product(&self) -> bool {
@@ -88,13 +88,13 @@ impl Target {
     }
 
     /// The scores of centroids, good enough to rank them.
-    pub fn scores(&self, centroids: &[Sketch]) -> Vec<f32> {
+    pub fn scores(&self, centroids: &[QuantizedVector]) -> Vec<f32> {
         let query = self.point.sketch();
         if self.is_product() { negative_products(&query, centroids) } else { distances(&query, centroids) }
     }
 
     /// The lower bound for the row of a sketch; never NaN.
-    pub fn bound(&self, sketch: &Sketch) -> f32 {
+    pub fn bound(&self, sketch: &QuantizedVector) -> f32 {
         let values: Vec<f32> = sketch.values().collect();
         let score = if self.is_product() { -dot(&self.point.0, &values) } else { apart(&self.point.0, &values) };
         let error = if self.is_product() { sketch.noise() * self.length } else { blur(sketch, score.sqrt()) };
@@ -102,18 +102,18 @@ impl Target {
     }
 
     /// The query in the cell of a centroid.
-    pub fn probe(&self, centroid: &Sketch) -> Probe {
+    pub fn probe(&self, centroid: &QuantizedVector) -> QuantizedQuery {
         probe(self, centroid)
     }
 }
 
 /// The standard error that the rounding of a sketch gives to the square of this distance from it.
-fn blur(sketch: &Sketch, distance: f32) -> f32 {
+fn blur(sketch: &QuantizedVector, distance: f32) -> f32 {
     sketch.noise() * (2.0 * distance + sketch.noise() * sketch.components() as f32)
 }
 
 #[multiversion(targets("x86_64+avx2"))]
-fn negative_products(query: &Sketch, others: &[Sketch]) -> Vec<f32> {
+fn negative_products(query: &QuantizedVector, others: &[QuantizedVector]) -> Vec<f32> {
     let mut out = vec![0.0; others.len()];
     for (out, other) in out.iter_mut().zip(others) {
         *out = -query.product(other) as f32;
@@ -124,21 +124,21 @@ fn negative_products(query: &Sketch, others: &[Sketch]) -> Vec<f32> {
 /// The sketches of the cell are gone, so their rounding is taken to be that of the centroid, and more by the length of the residual.
 /// A code loses about a third of that length.
 #[multiversion(targets("x86_64+avx2"))]
-fn probe(target: &Target, centroid: &Sketch) -> Probe {
+fn probe(target: &SearchTarget, centroid: &QuantizedVector) -> QuantizedQuery {
     let (query, margin) = (&target.point.0, target.margin);
     let mut y: Vec<f32> = centroid.values().collect();
     if target.is_product() {
         let product = dot(query, &y);
         let share = Some(product / dot(&y, &y)).filter(|share| share.is_finite()).unwrap_or(0.0);
         y.iter_mut().zip(query).for_each(|(centre, value)| *centre = value - share * *centre);
-        let mut probe = Probe::of(&y, 1.0, margin);
+        let mut probe = QuantizedQuery::of(&y, 1.0, margin);
         probe.base = -product - margin * target.length * centroid.noise();
         probe.along = -share;
         probe.lost -= margin * target.length * 3.0 * centroid.noise_by_length();
         return probe;
     }
     y.iter_mut().zip(query).for_each(|(centre, value)| *centre = value - *centre);
-    let (square, mut probe) = (dot(&y, &y), Probe::of(&y, 2.0, margin));
+    let (square, mut probe) = (dot(&y, &y), QuantizedQuery::of(&y, 2.0, margin));
     probe.base = square - margin * blur(centroid, square.sqrt());
     probe.square = 1.0 - margin * 2.0 * centroid.noise_by_length();
     probe.lost -= margin * 6.0 * centroid.noise();
@@ -147,8 +147,8 @@ fn probe(target: &Target, centroid: &Sketch) -> Probe {
 
 /// A vector y in four bits for each component, with the weights that turn the parts of a code into a bound.
 #[derive(Clone, Debug)]
-pub struct Probe {
-    planes: Vec<[u64; PLANES]>,
+pub struct QuantizedQuery {
+    planes: Vec<[u64; BIT_PLANES]>,
     /// The weights of the sum of a code's levels, of their product with the levels of y, and of 1, in the multiple of ⟨y, s⟩.
     product: [f32; 3],
     base: f32,
@@ -157,24 +157,24 @@ pub struct Probe {
     lost: f32,
 }
 
-impl Probe {
+impl QuantizedQuery {
     /// Bounds -`times` ⟨y, r⟩.
     #[inline(always)]
-    fn of(y: &[f32], times: f32, margin: f32) -> Probe {
+    fn of(y: &[f32], times: f32, margin: f32) -> QuantizedQuery {
         let most = greatest(y);
-        let step = (2.0 * most / ((1 << PLANES) - 1) as f32).max(f32::MIN_POSITIVE);
+        let step = (2.0 * most / ((1 << BIT_PLANES) - 1) as f32).max(f32::MIN_POSITIVE);
         let levels: Vec<u8> = y.iter().map(|value| ((value + most) / step + ROUNDER).to_bits() as u8).collect();
         let planes = levels.as_chunks().0.iter().map(|word| std::array::from_fn(|bit| plane(word, bit))).collect();
         let sum = step * levels.iter().map(|level| u32::from(*level)).sum::<u32>() as f32 - most * y.len() as f32;
         let lost = -times * margin * (dot(y, y) / y.len() as f32).sqrt();
         let product = [-most, step, -1.5 * sum].map(|weight| -times * weight);
-        Probe { planes, product, base: 0.0, square: 0.0, along: 0.0, lost }
+        QuantizedQuery { planes, product, base: 0.0, square: 0.0, along: 0.0, lost }
     }
 
     /// Bounds how much further the sketches in the cell of `own` are from `other`, in squared distances.
-    pub fn of_move(own: &Sketch, other: &Sketch, margin: f32) -> Probe {
+    pub fn of_move(own: &QuantizedVector, other: &QuantizedVector, margin: f32) -> QuantizedQuery {
         let y: Vec<f32> = other.values().zip(own.values()).map(|(other, own)| other - own).collect();
-        Probe { base: dot(&y, &y), ..Probe::of(&y, 2.0, margin) }
+        QuantizedQuery { base: dot(&y, &y), ..QuantizedQuery::of(&y, 2.0, margin) }
     }
 
     /// Sets `out` to the bounds for codes that follow each other. None is NaN.
@@ -185,12 +185,12 @@ impl Probe {
 }
 
 #[multiversion(targets("x86_64+avx2+popcnt"))]
-fn bounds(probe: &Probe, codes: &[u8], out: &mut Vec<f32>) {
-    let codes = codes.chunks_exact(code_bytes(WORD * probe.planes.len()));
+fn bounds(probe: &QuantizedQuery, codes: &[u8], out: &mut Vec<f32>) {
+    let codes = codes.chunks_exact(code_bytes(COMPONENTS_PER_WORD * probe.planes.len()));
     out.reserve(codes.len());
     for code in codes {
-        let Some((numbers, words)) = code.as_chunks::<NUMBERS>().0.split_last() else { return };
-        let (mut levels, mut counts) = (0, [0_u64; PLANES]);
+        let Some((numbers, words)) = code.as_chunks::<TRAILER_BYTES>().0.split_last() else { return };
+        let (mut levels, mut counts) = (0, [0_u64; BIT_PLANES]);
         for (word, planes) in words.iter().zip(&probe.planes) {
             let word = u128::from_le_bytes(*word);
             let (low, high) = (word as u64, (word >> 64) as u64);
@@ -230,12 +230,12 @@ mod tests {
     /// The errors of the estimates from codes, and of those from sketches, each in units of its standard error.
     fn errors(metric: Metric, vectors: &[Vec<f32>]) -> [Vec<f32>; 2] {
         let (queries, rows) = vectors.split_at(8);
-        let sketches: Vec<Sketch> = rows.iter().map(|row| point(metric, row).sketch()).collect();
+        let sketches: Vec<QuantizedVector> = rows.iter().map(|row| point(metric, row).sketch()).collect();
         let centroid = mean(&sketches);
         let codes: Vec<u8> = sketches.iter().flat_map(|sketch| code(sketch, &centroid)).collect();
         let mut errors = [Vec::new(), Vec::new()];
         for query in queries {
-            let targets = [0.0, 1.0].map(|margin| Target::new(metric, point(metric, query), margin));
+            let targets = [0.0, 1.0].map(|margin| SearchTarget::new(metric, point(metric, query), margin));
             let [estimates, bounds] = targets.each_ref().map(|target| {
                 let mut bounds = Vec::new();
                 target.probe(&centroid).bounds(&codes, &mut bounds);
@@ -274,7 +274,7 @@ mod tests {
     fn stored_bytes_stay_the_same() {
         let hash = |bytes: &[u8]| bytes.iter().fold(0_u64, |hash, byte| hash.wrapping_mul(257) ^ u64::from(*byte));
         let stored = [(Metric::L2, 3), (Metric::Cosine, 384)].map(|(metric, dimensions)| {
-            let sketches: Vec<Sketch> =
+            let sketches: Vec<QuantizedVector> =
                 cloud(2, dimensions, 0.5, 1.0).iter().map(|it| point(metric, it).sketch()).collect();
             let mut bytes = code(&sketches[0], &sketches[1]);
             sketches[0].write(&mut bytes);
@@ -287,7 +287,7 @@ mod tests {
         #[test]
         fn any_code_has_a_bound(codes in prop::collection::vec(any::<u8>(), 0..100), margin in any::<f32>()) {
             let (query, mut bounds) = (point(Metric::L2, &[1.0, 2.0]), Vec::new());
-            Target::new(Metric::L2, query.clone(), margin).probe(&query.sketch()).bounds(&codes, &mut bounds);
+            SearchTarget::new(Metric::L2, query.clone(), margin).probe(&query.sketch()).bounds(&codes, &mut bounds);
             prop_assert_eq!(bounds.len(), codes.len() / code_bytes(2));
             prop_assert!(!bounds.iter().any(|bound| bound.is_nan()));
         }

@@ -5,36 +5,36 @@ use multiversion::multiversion;
 use std::sync::Arc;
 
 /// The components of a rotated vector come in words of so many.
-pub(crate) const WORD: usize = 64;
+pub(crate) const COMPONENTS_PER_WORD: usize = 64;
 /// Sums side by side: four registers of AVX2, so that no addition waits for the one before.
 const LANES: usize = 32;
 const ROUNDS: usize = 3;
 /// Components are cut off here, so that no sum of squares overflows. That brings no two vectors further apart.
-const GREATEST: f32 = 1e15;
+const MAX_COMPONENT: f32 = 1e15;
 /// Up to so many components, each has two bytes. Short vectors are often coordinates, which lie close together far from the origin.
-const MOST_WIDE: usize = 128;
+const MAX_WIDE: usize = 128;
 /// Adding 1.5 × 2²³ to a small float leaves the nearest integer in its low bits.
 pub(crate) const ROUNDER: f32 = 12_582_912.0;
 /// The standard deviation of a rounding error, in steps: 1 / √12.
-const ROUNDING: f32 = 0.288_675;
+const ROUNDING_ERROR: f32 = 0.288_675;
 
 /// The number of components of a rotated vector.
 pub(crate) fn padded(dimensions: usize) -> usize {
-    dimensions.max(1).next_multiple_of(WORD)
+    dimensions.max(1).next_multiple_of(COMPONENTS_PER_WORD)
 }
 
 /// The greatest level of a sketch with so many components.
 fn top_level(components: usize) -> f32 {
-    if components <= MOST_WIDE { 32_767.0 } else { 127.0 }
+    if components <= MAX_WIDE { 32_767.0 } else { 127.0 }
 }
 
 /// A rotated vector. Under the cosine it has the length 1, so that its squared distances are twice the cosine distances.
 #[derive(Clone, Debug)]
-pub struct Point(pub(crate) Vec<f32>);
+pub struct RotatedVector(pub(crate) Vec<f32>);
 
-impl Point {
+impl RotatedVector {
     /// `None` for zero under the cosine, which has no distance from any vector.
-    pub fn new(metric: Metric, elements: impl ExactSizeIterator<Item = f32>) -> Option<Point> {
+    pub fn new(metric: Metric, elements: impl ExactSizeIterator<Item = f32>) -> Option<RotatedVector> {
         let components = padded(elements.len());
         let mut values = Vec::with_capacity(components);
         values.extend(elements);
@@ -46,49 +46,49 @@ impl Point {
             let scale = dot(&values, &values).sqrt().recip();
             values.iter_mut().for_each(|value| *value *= scale);
         } else {
-            values.iter_mut().for_each(|value| *value = value.clamp(-GREATEST, GREATEST));
+            values.iter_mut().for_each(|value| *value = value.clamp(-MAX_COMPONENT, MAX_COMPONENT));
         }
         rotate(&mut values);
-        Some(Point(values))
+        Some(RotatedVector(values))
     }
 
-    pub fn sketch(&self) -> Sketch {
-        Sketch::of(&self.0)
+    pub fn sketch(&self) -> QuantizedVector {
+        QuantizedVector::of(&self.0)
     }
 }
 
 /// A point in integer multiples of a step. A clone shares the levels.
 #[derive(Clone, Debug, PartialEq)]
-pub struct Sketch {
+pub struct QuantizedVector {
     step: f32,
     levels: Arc<[i16]>,
     /// The squared length.
     square: f64,
 }
 
-impl Sketch {
-    fn new(step: f32, levels: Arc<[i16]>) -> Sketch {
-        let mut sketch = Sketch { step, levels, square: 0.0 };
+impl QuantizedVector {
+    fn new(step: f32, levels: Arc<[i16]>) -> QuantizedVector {
+        let mut sketch = QuantizedVector { step, levels, square: 0.0 };
         sketch.square = sketch.product(&sketch);
         sketch
     }
 
-    pub(crate) fn of(values: &[f32]) -> Sketch {
+    pub(crate) fn of(values: &[f32]) -> QuantizedVector {
         let step = (greatest(values) / top_level(values.len())).max(f32::MIN_POSITIVE);
-        Sketch::new(step, values.iter().map(|value| (value / step + ROUNDER).to_bits() as i16).collect())
+        QuantizedVector::new(step, values.iter().map(|value| (value / step + ROUNDER).to_bits() as i16).collect())
     }
 
     /// The length of the stored form for a vector of so many dimensions.
     pub fn stored_bytes(dimensions: usize) -> usize {
         let components = padded(dimensions);
-        4 + if components <= MOST_WIDE { 2 * components } else { components }
+        4 + if components <= MAX_WIDE { 2 * components } else { components }
     }
 
     /// Appends the stored form: the step, and then the levels, all little-endian.
     pub fn write(&self, out: &mut Vec<u8>) {
-        out.reserve(Sketch::stored_bytes(self.levels.len()));
+        out.reserve(QuantizedVector::stored_bytes(self.levels.len()));
         out.extend(self.step.to_le_bytes());
-        if self.levels.len() <= MOST_WIDE {
+        if self.levels.len() <= MAX_WIDE {
             out.extend(self.levels.iter().flat_map(|level| level.to_le_bytes()));
         } else {
             out.extend(self.levels.iter().map(|level| *level as u8));
@@ -96,15 +96,16 @@ impl Sketch {
     }
 
     /// `None` unless the bytes are the stored form for a vector of so many dimensions.
-    pub fn read(stored: &[u8], dimensions: usize) -> Option<Sketch> {
-        let (step, levels) = stored.split_first_chunk().filter(|_| stored.len() == Sketch::stored_bytes(dimensions))?;
-        let step = Some(f32::from_le_bytes(*step)).filter(|step| *step > 0.0 && *step <= GREATEST * 1e3)?;
-        let levels = if padded(dimensions) <= MOST_WIDE {
+    pub fn read(stored: &[u8], dimensions: usize) -> Option<QuantizedVector> {
+        let (step, levels) =
+            stored.split_first_chunk().filter(|_| stored.len() == QuantizedVector::stored_bytes(dimensions))?;
+        let step = Some(f32::from_le_bytes(*step)).filter(|step| *step > 0.0 && *step <= MAX_COMPONENT * 1e3)?;
+        let levels = if padded(dimensions) <= MAX_WIDE {
             levels.as_chunks().0.iter().map(|level| i16::from_le_bytes(*level)).collect()
         } else {
             levels.iter().map(|level| i16::from(level.cast_signed())).collect()
         };
-        Some(Sketch::new(step, levels))
+        Some(QuantizedVector::new(step, levels))
     }
 
     /// The bytes of its levels in memory.
@@ -118,12 +119,12 @@ impl Sketch {
 
     /// The standard error of a component.
     pub(crate) fn noise(&self) -> f32 {
-        self.step * ROUNDING
+        self.step * ROUNDING_ERROR
     }
 
     /// How much that error grows at most with each unit of a point's length, if no component is three times the usual size.
     pub(crate) fn noise_by_length(&self) -> f32 {
-        3.0 * ROUNDING / top_level(self.levels.len()) / (self.levels.len() as f32).sqrt()
+        3.0 * ROUNDING_ERROR / top_level(self.levels.len()) / (self.levels.len() as f32).sqrt()
     }
 
     #[inline(always)]
@@ -134,9 +135,9 @@ impl Sketch {
 
     /// The inner product. Sums of integers are exact, so the compiler may order them freely, and they lose nothing far from the origin.
     #[inline(always)]
-    pub(crate) fn product(&self, other: &Sketch) -> f64 {
+    pub(crate) fn product(&self, other: &QuantizedVector) -> f64 {
         let sum = match self.levels.len() {
-            ..=MOST_WIDE => {
+            ..=MAX_WIDE => {
                 self.levels.iter().zip(&*other.levels).map(|(a, b)| i64::from(i32::from(*a) * i32::from(*b))).sum()
             }
             _ => i64::from(narrow_product(&self.levels, &other.levels)),
@@ -146,7 +147,7 @@ impl Sketch {
 
     /// The squared distance.
     #[inline(always)]
-    pub(crate) fn apart(&self, other: &Sketch) -> f32 {
+    pub(crate) fn apart(&self, other: &QuantizedVector) -> f32 {
         (self.square + other.square - 2.0 * self.product(other)) as f32
     }
 }
@@ -156,7 +157,8 @@ impl Sketch {
 #[inline(always)]
 fn narrow_product(one: &[i16], other: &[i16]) -> i32 {
     let mut sum = 0_i32;
-    for (one, other) in one.as_chunks::<WORD>().0.iter().zip(other.as_chunks::<WORD>().0) {
+    for (one, other) in one.as_chunks::<COMPONENTS_PER_WORD>().0.iter().zip(other.as_chunks::<COMPONENTS_PER_WORD>().0)
+    {
         for (one, other) in one.as_chunks::<16>().0.iter().zip(other.as_chunks::<16>().0) {
             for lane in 0..16 {
                 sum = sum.wrapping_add(i32::from(one[lane]) * i32::from(other[lane]));
@@ -266,8 +268,8 @@ pub(crate) mod tests {
         (0..count).map(|_| (0..dimensions).map(|_| next()).collect()).collect()
     }
 
-    pub(crate) fn point(metric: Metric, elements: &[f32]) -> Point {
-        Point::new(metric, elements.iter().copied()).unwrap()
+    pub(crate) fn point(metric: Metric, elements: &[f32]) -> RotatedVector {
+        RotatedVector::new(metric, elements.iter().copied()).unwrap()
     }
 
     #[test]
@@ -276,7 +278,7 @@ pub(crate) mod tests {
             for axis in [0, dimensions / 2, dimensions - 1] {
                 let mut elements = vec![0.0; dimensions];
                 elements[axis] = 2.0;
-                let Point(values) = point(Metric::L2, &elements);
+                let RotatedVector(values) = point(Metric::L2, &elements);
                 assert!((dot(&values, &values) - 4.0).abs() < 1e-4, "{dimensions} {axis}");
                 assert!(greatest(&values) < 5.0 * 2.0 / (values.len() as f32).sqrt(), "{dimensions} {axis}");
             }
@@ -291,11 +293,11 @@ pub(crate) mod tests {
                 sketch.write(&mut stored);
                 let values: Vec<f32> = sketch.values().collect();
                 assert!(dot(&values, &values) < f32::MAX / 4.0);
-                assert_eq!(Sketch::read(&stored, dimensions), Some(sketch));
-                assert_eq!(Sketch::read(&stored[1..], dimensions), None);
+                assert_eq!(QuantizedVector::read(&stored, dimensions), Some(sketch));
+                assert_eq!(QuantizedVector::read(&stored[1..], dimensions), None);
             }
         }
-        assert!(Point::new(Metric::Cosine, [0.0; 3].into_iter()).is_none());
-        assert_eq!(Sketch::read(&[0xff; 132], 3), None);
+        assert!(RotatedVector::new(Metric::Cosine, [0.0; 3].into_iter()).is_none());
+        assert_eq!(QuantizedVector::read(&[0xff; 132], 3), None);
     }
 }

@@ -24,7 +24,7 @@ use rustls::server::{NoServerSessionStorage, ParsedCertificate, WebPkiClientVeri
 use rustls::version::TLS13;
 use rustls::{CertificateError, ClientConfig, DigitallySignedStruct, RootCertStore, ServerConfig, SignatureScheme};
 
-use super::undated::{Undated, first_day};
+use super::undated::{UndatedVerifier, first_day};
 use super::{Identity, IdentityError, pin_of};
 
 impl Identity {
@@ -40,7 +40,7 @@ impl Identity {
             .map_err(|error| rustls::Error::General(error.to_string()))?;
         let mut config = ServerConfig::builder_with_provider(provider)
             .with_protocol_versions(&[&TLS13])?
-            .with_client_cert_verifier(Arc::new(Undated(verifier)))
+            .with_client_cert_verifier(Arc::new(UndatedVerifier(verifier)))
             .with_single_cert(self.chain(), self.key.clone_key())?;
         config.alpn_protocols = protocols.iter().map(|protocol| protocol.to_vec()).collect();
         config.session_storage = Arc::new(NoServerSessionStorage {});
@@ -59,7 +59,7 @@ impl Identity {
         let mut config = ClientConfig::builder_with_provider(provider())
             .with_protocol_versions(&[&TLS13])?
             .dangerous()
-            .with_custom_certificate_verifier(Arc::new(Undated(verifier)))
+            .with_custom_certificate_verifier(Arc::new(UndatedVerifier(verifier)))
             .with_client_auth_cert(self.chain(), self.key.clone_key())?;
         config.alpn_protocols = vec![protocol.to_vec()];
         config.resumption = Resumption::disabled();

@@ -15,7 +15,7 @@ use super::parse;
 
 /// A verifier that is given [`first_day`] as the current time.
 #[derive(Debug)]
-pub(super) struct Undated<V: ?Sized>(pub(super) Arc<V>);
+pub(super) struct UndatedVerifier<V: ?Sized>(pub(super) Arc<V>);
 
 /// The moment at which a certificate becomes valid.
 pub(super) fn first_day(certificate: &CertificateDer<'_>) -> Result<UnixTime, Error> {
@@ -51,7 +51,7 @@ macro_rules! signatures_as_inner {
     };
 }
 
-impl ServerCertVerifier for Undated<WebPkiServerVerifier> {
+impl ServerCertVerifier for UndatedVerifier<WebPkiServerVerifier> {
     fn verify_server_cert(
         &self,
         end_entity: &CertificateDer<'_>,
@@ -66,7 +66,7 @@ impl ServerCertVerifier for Undated<WebPkiServerVerifier> {
     signatures_as_inner!();
 }
 
-impl ClientCertVerifier for Undated<dyn ClientCertVerifier> {
+impl ClientCertVerifier for UndatedVerifier<dyn ClientCertVerifier> {
     fn client_auth_mandatory(&self) -> bool {
         self.0.client_auth_mandatory()
     }
@@ -106,7 +106,7 @@ mod tests {
 
         let dated = WebPkiClientVerifier::builder_with_provider(roots.clone(), provider.clone()).build().unwrap();
         assert!(dated.verify_client_cert(&identity.certificate, &[], later).is_err_and(has_ended));
-        Undated(dated).verify_client_cert(&identity.certificate, &[], later).unwrap();
+        UndatedVerifier(dated).verify_client_cert(&identity.certificate, &[], later).unwrap();
 
         let dated = WebPkiServerVerifier::builder_with_provider(roots, provider).build().unwrap();
         let verify = |verifier: &dyn ServerCertVerifier, node| {
@@ -114,7 +114,7 @@ mod tests {
             verifier.verify_server_cert(&identity.certificate, &[], &name, &[], later)
         };
         assert!(verify(dated.as_ref(), 2).is_err_and(has_ended));
-        let undated = Undated(dated);
+        let undated = UndatedVerifier(dated);
         assert_eq!([2, 3].map(|node| verify(&undated, node).is_ok()), [true, false], "the name is still checked");
     }
 }

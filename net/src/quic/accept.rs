@@ -12,29 +12,29 @@ use std::time::Duration;
 use quinn::crypto::rustls::HandshakeData;
 use quinn::{Connecting, Connection, ConnectionError, Incoming};
 
-use super::core::Core;
-use super::lane::{Hello, Lane, read_hello, write_hello};
-use super::link::{CloseCode, Ends, Link};
+use super::core::TransportCore;
+use super::lane::{Lane, LaneHello, read_hello, write_hello};
+use super::link::{CloseCode, Link, LinkPeer};
 use crate::endpoint::is_certificate_error;
 use crate::frame::MAX_FRAME;
 use crate::identity::cluster_in;
 use crate::join::{self, JOIN_PROTOCOL};
 use crate::secret::SECRET_PROTOCOL;
 use crate::stream::{FrameReader, StreamError};
-use crate::transport::{Class, Versions};
+use crate::transport::{ProtocolVersions, TrafficClass};
 
 /// For the handshake, and again for the lanes.
 const STEP_TIMEOUT: Duration = Duration::from_secs(5);
 
 /// Accepts connections until the transport closes.
-pub(super) async fn run(core: Arc<Core>) {
+pub(super) async fn run(core: Arc<TransportCore>) {
     let Some(endpoint) = core.endpoint() else { return };
     while let Some(Some(incoming)) = core.closed.run_until_cancelled(endpoint.accept()).await {
         core.spawn(core.until_closed(admit(core.clone(), incoming)));
     }
 }
 
-async fn admit(core: Arc<Core>, incoming: Incoming) {
+async fn admit(core: Arc<TransportCore>, incoming: Incoming) {
     let address = incoming.remote_address();
     let mut is_stranger = false;
     let outcome = match incoming.accept() {
@@ -57,7 +57,7 @@ async fn admit(core: Arc<Core>, incoming: Incoming) {
 /// Runs the handshake. A dialler names the node that it expects before it sees a certificate; a name in another cluster
 /// is reported to the handler.
 async fn shake_hands(
-    core: &Core,
+    core: &TransportCore,
     mut connecting: Connecting,
     is_stranger: &mut bool,
 ) -> Result<Connection, ConnectionError> {
@@ -76,7 +76,7 @@ fn protocol_of(connection: &Connection) -> Vec<u8> {
     data.and_then(|data| data.protocol).unwrap_or_default()
 }
 
-async fn admit_joiner(core: &Core, connection: Connection) {
+async fn admit_joiner(core: &TransportCore, connection: Connection) {
     let Some(handler) = &core.join_handler else {
         return connection.close((CloseCode::Identity as u32).into(), b"this node admits no new nodes");
     };
@@ -86,7 +86,7 @@ async fn admit_joiner(core: &Core, connection: Connection) {
     }
 }
 
-async fn admit_caller(core: &Core, connection: Connection) {
+async fn admit_caller(core: &TransportCore, connection: Connection) {
     let Some(reception) = core.join_handler.as_ref().and_then(|handler| handler.reception()) else {
         return connection.close((CloseCode::Identity as u32).into(), b"it is starting, or has no secret");
     };
@@ -96,7 +96,7 @@ async fn admit_caller(core: &Core, connection: Connection) {
     }
 }
 
-async fn admit_node(core: &Arc<Core>, connection: Connection) {
+async fn admit_node(core: &Arc<TransportCore>, connection: Connection) {
     let address = connection.remote_address();
     let welcome = core.runtime.timeout(STEP_TIMEOUT, welcome(core, &connection)).await;
     match welcome.unwrap_or(Err(Refusal::Silent)) {
@@ -137,23 +137,27 @@ impl From<ConnectionError> for Refusal {
     }
 }
 
-async fn welcome(core: &Core, connection: &Connection) -> Result<(Arc<Link>, Lane, Lane), Refusal> {
+async fn welcome(core: &TransportCore, connection: &Connection) -> Result<(Arc<Link>, Lane, Lane), Refusal> {
     let peer = core.peer_of(connection).map_err(|reason| Refusal::Reason(CloseCode::Identity, reason))?;
     let versions = core.handler.versions();
     // Check the epoch first: a node that missed a recovery has been removed too, and must learn that it has to stop.
-    let (mut raft, incarnation) = accept_lane(connection, Class::Raft, versions).await?;
+    let (mut raft, incarnation) = accept_lane(connection, TrafficClass::Raft, versions).await?;
     if let Some(reason) = core.handler.refusal(peer) {
         return Err(Refusal::Reason(CloseCode::Removed, reason));
     }
-    let (request, _) = accept_lane(connection, Class::Request, versions).await?;
-    let hello = Hello::new(Class::Raft, core.incarnation);
+    let (request, _) = accept_lane(connection, TrafficClass::Request, versions).await?;
+    let hello = LaneHello::new(TrafficClass::Raft, core.incarnation);
     write_hello(&mut raft.send, hello, versions).await.map_err(|_| Refusal::Silent)?;
-    let link = Link::new(Ends { peer, dialler: peer, incarnation }, connection.clone());
+    let link = Link::new(LinkPeer { peer, dialler: peer, incarnation }, connection.clone());
     Ok((link, raft, request))
 }
 
 /// Takes the next stream, which must be the lane of `class`: streams arrive in the order in which they were opened.
-async fn accept_lane(connection: &Connection, class: Class, versions: Versions) -> Result<(Lane, u64), Refusal> {
+async fn accept_lane(
+    connection: &Connection,
+    class: TrafficClass,
+    versions: ProtocolVersions,
+) -> Result<(Lane, u64), Refusal> {
     let (send, recv) = connection.accept_bi().await?;
     let mut reader = FrameReader::new(recv, MAX_FRAME);
     let hello = read_hello(&mut reader, versions).await?;

@@ -17,7 +17,7 @@ use async_trait::async_trait;
 use bytes::Bytes;
 use quinn::{RecvStream, SendStream, WriteError};
 
-use super::core::Core;
+use super::core::TransportCore;
 use super::lane::rank;
 use super::link::Link;
 use crate::frame::{FrameBatch, FrameHeader, LAST, MAX_FRAME, MAX_PAYLOAD, REFUSED};
@@ -94,7 +94,7 @@ async fn write_all(
 }
 
 /// Takes one transfer that the peer has begun.
-pub(super) async fn receive(core: Arc<Core>, link: Arc<Link>, mut send: SendStream, recv: RecvStream) {
+pub(super) async fn receive(core: Arc<TransportCore>, link: Arc<Link>, mut send: SendStream, recv: RecvStream) {
     let mut reader = FrameReader::new(recv, MAX_FRAME);
     let begin = match reader.next_frame().await {
         Ok(Some(frame)) => frame,

@@ -9,11 +9,11 @@ use tokio::sync::oneshot;
 use crate::transport::{NetError, PeerId};
 
 /// A reply, or why there is none.
-pub(super) type Answer = Result<Bytes, NetError>;
+pub(super) type CallResult = Result<Bytes, NetError>;
 
 /// Pending calls by request id.
 #[derive(Default)]
-pub(super) struct Calls {
+pub(super) struct PendingCalls {
     /// Held for one insertion or removal; no other lock is taken inside.
     state: Mutex<State>,
 }
@@ -21,24 +21,24 @@ pub(super) struct Calls {
 #[derive(Default)]
 struct State {
     last: u64,
-    waiting: BTreeMap<u64, oneshot::Sender<Answer>>,
+    waiting: BTreeMap<u64, oneshot::Sender<CallResult>>,
     /// The waiting calls whose large reply is on its way.
     announced: BTreeSet<u64>,
     closed: bool,
 }
 
 /// A call that waits; dropping it forgets the call, so that a late reply is ignored.
-pub(super) struct Waiting<'a> {
-    calls: &'a Calls,
+pub(super) struct WaitingCall<'a> {
+    calls: &'a PendingCalls,
     /// Ties the reply to the call.
     pub(super) id: u64,
     /// Where the reply arrives.
-    pub(super) answer: oneshot::Receiver<Answer>,
+    pub(super) answer: oneshot::Receiver<CallResult>,
 }
 
-impl Calls {
+impl PendingCalls {
     /// Begins a call; `None` when the link is closed.
-    pub(super) fn begin(&self) -> Option<Waiting<'_>> {
+    pub(super) fn begin(&self) -> Option<WaitingCall<'_>> {
         let (sender, answer) = oneshot::channel();
         let mut state = self.state.lock();
         if state.closed {
@@ -47,11 +47,11 @@ impl Calls {
         state.last += 1;
         let id = state.last;
         state.waiting.insert(id, sender);
-        Some(Waiting { calls: self, id, answer })
+        Some(WaitingCall { calls: self, id, answer })
     }
 
     /// Hands a reply to its call, if that still waits.
-    pub(super) fn finish(&self, id: u64, answer: Answer) {
+    pub(super) fn finish(&self, id: u64, answer: CallResult) {
         let waiting = self.state.lock().waiting.remove(&id);
         if waiting.is_none_or(|caller| caller.send(answer).is_err()) {
             tracing::trace!(id, "a reply came after its deadline");
@@ -81,14 +81,14 @@ impl Calls {
     }
 }
 
-impl Waiting<'_> {
+impl WaitingCall<'_> {
     /// Whether the peer has said that the reply is on its way.
     pub(super) fn is_announced(&self) -> bool {
         self.calls.state.lock().announced.contains(&self.id)
     }
 }
 
-impl Drop for Waiting<'_> {
+impl Drop for WaitingCall<'_> {
     fn drop(&mut self) {
         let mut state = self.calls.state.lock();
         state.waiting.remove(&self.id);

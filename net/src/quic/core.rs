@@ -17,8 +17,8 @@ use tokio_util::task::TaskTracker;
 use super::NODE_PROTOCOL;
 use super::lane::Lane;
 use super::link::{self, CloseCode, Link};
-use super::peer::{Installed, Peer};
-use crate::datagrams::Datagrams;
+use super::peer::{InstallOutcome, Peer};
+use crate::datagrams::DatagramCounts;
 use crate::endpoint::{CountedRuntime, endpoint_config, open_socket, server_config, transport_config};
 use crate::identity::{Identity, IdentityError, name_of};
 use crate::join::{JOIN_PROTOCOL, JoinHandler};
@@ -27,13 +27,13 @@ use crate::secret::SECRET_PROTOCOL;
 use crate::transport::{Handler, Message, NetError, PeerId};
 
 /// How long a surplus connection stays open to deliver what was already sent on it.
-const RETIREMENT: Duration = Duration::from_secs(10);
+const RETIREMENT_DELAY: Duration = Duration::from_secs(10);
 /// How long closing waits for the peers to hear of it, and for the tasks.
 const CLOSE_TIMEOUT: Duration = Duration::from_secs(1);
 const JOINERS: usize = 16;
 
 /// The shared part of a transport.
-pub(super) struct Core {
+pub(super) struct TransportCore {
     pub(super) id: PeerId,
     /// Drawn at random per process.
     pub(super) incarnation: u64,
@@ -44,7 +44,7 @@ pub(super) struct Core {
     pub(super) join_slots: Semaphore,
     pub(super) closed: CancellationToken,
     pub(super) identity: Identity,
-    pub(super) datagrams: Arc<Datagrams>,
+    pub(super) datagrams: Arc<DatagramCounts>,
     client: quinn::ClientConfig,
     tasks: TaskTracker,
     /// Gone after closing. Held for a clone only.
@@ -53,7 +53,7 @@ pub(super) struct Core {
     peers: RwLock<BTreeMap<PeerId, Arc<Peer>>>,
 }
 
-impl Core {
+impl TransportCore {
     pub(super) fn bind(
         address: SocketAddr,
         identity: Identity,
@@ -62,7 +62,7 @@ impl Core {
         runtime: Runtime,
     ) -> Result<Arc<Self>, NetError> {
         let bind_error = |source| NetError::Bind { address, source };
-        let (tasks, datagrams) = (TaskTracker::new(), Arc::<Datagrams>::default());
+        let (tasks, datagrams) = (TaskTracker::new(), Arc::<DatagramCounts>::default());
         let counted =
             Arc::new(CountedRuntime { runtime: runtime.clone(), tasks: tasks.clone(), datagrams: datagrams.clone() });
         let (client, server) = quic_configs(&identity)?;
@@ -191,14 +191,14 @@ impl Core {
         let installed = peer.install(link);
         link::run(self, link, raft, request);
         match installed {
-            Installed::First => {
+            InstallOutcome::First => {
                 tracing::info!(peer = %peer.id, address = %link.connection.remote_address(), "connected to a node");
             }
-            Installed::Restarted(former) => {
+            InstallOutcome::Restarted(former) => {
                 tracing::info!(peer = %peer.id, "a node has restarted");
                 former.close(CloseCode::Retired, "the node has restarted");
             }
-            Installed::Surplus(surplus) => self.spawn(retire(self.runtime.clone(), surplus)),
+            InstallOutcome::Surplus(surplus) => self.spawn(retire(self.runtime.clone(), surplus)),
         }
     }
 
@@ -240,7 +240,7 @@ impl Core {
 
 /// Closes a surplus connection after it has had time to drain.
 async fn retire(runtime: Runtime, link: Arc<Link>) {
-    if runtime.timeout(RETIREMENT, link.connection.closed()).await.is_none() {
+    if runtime.timeout(RETIREMENT_DELAY, link.connection.closed()).await.is_none() {
         link.close(CloseCode::Retired, "another connection took over");
     }
 }

@@ -4,7 +4,7 @@
 //!   dialler   opens Raft lane:     HELLO {version, 0, incarnation}       opens Request lane:  HELLO {version, 1, incarnation}
 //!   acceptor  on the Raft lane:    HELLO {version, 0, incarnation}
 //! ```
-//! The kind in the header of a HELLO is the newest message version that its sender knows ([`Versions`]), and the
+//! The kind in the header of a HELLO is the newest message version that its sender knows ([`ProtocolVersions`]), and the
 //! request id is the sender's epoch. Releases from before these fields ignore them, and send 0.
 
 use bincode::{Decode, Encode};
@@ -14,7 +14,7 @@ use quinn::SendStream;
 use crate::codec;
 use crate::frame::{FrameBatch, FrameError, FrameHeader, HELLO};
 use crate::stream::{FrameReader, StreamError};
-use crate::transport::{Class, Versions};
+use crate::transport::{ProtocolVersions, TrafficClass};
 
 /// The version of frames and of HELLO; nodes of different versions refuse each other.
 pub(super) const VERSION: u16 = 1;
@@ -43,14 +43,14 @@ pub(super) struct Lane {
 
 /// The content of the first frame of a lane.
 #[derive(Debug, Clone, Copy, PartialEq, Eq, Encode, Decode)]
-pub(super) struct Hello {
+pub(super) struct LaneHello {
     pub(super) version: u16,
     pub(super) class: u8,
     pub(super) incarnation: u64,
 }
 
-impl Hello {
-    pub(super) fn new(class: Class, incarnation: u64) -> Self {
+impl LaneHello {
+    pub(super) fn new(class: TrafficClass, incarnation: u64) -> Self {
         Self { version: VERSION, class: class as u8, incarnation }
     }
 }
@@ -58,8 +58,8 @@ impl Hello {
 /// Writes a HELLO of a node that knows these versions.
 pub(super) async fn write_hello(
     send: &mut SendStream,
-    hello: Hello,
-    versions: Versions,
+    hello: LaneHello,
+    versions: ProtocolVersions,
 ) -> Result<(), quinn::WriteError> {
     let mut batch = FrameBatch::default();
     let header = FrameHeader { kind: versions.known, request: versions.epoch, flags: HELLO, ..FrameHeader::default() };
@@ -68,12 +68,12 @@ pub(super) async fn write_hello(
 }
 
 /// Reads the stream's first frame, which must be a HELLO. Refuses a peer whose version is not compatible.
-pub(super) async fn read_hello(reader: &mut FrameReader, versions: Versions) -> Result<Hello, StreamError> {
+pub(super) async fn read_hello(reader: &mut FrameReader, versions: ProtocolVersions) -> Result<LaneHello, StreamError> {
     let frame = reader.next_frame().await?.ok_or(StreamError::Ended)?;
     if !frame.header.has(HELLO) {
         return Err(StreamError::Hello("the stream does not begin with a HELLO".to_owned()));
     }
-    let hello: Hello = codec::decode(&frame.payload, MAX_HELLO).map_err(FrameError::Header)?;
+    let hello: LaneHello = codec::decode(&frame.payload, MAX_HELLO).map_err(FrameError::Header)?;
     if hello.version != VERSION {
         return Err(StreamError::Hello(format!("the peer speaks version {}, this node {VERSION}", hello.version)));
     }

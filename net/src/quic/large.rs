@@ -13,7 +13,7 @@ use super::lane::rank;
 use crate::frame::{FrameBatch, FrameHeader};
 
 /// Maximum mebibytes of large frames in flight to one peer. Each frame counts as at least one.
-const MEBIBYTES: usize = 32;
+const MAX_MEBIBYTES_IN_FLIGHT: usize = 32;
 
 /// The large frames of one connection.
 pub(super) struct LargeFrames {
@@ -34,7 +34,7 @@ impl Drop for Revocable {
 
 impl LargeFrames {
     pub(super) fn new() -> Self {
-        Self { room: Semaphore::new(MEBIBYTES), sent: AtomicU32::new(0) }
+        Self { room: Semaphore::new(MAX_MEBIBYTES_IN_FLIGHT), sent: AtomicU32::new(0) }
     }
 
     /// Sends a frame and waits until the peer has all of it; `None` if the connection has ended. Dropping the future takes back

@@ -22,15 +22,15 @@ use futures::future::{Either, select};
 use quinn::{Connection, SendStream};
 
 use super::bulk;
-use super::calls::{Answer, Calls, Waiting};
-use super::core::Core;
+use super::calls::{CallResult, PendingCalls, WaitingCall};
+use super::core::TransportCore;
 use super::lane::{Lane, rank};
 use super::large::LargeFrames;
-use super::outbox::{Outbox, Rejected};
+use super::outbox::{Outbox, RejectReason};
 use crate::frame::{CONTROL, FOLLOWS, Frame, FrameHeader, MAX_FRAME, MAX_PAYLOAD, REFUSED, REPLY};
 use crate::runtime::Runtime;
 use crate::stream::{FrameReader, StreamError};
-use crate::transport::{LARGE, LINGER, LONGEST_TRANSFER, Message, NetError, PeerId, Priority};
+use crate::transport::{LARGE_MESSAGE_BYTES, LINGER, MAX_TRANSFER, Message, NetError, PeerId, Priority};
 
 /// Maximum bytes queued in one lane. Further calls fail, and consensus repeats the messages that are dropped.
 const LANE_BYTES: usize = 32 << 20;
@@ -70,7 +70,7 @@ impl CloseCode {
 
 /// The peer at the other end of a link.
 #[derive(Debug, Clone, Copy)]
-pub(super) struct Ends {
+pub(super) struct LinkPeer {
     pub(super) peer: PeerId,
     pub(super) dialler: PeerId,
     pub(super) incarnation: u64,
@@ -78,21 +78,21 @@ pub(super) struct Ends {
 
 /// A connection in use.
 pub(super) struct Link {
-    pub(super) ends: Ends,
+    pub(super) ends: LinkPeer,
     pub(super) connection: Connection,
     control: Outbox,
     raft: Outbox,
     request: Outbox,
     bulk: Outbox,
     large: LargeFrames,
-    calls: Calls,
+    calls: PendingCalls,
     open: AtomicBool,
     serving: AtomicUsize,
 }
 
 impl Link {
     /// A link over a connection whose lanes are open.
-    pub(super) fn new(ends: Ends, connection: Connection) -> Arc<Self> {
+    pub(super) fn new(ends: LinkPeer, connection: Connection) -> Arc<Self> {
         Arc::new(Self {
             ends,
             connection,
@@ -101,7 +101,7 @@ impl Link {
             request: Outbox::new(LANE_BYTES),
             bulk: Outbox::new(LANE_BYTES),
             large: LargeFrames::new(),
-            calls: Calls::default(),
+            calls: PendingCalls::default(),
             open: AtomicBool::new(true),
             serving: AtomicUsize::new(0),
         })
@@ -113,7 +113,7 @@ impl Link {
     }
 
     /// Puts a one-way message into the lane of its priority.
-    pub(super) fn send(&self, core: &Core, message: Message) -> Result<(), Rejected> {
+    pub(super) fn send(&self, core: &TransportCore, message: Message) -> Result<(), RejectReason> {
         let lane = match core.handler.priority(message.kind) {
             Some(Priority::Control) => &self.control,
             Some(Priority::Ordinary) | None => &self.raft,
@@ -123,25 +123,25 @@ impl Link {
     }
 
     /// Sends a call and waits for its reply.
-    pub(super) async fn call(&self, core: &Core, message: Message, deadline: Duration) -> Answer {
+    pub(super) async fn call(&self, core: &TransportCore, message: Message, deadline: Duration) -> CallResult {
         let (peer, runtime, priority) = (self.ends.peer, &core.runtime, core.handler.priority(message.kind));
         let mut waiting = self.calls.begin().ok_or(NetError::Unreachable { peer })?;
         let deadline_ms = u32::try_from(deadline.as_millis()).unwrap_or(u32::MAX).max(1);
         let flags = if priority == Some(Priority::Control) { CONTROL } else { 0 };
         let header = FrameHeader { kind: message.kind, request: waiting.id, deadline_ms, flags };
-        if priority.is_some() && flags == 0 && message.payload.len() >= LARGE {
+        if priority.is_some() && flags == 0 && message.payload.len() >= LARGE_MESSAGE_BYTES {
             if let Some(answer) = Box::pin(self.send_large_call(runtime, header, message.payload, &mut waiting)).await {
                 return answer;
             }
         } else {
             self.lane_of(&header).push(&header, message.payload).map_err(|rejected| match rejected {
-                Rejected::Full => NetError::Busy { peer },
-                Rejected::Closed => NetError::Unreachable { peer },
+                RejectReason::Full => NetError::Busy { peer },
+                RejectReason::Closed => NetError::Unreachable { peer },
             })?;
         }
         let mut answer = runtime.timeout(deadline, &mut waiting.answer).await;
         if answer.is_none() && waiting.is_announced() {
-            answer = runtime.timeout(LONGEST_TRANSFER, &mut waiting.answer).await;
+            answer = runtime.timeout(MAX_TRANSFER, &mut waiting.answer).await;
         }
         answer.ok_or(NetError::Deadline)?.unwrap_or(Err(NetError::Lost { peer }))
     }
@@ -152,11 +152,11 @@ impl Link {
         runtime: &Runtime,
         header: FrameHeader,
         payload: Bytes,
-        waiting: &mut Waiting<'_>,
-    ) -> Option<Answer> {
+        waiting: &mut WaitingCall<'_>,
+    ) -> Option<CallResult> {
         let lost = Err(NetError::Lost { peer: self.ends.peer });
         let sending = pin!(self.large.send(&self.connection, header, payload));
-        match runtime.timeout(LONGEST_TRANSFER, select(&mut waiting.answer, sending)).await {
+        match runtime.timeout(MAX_TRANSFER, select(&mut waiting.answer, sending)).await {
             Some(Either::Left((answer, _))) => Some(answer.unwrap_or(lost)),
             Some(Either::Right((Some(()), _))) => None,
             Some(Either::Right((None, _))) => Some(lost),
@@ -186,20 +186,20 @@ impl Link {
         }
     }
 
-    fn reply(self: &Arc<Self>, core: &Core, call: &FrameHeader, payload: Bytes) {
+    fn reply(self: &Arc<Self>, core: &TransportCore, call: &FrameHeader, payload: Bytes) {
         let header = |flags| FrameHeader { request: call.request, flags: REPLY | flags, ..FrameHeader::default() };
         if payload.len() > MAX_PAYLOAD {
             let reason = format!("the answer of {} bytes exceeds the limit of {MAX_PAYLOAD}", payload.len());
             return self.answer(call, header(REFUSED), reason.into());
         }
-        if payload.len() < LARGE || call.has(CONTROL) || core.handler.priority(call.kind).is_none() {
+        if payload.len() < LARGE_MESSAGE_BYTES || call.has(CONTROL) || core.handler.priority(call.kind).is_none() {
             return self.answer(call, header(0), payload);
         }
         // A caller that gave up would ask again, and the second reply would queue behind the first.
         self.answer(call, header(FOLLOWS), Bytes::new());
         let (link, header) = (self.clone(), header(0));
         let sending = async move { link.large.send(&link.connection, header, payload).await };
-        let sending = core.runtime.timeout(LONGEST_TRANSFER, sending);
+        let sending = core.runtime.timeout(MAX_TRANSFER, sending);
         core.spawn(core.until_closed(async move {
             if sending.await.flatten().is_none() {
                 tracing::debug!("a large reply was not delivered");
@@ -233,7 +233,7 @@ impl Link {
 }
 
 /// Starts the tasks of a link.
-pub(super) fn run(core: &Arc<Core>, link: &Arc<Link>, raft: Lane, request: Lane) {
+pub(super) fn run(core: &Arc<TransportCore>, link: &Arc<Link>, raft: Lane, request: Lane) {
     core.spawn(write(link.clone(), |link| &link.control, rank::CONTROL, None));
     core.spawn(write(link.clone(), |link| &link.raft, rank::RAFT, Some(raft.send)));
     core.spawn(write(link.clone(), |link| &link.request, rank::REQUEST, Some(request.send)));
@@ -270,7 +270,7 @@ async fn write(link: Arc<Link>, lane: fn(&Link) -> &Outbox, rank: i32, stream: O
 }
 
 /// Takes the frames of a stream until it ends.
-async fn read(core: Arc<Core>, link: Arc<Link>, mut reader: FrameReader) {
+async fn read(core: Arc<TransportCore>, link: Arc<Link>, mut reader: FrameReader) {
     loop {
         match reader.next_frame().await {
             Ok(Some(frame)) if frame.header.has(REPLY) => link.take_reply(frame),
@@ -295,7 +295,7 @@ impl Drop for Slot {
 }
 
 /// Answers a call: at once if the handler can, in a task otherwise.
-fn serve(core: &Arc<Core>, link: &Arc<Link>, Frame { header: call, payload }: Frame) {
+fn serve(core: &Arc<TransportCore>, link: &Arc<Link>, Frame { header: call, payload }: Frame) {
     let serving = link.serving.fetch_add(1, Ordering::Relaxed);
     let slot = Slot(link.clone());
     if serving >= MAX_SERVING && !(call.has(CONTROL) && serving < MAX_SERVING + CONTROL_RESERVE) {
@@ -312,7 +312,7 @@ fn serve(core: &Arc<Core>, link: &Arc<Link>, Frame { header: call, payload }: Fr
 
 /// Finishes a call whose handler has to wait. Once the caller's deadline has passed no reply is sent, and the work is
 /// dropped soon after.
-async fn serve_later(core: Arc<Core>, slot: Slot, call: FrameHeader, work: impl Future<Output = Bytes>) {
+async fn serve_later(core: Arc<TransportCore>, slot: Slot, call: FrameHeader, work: impl Future<Output = Bytes>) {
     let (runtime, deadline) = (&core.runtime, Duration::from_millis(call.deadline_ms.into()));
     let end = runtime.now() + deadline;
     let answer = runtime.timeout(deadline + LINGER, work).await;
@@ -321,7 +321,7 @@ async fn serve_later(core: Arc<Core>, slot: Slot, call: FrameHeader, work: impl 
     }
 }
 
-async fn supervise(core: Arc<Core>, link: Arc<Link>) {
+async fn supervise(core: Arc<TransportCore>, link: Arc<Link>) {
     let error = loop {
         match select(pin!(link.connection.accept_uni()), pin!(link.connection.accept_bi())).await {
             Either::Left((Ok(stream), _)) => {

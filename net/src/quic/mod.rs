@@ -1,7 +1,7 @@
 //! The transport over QUIC.
 //!
 //! ```text
-//!   Core ─── Peer (per known node: addresses, dial task, the current link)
+//!   core ─── Peer (per known node: addresses, dial task, the current link)
 //!             └── Link (per connection: lanes, calls that wait, the tasks that read and write)
 //!                  ├── lane Control   a one-way stream          Outbox ─► writer task        reader task ─► any frame
 //!                  ├── lane Raft      bidirectional stream 1    likewise                     reader task ─► on_message
@@ -47,7 +47,7 @@ use std::time::Duration;
 use async_trait::async_trait;
 use bytes::Bytes;
 
-use self::core::Core;
+use self::core::TransportCore;
 use crate::frame::MAX_PAYLOAD;
 use crate::identity::Identity;
 use crate::join::JoinHandler;
@@ -59,7 +59,7 @@ pub const NODE_PROTOCOL: &[u8] = b"quorate/1";
 
 /// One node's end of the network. Dropping it without [`Transport::close`] closes it in the background.
 pub struct QuicTransport {
-    core: Arc<Core>,
+    core: Arc<TransportCore>,
 }
 
 impl QuicTransport {
@@ -77,14 +77,14 @@ impl QuicTransport {
         join_handler: Option<Arc<dyn JoinHandler>>,
         runtime: Runtime,
     ) -> Result<Arc<Self>, NetError> {
-        let core = Core::bind(address, identity, handler, join_handler, runtime)?;
+        let core = TransportCore::bind(address, identity, handler, join_handler, runtime)?;
         core.spawn(accept::run(core.clone()));
         Ok(Arc::new(Self { core }))
     }
 
     /// The counters of the socket, which outlive it.
     #[must_use]
-    pub fn datagrams(&self) -> Arc<crate::Datagrams> {
+    pub fn datagrams(&self) -> Arc<crate::DatagramCounts> {
         self.core.datagrams.clone()
     }
 }

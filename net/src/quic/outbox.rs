@@ -12,7 +12,7 @@ use crate::frame::{FrameBatch, FrameHeader};
 
 /// The reason why a frame was rejected.
 #[derive(Debug, Clone, Copy, PartialEq, Eq)]
-pub(super) enum Rejected {
+pub(super) enum RejectReason {
     /// More bytes wait than the limit allows.
     Full,
     /// The stream is closed.
@@ -40,23 +40,23 @@ impl Outbox {
     }
 
     /// Adds a frame, unless the queue is full.
-    pub(super) fn push(&self, header: &FrameHeader, payload: Bytes) -> Result<(), Rejected> {
+    pub(super) fn push(&self, header: &FrameHeader, payload: Bytes) -> Result<(), RejectReason> {
         self.push_below(self.limit, header, payload)
     }
 
     /// Adds a frame even when the queue is full: replies, whose number is bounded by that of the calls.
-    pub(super) fn push_always(&self, header: &FrameHeader, payload: Bytes) -> Result<(), Rejected> {
+    pub(super) fn push_always(&self, header: &FrameHeader, payload: Bytes) -> Result<(), RejectReason> {
         self.push_below(usize::MAX, header, payload)
     }
 
-    fn push_below(&self, limit: usize, header: &FrameHeader, payload: Bytes) -> Result<(), Rejected> {
+    fn push_below(&self, limit: usize, header: &FrameHeader, payload: Bytes) -> Result<(), RejectReason> {
         let writer = {
             let mut state = self.state.lock();
             if state.closed {
-                return Err(Rejected::Closed);
+                return Err(RejectReason::Closed);
             }
             if state.batch.bytes() >= limit {
-                return Err(Rejected::Full);
+                return Err(RejectReason::Full);
             }
             state.batch.push(header, payload);
             state.writer.take()
@@ -117,7 +117,7 @@ mod tests {
     fn a_full_queue_takes_replies_only() {
         let outbox = Outbox::new(29);
         outbox.push(&FrameHeader::default(), PAYLOAD).unwrap();
-        assert_eq!(outbox.push(&FrameHeader::default(), PAYLOAD), Err(Rejected::Full));
+        assert_eq!(outbox.push(&FrameHeader::default(), PAYLOAD), Err(RejectReason::Full));
         assert_eq!(outbox.push_always(&FrameHeader::default(), PAYLOAD), Ok(()));
     }
 
@@ -126,7 +126,7 @@ mod tests {
         let outbox = Outbox::new(1000);
         outbox.push(&FrameHeader::default(), PAYLOAD).unwrap();
         outbox.close();
-        assert_eq!(outbox.push_always(&FrameHeader::default(), PAYLOAD), Err(Rejected::Closed));
+        assert_eq!(outbox.push_always(&FrameHeader::default(), PAYLOAD), Err(RejectReason::Closed));
         assert!(outbox.take().now_or_never().unwrap().is_none());
     }
 }

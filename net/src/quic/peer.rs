@@ -21,20 +21,20 @@ use rand::RngExt;
 use tokio::sync::{Notify, watch};
 use tokio_util::sync::CancellationToken;
 
-use super::core::Core;
-use super::lane::{Hello, Lane, read_hello, write_hello};
-use super::link::{CloseCode, Ends, Link};
+use super::core::TransportCore;
+use super::lane::{Lane, LaneHello, read_hello, write_hello};
+use super::link::{CloseCode, Link, LinkPeer};
 use crate::endpoint::is_certificate_error;
 use crate::frame::MAX_FRAME;
 use crate::stream::{FrameReader, StreamError};
-use crate::transport::{Class, NetError, PeerId, Versions};
+use crate::transport::{NetError, PeerId, ProtocolVersions, TrafficClass};
 
 const DIAL_TIMEOUT: Duration = Duration::from_millis(1500);
 const REDIAL: Backoff = Backoff::new(Duration::from_millis(50), Duration::from_secs(1));
 /// The shortest pause between two attempts, however many calls ask.
 const BACKOFF_LEAST: Duration = Duration::from_millis(20);
 /// How long the higher id lets the lower one dial first.
-const COURTESY: Duration = Duration::from_millis(20);
+const DIAL_DELAY: Duration = Duration::from_millis(20);
 
 /// The addresses of a peer, and the connection to it.
 pub(super) struct Peer {
@@ -57,7 +57,7 @@ struct State {
 }
 
 /// The result of offering a new link to a peer.
-pub(super) enum Installed {
+pub(super) enum InstallOutcome {
     /// The link is used, and there was no other one.
     First,
     /// The link is used because the peer has restarted; this former link is dead.
@@ -84,22 +84,22 @@ impl Peer {
     }
 
     /// Decides between a new link and the one in use.
-    pub(super) fn install(&self, link: &Arc<Link>) -> Installed {
-        let mut installed = Installed::First;
+    pub(super) fn install(&self, link: &Arc<Link>) -> InstallOutcome {
+        let mut installed = InstallOutcome::First;
         self.state.send_modify(|state| {
             let former = state.link.take().filter(|former| former.is_open());
             let keep = former.as_ref().is_some_and(|former| {
                 former.ends.incarnation == link.ends.incarnation && former.ends.dialler < link.ends.dialler
             });
             if keep {
-                installed = Installed::Surplus(link.clone());
+                installed = InstallOutcome::Surplus(link.clone());
                 state.link = former;
                 return;
             }
             installed = match former {
-                None => Installed::First,
-                Some(former) if former.ends.incarnation != link.ends.incarnation => Installed::Restarted(former),
-                Some(former) => Installed::Surplus(former),
+                None => InstallOutcome::First,
+                Some(former) if former.ends.incarnation != link.ends.incarnation => InstallOutcome::Restarted(former),
+                Some(former) => InstallOutcome::Surplus(former),
             };
             *state = State { link: Some(link.clone()), failures: state.failures, refusal: None };
         });
@@ -140,7 +140,7 @@ impl Peer {
     }
 
     /// Starts the dial task, once.
-    pub(super) fn keep_connected(self: &Arc<Self>, core: &Arc<Core>) {
+    pub(super) fn keep_connected(self: &Arc<Self>, core: &Arc<TransportCore>) {
         if !self.dialling.swap(true, Ordering::AcqRel) {
             let (core, peer) = (core.clone(), self.clone());
             let gone = self.gone.clone();
@@ -172,13 +172,13 @@ impl Peer {
     }
 }
 
-async fn dial_for_ever(core: &Arc<Core>, peer: &Arc<Peer>) {
+async fn dial_for_ever(core: &Arc<TransportCore>, peer: &Arc<Peer>) {
     let mut rng = core.runtime.rng(peer.id.0);
     let mut backoff = REDIAL;
     loop {
         peer.until_unlinked().await;
         if core.id > peer.id {
-            core.runtime.sleep(COURTESY).await;
+            core.runtime.sleep(DIAL_DELAY).await;
             if peer.link().is_some() {
                 continue;
             }
@@ -203,7 +203,7 @@ struct DialFailure {
     refused: bool,
 }
 
-async fn dial_all(core: &Arc<Core>, peer: &Arc<Peer>) -> Result<(), DialFailure> {
+async fn dial_all(core: &Arc<TransportCore>, peer: &Arc<Peer>) -> Result<(), DialFailure> {
     let addresses = peer.addresses.lock().clone();
     let mut last = None;
     for address in addresses {
@@ -254,7 +254,7 @@ impl From<quinn::WriteError> for DialError {
     }
 }
 
-async fn dial(core: &Core, peer: PeerId, address: SocketAddr) -> Result<(Arc<Link>, Lane, Lane), DialError> {
+async fn dial(core: &TransportCore, peer: PeerId, address: SocketAddr) -> Result<(Arc<Link>, Lane, Lane), DialError> {
     let connecting = core.connect(peer, address).map_err(|reason| DialError { reason, refused: false })?;
     let connection = connecting.await?;
     let shown = core.peer_of(&connection);
@@ -275,10 +275,14 @@ async fn dial(core: &Core, peer: PeerId, address: SocketAddr) -> Result<(Arc<Lin
 }
 
 /// Opens the lanes and waits for the peer's HELLO.
-async fn greet(core: &Core, peer: PeerId, connection: quinn::Connection) -> Result<(Arc<Link>, Lane, Lane), DialError> {
+async fn greet(
+    core: &TransportCore,
+    peer: PeerId,
+    connection: quinn::Connection,
+) -> Result<(Arc<Link>, Lane, Lane), DialError> {
     let versions = core.handler.versions();
-    let mut raft = open_lane(&connection, Hello::new(Class::Raft, core.incarnation), versions).await?;
-    let request = open_lane(&connection, Hello::new(Class::Request, core.incarnation), versions).await?;
+    let mut raft = open_lane(&connection, LaneHello::new(TrafficClass::Raft, core.incarnation), versions).await?;
+    let request = open_lane(&connection, LaneHello::new(TrafficClass::Request, core.incarnation), versions).await?;
     let hello = match read_hello(&mut raft.reader, versions).await {
         Err(StreamError::Hello(reason)) => {
             connection.close((CloseCode::Protocol as u32).into(), reason.as_bytes());
@@ -286,11 +290,15 @@ async fn greet(core: &Core, peer: PeerId, connection: quinn::Connection) -> Resu
         }
         read => read?,
     };
-    let ends = Ends { peer, dialler: core.id, incarnation: hello.incarnation };
+    let ends = LinkPeer { peer, dialler: core.id, incarnation: hello.incarnation };
     Ok((Link::new(ends, connection), raft, request))
 }
 
-async fn open_lane(connection: &quinn::Connection, hello: Hello, versions: Versions) -> Result<Lane, DialError> {
+async fn open_lane(
+    connection: &quinn::Connection,
+    hello: LaneHello,
+    versions: ProtocolVersions,
+) -> Result<Lane, DialError> {
     let (mut send, recv) = connection.open_bi().await?;
     write_hello(&mut send, hello, versions).await?;
     Ok(Lane { send, reader: FrameReader::new(recv, MAX_FRAME) })

@@ -12,7 +12,7 @@ use quinn::{Connection, ConnectionError, RecvStream, SendStream};
 use ring::hmac;
 use rustls::version::TLS13;
 
-use super::{CallError, Caller, Responder, SECRET_PROTOCOL, SecretFile};
+use super::{CallError, SECRET_PROTOCOL, SecretClient, SecretFile, SecretServer};
 use crate::endpoint::{dial_alone, is_certificate_error};
 use crate::frame::{FrameBatch, FrameHeader};
 use crate::runtime::{Instant, Runtime};
@@ -27,14 +27,14 @@ const PROOF_BYTES: usize = 32;
 const MAX_REQUEST: usize = 64 << 10;
 const MAX_ANSWER: usize = 4 << 20;
 /// Maximum addresses that are dialled for one name.
-const MOST_ADDRESSES: usize = 4;
+const MAX_ADDRESSES: usize = 4;
 /// The time limit of a look-up, of the proofs, and of each step of a caller that a callee waits for.
 const STEP_TIMEOUT: Duration = Duration::from_secs(5);
 const DIAL_TIMEOUT: Duration = Duration::from_secs(2);
 /// How long a callee works on a request at most.
 const RESPONSE_TIMEOUT: Duration = Duration::from_secs(30);
 /// The least time between two warnings, since a waiting node calls twice a second.
-const WARNINGS: Duration = Duration::from_secs(60);
+const WARNING_INTERVAL: Duration = Duration::from_secs(60);
 const CLOSE_DONE: u32 = 0;
 
 /// Calls over QUIC, from a socket of its own for each call.
@@ -53,7 +53,7 @@ impl SecretCaller {
     /// Connects to the first address of the name that answers.
     async fn connect(&self, name: &str) -> Result<Connection, CallError> {
         let found = self.runtime.timeout(STEP_TIMEOUT, tokio::net::lookup_host(name)).await;
-        let addresses = found.and_then(Result::ok).into_iter().flatten().take(MOST_ADDRESSES);
+        let addresses = found.and_then(Result::ok).into_iter().flatten().take(MAX_ADDRESSES);
         let dials: Vec<_> = addresses.map(|address| Box::pin(dial(address))).collect();
         if dials.is_empty() {
             return Err(CallError::Unresolved);
@@ -77,7 +77,7 @@ impl SecretCaller {
 }
 
 #[async_trait]
-impl Caller for SecretCaller {
+impl SecretClient for SecretCaller {
     async fn call(&self, name: &str, request: Bytes, deadline: Duration) -> Result<Bytes, CallError> {
         let keys = self.secrets.keys(&self.runtime).await.map_err(local)?;
         let connection = self.connect(name).await?;
@@ -132,17 +132,17 @@ fn proven<'a>(keys: &'a [hmac::Key], challenge: &[u8], proofs: &[u8]) -> Option<
 }
 
 /// The callee's side: checks callers, and passes their requests on.
-pub struct Reception {
+pub struct SecretAcceptor {
     secrets: SecretFile,
-    responder: Arc<dyn Responder>,
+    responder: Arc<dyn SecretServer>,
     /// When a refusal was last logged. Held for a comparison.
     warned: Mutex<Option<Instant>>,
 }
 
-impl Reception {
+impl SecretAcceptor {
     /// Serves the callers that prove a secret of this file.
     #[must_use]
-    pub fn new(secrets: SecretFile, responder: Arc<dyn Responder>) -> Self {
+    pub fn new(secrets: SecretFile, responder: Arc<dyn SecretServer>) -> Self {
         Self { secrets, responder, warned: Mutex::default() }
     }
 
@@ -186,7 +186,7 @@ impl Reception {
 
     fn warn(&self, address: SocketAddr, reason: &CallError, now: Instant) {
         let mut warned = self.warned.lock();
-        if warned.is_some_and(|last| now - last < WARNINGS) {
+        if warned.is_some_and(|last| now - last < WARNING_INTERVAL) {
             return;
         }
         *warned = Some(now);
@@ -223,12 +223,12 @@ impl Channel {
 #[cfg(test)]
 mod tests {
     use super::*;
-    use crate::secret::Lobby;
+    use crate::secret::SecretListener;
 
     struct Echo;
 
     #[async_trait]
-    impl Responder for Echo {
+    impl SecretServer for Echo {
         async fn respond(&self, request: Bytes) -> Option<Bytes> {
             Some(request)
         }
@@ -249,8 +249,8 @@ mod tests {
             std::fs::write(&path, lines.collect::<String>()).unwrap();
             SecretFile::open(path).unwrap()
         };
-        let reception = Reception::new(file("callee", &["a", "b"]), Arc::new(Echo));
-        let lobby = Lobby::bind(([127, 0, 0, 1], 0).into(), reception, runtime.clone()).unwrap();
+        let reception = SecretAcceptor::new(file("callee", &["a", "b"]), Arc::new(Echo));
+        let lobby = SecretListener::bind(([127, 0, 0, 1], 0).into(), reception, runtime.clone()).unwrap();
         let address = lobby.local_addr();
         let call = async |letters| {
             let caller = SecretCaller::new(file("caller", letters), runtime.clone());

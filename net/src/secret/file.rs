@@ -9,9 +9,9 @@ use ring::hmac;
 use crate::runtime::Runtime;
 
 /// The fewest characters of a secret.
-const SHORTEST: usize = 32;
+const MIN_SECRET_CHARS: usize = 32;
 /// The most secrets in a file.
-const MOST: usize = 16;
+const MAX_SECRETS: usize = 16;
 const MAX_FILE: u64 = 64 << 10;
 
 /// A file of secrets. It is read for each connection, so a change takes effect at once.
@@ -73,14 +73,16 @@ fn secrets_in(content: &[u8]) -> Result<Vec<&[u8]>, String> {
         }
         match line.len() {
             0 => {}
-            1..SHORTEST => return Err(format!("has fewer than {SHORTEST} characters in line {number}")),
+            1..MIN_SECRET_CHARS => {
+                return Err(format!("has fewer than {MIN_SECRET_CHARS} characters in line {number}"));
+            }
             _ => secrets.push(line),
         }
     }
     match secrets.len() {
         0 => Err("is empty".to_owned()),
-        1..=MOST => Ok(secrets),
-        _ => Err(format!("has more than {MOST} secrets")),
+        1..=MAX_SECRETS => Ok(secrets),
+        _ => Err(format!("has more than {MAX_SECRETS} secrets")),
     }
 }
 
@@ -90,14 +92,14 @@ mod tests {
 
     #[test]
     fn each_line_is_a_secret_or_the_file_is_refused() {
-        let (drawn, shortest) = (SecretFile::draw(&Runtime::seeded(1)), "x".repeat(SHORTEST));
+        let (drawn, shortest) = (SecretFile::draw(&Runtime::seeded(1)), "x".repeat(MIN_SECRET_CHARS));
         let two = format!("{drawn}\r\n\n  {shortest}");
         assert_eq!(secrets_in(two.as_bytes()).unwrap(), [drawn.as_bytes(), shortest.as_bytes()]);
         for (content, problem) in [
             (" \n".to_owned(), "is empty"),
             (format!("{drawn}\n{}", &shortest[1..]), "has fewer than 32 characters in line 2"),
             (format!("{drawn}é"), "has other characters than printable ASCII in line 1"),
-            (format!("{drawn}\n").repeat(MOST + 1), "has more than 16 secrets"),
+            (format!("{drawn}\n").repeat(MAX_SECRETS + 1), "has more than 16 secrets"),
             (drawn.repeat(2_000), "is larger than 64 KiB"),
         ] {
             assert_eq!(secrets_in(content.as_bytes()).unwrap_err(), problem);

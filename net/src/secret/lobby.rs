@@ -10,14 +10,14 @@ use tokio::sync::Semaphore;
 use tokio_util::sync::{CancellationToken, DropGuard};
 use tokio_util::task::TaskTracker;
 
-use super::{Reception, SECRET_PROTOCOL};
+use super::{SECRET_PROTOCOL, SecretAcceptor};
 use crate::endpoint::{CountedRuntime, open_socket, server_config};
 use crate::identity::{ClusterAuthority, ClusterId, IdentityError};
 use crate::runtime::Runtime;
 use crate::transport::NetError;
 
 /// Maximum connections at a time.
-const CALLERS: usize = 64;
+const MAX_CALLERS: usize = 64;
 const HANDSHAKE_TIMEOUT: Duration = Duration::from_secs(5);
 /// How long closing lets the callers read their answers.
 const LAST_ANSWERS: Duration = Duration::from_millis(200);
@@ -25,7 +25,7 @@ const LAST_ANSWERS: Duration = Duration::from_millis(200);
 const CLOSE_TIMEOUT: Duration = Duration::from_secs(10);
 
 /// Listens until it is closed or dropped.
-pub struct Lobby {
+pub struct SecretListener {
     endpoint: Endpoint,
     local: SocketAddr,
     tasks: TaskTracker,
@@ -33,7 +33,7 @@ pub struct Lobby {
     open: DropGuard,
 }
 
-impl Lobby {
+impl SecretListener {
     /// Binds a UDP socket, and serves the calls that come in.
     ///
     /// # Errors
@@ -41,7 +41,7 @@ impl Lobby {
     ///
     /// # Panics
     /// Outside a tokio runtime.
-    pub fn bind(address: SocketAddr, reception: Reception, runtime: Runtime) -> Result<Self, NetError> {
+    pub fn bind(address: SocketAddr, reception: SecretAcceptor, runtime: Runtime) -> Result<Self, NetError> {
         let bind_error = |source| NetError::Bind { address, source };
         let (tasks, closed) = (TaskTracker::new(), CancellationToken::new());
         let counted = CountedRuntime { runtime: runtime.clone(), tasks: tasks.clone(), datagrams: Arc::default() };
@@ -82,8 +82,8 @@ fn throwaway_config(runtime: &Runtime) -> Result<quinn::ServerConfig, IdentityEr
     Ok(server_config(Arc::new(tls)))
 }
 
-async fn accept_all(endpoint: Endpoint, reception: Arc<Reception>, runtime: Runtime) {
-    let slots = Arc::new(Semaphore::new(CALLERS));
+async fn accept_all(endpoint: Endpoint, reception: Arc<SecretAcceptor>, runtime: Runtime) {
+    let slots = Arc::new(Semaphore::new(MAX_CALLERS));
     while let Some(incoming) = endpoint.accept().await {
         let Ok(slot) = slots.clone().try_acquire_owned() else {
             incoming.refuse();

@@ -8,12 +8,12 @@ use async_trait::async_trait;
 use bytes::Bytes;
 use quorate_net::{
     ChunkStream, ClusterAuthority, ClusterId, Handler, Identity, JoinHandler, Message, NetError, PeerId, Priority,
-    QuicTransport, Runtime, Transport, Versions,
+    ProtocolVersions, QuicTransport, Runtime, Transport,
 };
 use tokio::sync::mpsc;
 
 /// Long enough for any loopback exchange on a loaded machine.
-pub const PATIENCE: Duration = Duration::from_secs(20);
+pub const WAIT_TIMEOUT: Duration = Duration::from_secs(20);
 
 /// Answered at once with the payload.
 pub const ECHO: u16 = 1;
@@ -44,7 +44,7 @@ pub fn identity(authority: &ClusterAuthority, node: u64) -> Identity {
 /// Hands one-way messages to the test; answers calls by their kind; answers transfers with their length.
 pub struct Echo {
     messages: mpsc::UnboundedSender<(PeerId, Message)>,
-    versions: Versions,
+    versions: ProtocolVersions,
 }
 
 #[async_trait]
@@ -61,7 +61,7 @@ impl Handler for Echo {
         })
     }
 
-    fn versions(&self) -> Versions {
+    fn versions(&self) -> ProtocolVersions {
         self.versions
     }
 
@@ -112,14 +112,14 @@ impl Node {
         identity: Identity,
         join: Option<Arc<dyn JoinHandler>>,
     ) -> Result<Self, NetError> {
-        Self::start_with(address, identity, join, Versions::default())
+        Self::start_with(address, identity, join, ProtocolVersions::default())
     }
 
     pub fn start_with(
         address: SocketAddr,
         identity: Identity,
         join: Option<Arc<dyn JoinHandler>>,
-        versions: Versions,
+        versions: ProtocolVersions,
     ) -> Result<Self, NetError> {
         let (sender, messages) = mpsc::unbounded_channel();
         let handler = Arc::new(Echo { messages: sender, versions });
@@ -137,7 +137,7 @@ impl Node {
     }
 
     pub async fn ask(&self, to: u64, kind: u16, payload: impl Into<Bytes>) -> Result<Bytes, NetError> {
-        self.transport.call(PeerId(to), Message { kind, payload: payload.into() }, PATIENCE).await
+        self.transport.call(PeerId(to), Message { kind, payload: payload.into() }, WAIT_TIMEOUT).await
     }
 }
 

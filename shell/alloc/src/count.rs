@@ -8,14 +8,14 @@ use std::cell::Cell;
 use std::sync::atomic::{AtomicUsize, Ordering::Relaxed};
 
 /// The number of counters that one thread writes, and of those that the later threads share.
-const OWN: usize = 192;
+const OWN_COUNTERS: usize = 192;
 const SHARED: usize = 64;
 const UNASSIGNED: usize = usize::MAX;
 
 #[repr(align(128))]
 struct Counter(AtomicUsize);
 
-static COUNTERS: [Counter; OWN + SHARED] = [const { Counter(AtomicUsize::new(0)) }; OWN + SHARED];
+static COUNTERS: [Counter; OWN_COUNTERS + SHARED] = [const { Counter(AtomicUsize::new(0)) }; OWN_COUNTERS + SHARED];
 static THREADS: AtomicUsize = AtomicUsize::new(0);
 
 thread_local! {
@@ -27,7 +27,7 @@ thread_local! {
 #[inline]
 pub(super) fn change(from: usize, to: usize) {
     let bytes = to.wrapping_sub(from);
-    match COUNTERS[..OWN].get(PLACE.get()) {
+    match COUNTERS[..OWN_COUNTERS].get(PLACE.get()) {
         Some(Counter(own)) => own.store(own.load(Relaxed).wrapping_add(bytes), Relaxed),
         None => add_atomically(bytes),
     }
@@ -37,7 +37,7 @@ pub(super) fn change(from: usize, to: usize) {
 fn add_atomically(bytes: usize) {
     if PLACE.get() == UNASSIGNED {
         let number = THREADS.fetch_add(1, Relaxed);
-        PLACE.set(if number < OWN { number } else { OWN + number % SHARED });
+        PLACE.set(if number < OWN_COUNTERS { number } else { OWN_COUNTERS + number % SHARED });
     }
     COUNTERS[PLACE.get()].0.fetch_add(bytes, Relaxed);
 }
@@ -58,7 +58,7 @@ mod tests {
     fn blocks_count_whichever_thread_frees_them() {
         // Far more than the other tests allocate meanwhile.
         const BLOCK: usize = 1 << 30;
-        let threads = 2 * (OWN + SHARED);
+        let threads = 2 * (OWN_COUNTERS + SHARED);
         for number in 0..threads {
             let count = move || if number % 4 == 3 { change(BLOCK, 0) } else { change(0, BLOCK) };
             std::thread::spawn(count).join().unwrap();

@@ -4,7 +4,7 @@ use quorate::sql::types::Type;
 
 /// How values of a column are written in formats that know more than text.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
-pub enum Kind {
+pub enum ColumnKind {
     /// Aligned to the right; a number in JSON.
     Number,
     /// `t` and `f`.
@@ -23,7 +23,7 @@ pub struct Column {
     /// Its type, short: `int8`, `numeric(12,2)`.
     pub type_name: String,
     /// How its values are written.
-    pub kind: Kind,
+    pub kind: ColumnKind,
 }
 
 impl Column {
@@ -36,7 +36,7 @@ impl Column {
     pub fn of_wire(name: &str, oid: u32, typmod: i32) -> Column {
         match Type::from_oid(oid, typmod) {
             Some(ty) => Column::new(name, &ty),
-            None => Column { name: name.to_owned(), type_name: format!("oid {oid}"), kind: Kind::Text },
+            None => Column { name: name.to_owned(), type_name: format!("oid {oid}"), kind: ColumnKind::Text },
         }
     }
 
@@ -46,13 +46,13 @@ impl Column {
     }
 }
 
-fn kind(ty: &Type) -> Kind {
+fn kind(ty: &Type) -> ColumnKind {
     match ty {
-        Type::Bool => Kind::Bool,
-        Type::Json | Type::Jsonb => Kind::Json,
-        Type::Oid | Type::Xid => Kind::Number,
-        other if other.is_number() => Kind::Number,
-        _ => Kind::Text,
+        Type::Bool => ColumnKind::Bool,
+        Type::Json | Type::Jsonb => ColumnKind::Json,
+        Type::Oid | Type::Xid => ColumnKind::Number,
+        other if other.is_number() => ColumnKind::Number,
+        _ => ColumnKind::Text,
     }
 }
 
@@ -89,7 +89,7 @@ mod tests {
         assert_eq!(name(Type::Numeric(Some((12, 2)))), "numeric(12,2)");
         assert_eq!(name(Type::array_of(Type::Varchar(Some(3)))), "varchar(3)[]");
         assert_eq!(name(Type::Timestamptz(None)), "timestamptz");
-        assert_eq!(Column::of_wire("c", 20, -1).kind, Kind::Number);
+        assert_eq!(Column::of_wire("c", 20, -1).kind, ColumnKind::Number);
         assert_eq!(Column::of_wire("c", 4_000_000_000, -1).type_name, "oid 4000000000");
     }
 }

@@ -1,6 +1,6 @@
 //! A session in this process: no socket, no messages.
 
-use super::{Canceller, Column, Connection, Connector, Flow, Notice, Receive, SqlError, Status};
+use super::{Canceller, Column, Connection, Connector, ExpectedInput, Notice, PromptStatus, ResultReceiver, SqlError};
 use async_trait::async_trait;
 use quorate::error::{Error, ErrorKind};
 use quorate::session::{
@@ -37,7 +37,7 @@ impl LocalConnector {
 #[async_trait]
 impl Connector for LocalConnector {
     async fn connect(&self, database: Option<&str>) -> Result<Box<dyn Connection>, SqlError> {
-        Embedded::connect(self.source.gateway().ok_or_else(SqlError::no_node)?, database).await
+        EmbeddedConnection::connect(self.source.gateway().ok_or_else(SqlError::no_node)?, database).await
     }
 
     fn describe(&self) -> String {
@@ -46,7 +46,7 @@ impl Connector for LocalConnector {
 }
 
 /// One session.
-pub struct Embedded {
+pub struct EmbeddedConnection {
     session: Session,
     /// The COPY that waits for data.
     copy: Option<CopyIn>,
@@ -54,14 +54,14 @@ pub struct Embedded {
     closed: bool,
 }
 
-impl Embedded {
+impl EmbeddedConnection {
     /// A session of `root` with `database`.
-    pub async fn start(gateway: Arc<Gateway>, database: &str) -> Result<Embedded, Error> {
+    pub async fn start(gateway: Arc<Gateway>, database: &str) -> Result<EmbeddedConnection, Error> {
         let settings = vec![("application_name".to_owned(), "quorate sql".to_owned())];
         let params = StartupParams { user: USER.to_owned(), database: database.to_owned(), settings, process_id: 0 };
         let mut session = Session::new(gateway, params);
         session.start().await?;
-        Ok(Embedded { session, copy: None, database: database.to_owned(), closed: false })
+        Ok(EmbeddedConnection { session, copy: None, database: database.to_owned(), closed: false })
     }
 
     /// Starts a session, boxed as a [`Connector`] returns it.
@@ -69,11 +69,15 @@ impl Embedded {
         gateway: Arc<Gateway>,
         database: Option<&str>,
     ) -> Result<Box<dyn Connection>, SqlError> {
-        let embedded = Embedded::start(gateway, database.unwrap_or(DATABASE)).await;
+        let embedded = EmbeddedConnection::start(gateway, database.unwrap_or(DATABASE)).await;
         Ok(Box::new(embedded.map_err(|error| SqlError::of_session(&error))?))
     }
 
-    fn flow(&mut self, result: Result<Option<CopyIn>, Error>, failed: Option<io::Error>) -> Result<Flow, SqlError> {
+    fn flow(
+        &mut self,
+        result: Result<Option<CopyIn>, Error>,
+        failed: Option<io::Error>,
+    ) -> Result<ExpectedInput, SqlError> {
         if let Some(error) = failed {
             return Err(SqlError::output(&error));
         }
@@ -83,13 +87,13 @@ impl Embedded {
             error
         })?;
         self.copy = copy;
-        Ok(if self.copy.is_some() { Flow::CopyIn } else { Flow::Done })
+        Ok(if self.copy.is_some() { ExpectedInput::CopyIn } else { ExpectedInput::Done })
     }
 }
 
 #[async_trait]
-impl Connection for Embedded {
-    async fn run(&mut self, sql: &str, out: &mut dyn Receive) -> Result<Flow, SqlError> {
+impl Connection for EmbeddedConnection {
+    async fn run(&mut self, sql: &str, out: &mut dyn ResultReceiver) -> Result<ExpectedInput, SqlError> {
         let mut sink = Sink::new(out);
         let result = self.session.simple(sql, &mut sink).await;
         let failed = sink.failed;
@@ -111,8 +115,8 @@ impl Connection for Embedded {
         Ok(())
     }
 
-    async fn copy_done(&mut self, out: &mut dyn Receive) -> Result<Flow, SqlError> {
-        let Some(copy) = self.copy.take() else { return Ok(Flow::Done) };
+    async fn copy_done(&mut self, out: &mut dyn ResultReceiver) -> Result<ExpectedInput, SqlError> {
+        let Some(copy) = self.copy.take() else { return Ok(ExpectedInput::Done) };
         let mut sink = Sink::new(out);
         let result = self.session.copy_done(copy, &mut sink).await;
         let failed = sink.failed;
@@ -126,11 +130,11 @@ impl Connection for Embedded {
         }
     }
 
-    fn status(&self) -> Status {
+    fn status(&self) -> PromptStatus {
         match self.session.transaction_status() {
-            TransactionStatus::Idle => Status::Idle,
-            TransactionStatus::Open => Status::Open,
-            TransactionStatus::Failed => Status::Failed,
+            TransactionStatus::Idle => PromptStatus::Idle,
+            TransactionStatus::Open => PromptStatus::Open,
+            TransactionStatus::Failed => PromptStatus::Failed,
         }
     }
 
@@ -166,14 +170,14 @@ pub(crate) async fn rehearse(
     table: (u32, &str),
     rows: &[u8],
     query: &str,
-    out: &mut dyn Receive,
+    out: &mut dyn ResultReceiver,
 ) -> Result<(), SqlError> {
     rehearsal.copy(table, rows, query, &mut Sink::new(out)).await.map_err(|error| SqlError::of_session(&error))
 }
 
 /// Passes results on as text.
 struct Sink<'a> {
-    out: &'a mut dyn Receive,
+    out: &'a mut dyn ResultReceiver,
     context: TypeContext,
     columns: Arc<[ColumnDesc]>,
     /// Why results could not be written.
@@ -181,7 +185,7 @@ struct Sink<'a> {
 }
 
 impl<'a> Sink<'a> {
-    fn new(out: &'a mut dyn Receive) -> Sink<'a> {
+    fn new(out: &'a mut dyn ResultReceiver) -> Sink<'a> {
         Sink { out, context: TypeContext::default(), columns: Arc::from([]), failed: None }
     }
 

@@ -17,7 +17,7 @@ const NAME: &str = "quorate.addr";
 /// The file of a data directory that is locked while it is open, and names the process.
 const LOCK: &str = "LOCK";
 /// Time limit for connecting to the node: enough for loopback, too short for a user to notice.
-const KNOCK: Duration = Duration::from_millis(500);
+const CONNECT_TIMEOUT: Duration = Duration::from_millis(500);
 
 /// The file, owned by the node that wrote it; removed when dropped.
 #[derive(Debug)]
@@ -66,7 +66,7 @@ impl LocalNode {
         if place.pid.is_none() || holder(directory) != place.pid {
             return None;
         }
-        TcpStream::connect_timeout(&place.sql, KNOCK).ok().map(|_| place)
+        TcpStream::connect_timeout(&place.sql, CONNECT_TIMEOUT).ok().map(|_| place)
     }
 
     /// Whether a process has `directory` open, with or without a listener.

@@ -1,12 +1,12 @@
 //! One session with a database, wherever it is: in this process (`embedded`) or behind a socket (`wire`).
 //!
 //! ```text
-//!                     ┌─ Embedded   quorate::session::Session                       Receive
-//!   Connection::run ──┤                                            columns row* complete | notice | copy_out
-//!                     └─ Wire       messages of the PostgreSQL protocol
+//!                     ┌─ EmbeddedConnection  quorate::session::Session          ResultReceiver
+//!   Connection::run ──┤                                                      columns row* complete | notice | copy_out
+//!                     └─ WireConnection      messages of the PostgreSQL protocol
 //! ```
 //! Both hand over values as text, the way the server writes them, together with the type of each column. Statements
-//! come one at a time; results go to a [`Receive`] while they arrive, so that nothing has to be held. `revocable` ends
+//! come one at a time; results go to a [`ResultReceiver`] while they arrive, so that nothing has to be held. `revocable` ends
 //! a session in this process when its node goes.
 //!
 //! Invariant: after an error of a statement the connection can be used, unless [`Connection::is_closed`].
@@ -22,22 +22,22 @@ mod revocable;
 mod wire;
 
 pub use address::{Address, is_url};
-pub use column::{Column, Kind};
+pub use column::{Column, ColumnKind};
 pub(crate) use embedded::rehearse;
-pub use embedded::{Embedded, GatewaySource, LocalConnector};
+pub use embedded::{EmbeddedConnection, GatewaySource, LocalConnector};
 pub use error::{ErrorKind, SqlError};
 pub use local_node::{LocalNode, NodeFile};
 pub use remote::RemoteConnector;
 pub(crate) use remote::ask_password;
-pub(crate) use revocable::Sessions;
-pub use wire::Wire;
+pub(crate) use revocable::RevocableSessions;
+pub use wire::WireConnection;
 
 use async_trait::async_trait;
 use quorate::session::CancelHandle;
 use std::io;
 
 /// Reads a variable of the environment.
-pub type Environment<'a> = &'a dyn Fn(&str) -> Option<String>;
+pub type EnvReader<'a> = &'a dyn Fn(&str) -> Option<String>;
 
 /// One row: text as the server writes it; none for NULL.
 pub type Row = Vec<Option<String>>;
@@ -65,7 +65,7 @@ impl Notice {
 }
 
 /// Takes the results of a statement. An error (the pipe is closed, the disk is full) ends the statement.
-pub trait Receive: Send {
+pub trait ResultReceiver: Send {
     /// A result with these columns begins.
     fn columns(&mut self, columns: Vec<Column>) -> io::Result<()>;
     /// One row of it.
@@ -81,7 +81,7 @@ pub trait Receive: Send {
 /// The input that the connection expects after a statement.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
 #[must_use]
-pub enum Flow {
+pub enum ExpectedInput {
     /// The next statement.
     Done,
     /// Data of COPY FROM STDIN.
@@ -90,7 +90,7 @@ pub enum Flow {
 
 /// The transaction status of the session, as the prompt shows it.
 #[derive(Clone, Copy, Debug, Default, PartialEq, Eq)]
-pub enum Status {
+pub enum PromptStatus {
     /// Outside of a transaction block.
     #[default]
     Idle,
@@ -125,15 +125,15 @@ impl Canceller {
 #[async_trait]
 pub trait Connection: Send {
     /// Runs one statement.
-    async fn run(&mut self, sql: &str, out: &mut dyn Receive) -> Result<Flow, SqlError>;
+    async fn run(&mut self, sql: &str, out: &mut dyn ResultReceiver) -> Result<ExpectedInput, SqlError>;
     /// Hands over data of COPY FROM STDIN; lines may be cut anywhere.
     async fn copy_data(&mut self, data: &[u8]) -> Result<(), SqlError>;
     /// The data are complete.
-    async fn copy_done(&mut self, out: &mut dyn Receive) -> Result<Flow, SqlError>;
+    async fn copy_done(&mut self, out: &mut dyn ResultReceiver) -> Result<ExpectedInput, SqlError>;
     /// Gives the COPY up.
     async fn copy_fail(&mut self, reason: &str) -> Result<(), SqlError>;
     /// The transaction status.
-    fn status(&self) -> Status;
+    fn status(&self) -> PromptStatus;
     /// A handle with which another task can cancel the running statement.
     fn canceller(&self) -> Canceller;
     /// The number by which the server knows the session.
@@ -159,10 +159,10 @@ pub trait Connector: Send + Sync {
 
 /// Runs a query and collects its rows in memory.
 pub async fn fetch(connection: &mut dyn Connection, sql: &str) -> Result<Vec<Row>, SqlError> {
-    let mut rows = Rows::default();
+    let mut rows = RowCollector::default();
     match connection.run(sql, &mut rows).await? {
-        Flow::Done => Ok(rows.rows),
-        Flow::CopyIn => {
+        ExpectedInput::Done => Ok(rows.rows),
+        ExpectedInput::CopyIn => {
             connection.copy_fail("no data").await?;
             Ok(rows.rows)
         }
@@ -171,14 +171,14 @@ pub async fn fetch(connection: &mut dyn Connection, sql: &str) -> Result<Vec<Row
 
 /// Keeps columns and rows.
 #[derive(Debug, Default)]
-pub struct Rows {
+pub struct RowCollector {
     /// Columns of the last result.
     pub columns: Vec<Column>,
     /// Rows of all results.
     pub rows: Vec<Row>,
 }
 
-impl Receive for Rows {
+impl ResultReceiver for RowCollector {
     fn columns(&mut self, columns: Vec<Column>) -> io::Result<()> {
         self.columns = columns;
         Ok(())

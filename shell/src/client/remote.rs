@@ -1,14 +1,14 @@
 //! Sessions with the servers of a connection string: the defaults of this database, and the prompt for a password.
 
-use super::{Connection, Connector, Environment, SqlError, Wire};
+use super::{Connection, Connector, EnvReader, SqlError, WireConnection};
 use async_trait::async_trait;
 use quorate_net::Runtime;
-use quorate_pgclient::{Config, Defaults, ErrorKind, Tcp};
+use quorate_pgclient::{Config, ConnectionDefaults, ErrorKind, TcpDialer};
 use std::io;
 use std::sync::{Arc, Mutex, PoisonError};
 
-const DEFAULTS: Defaults =
-    Defaults { port: 7432, user: "root", database: Some("postgres"), application_name: "quorate sql" };
+const DEFAULTS: ConnectionDefaults =
+    ConnectionDefaults { port: 7432, user: "root", database: Some("postgres"), application_name: "quorate sql" };
 
 /// Connects to one of the servers of a connection string.
 #[derive(Clone)]
@@ -22,7 +22,7 @@ pub struct RemoteConnector {
 
 impl RemoteConnector {
     /// Reads a URL or `keyword=value` pairs, as libpq does.
-    pub fn parse(text: &str, environment: Environment<'_>) -> Result<RemoteConnector, String> {
+    pub fn parse(text: &str, environment: EnvReader<'_>) -> Result<RemoteConnector, String> {
         let own = |name: &str| (name == "PGPASSWORD").then(|| environment("QUORATE_PASSWORD")).flatten();
         let config = Config::parse(text, DEFAULTS, Some(&|name| own(name).or_else(|| environment(name))))?
             .with_parameter("txn_token", "on")
@@ -49,11 +49,11 @@ impl RemoteConnector {
 
     /// A connection to the first server for another client of the protocol, encrypted as the connection string wants
     /// it.
-    pub async fn dial(&self) -> Result<quorate_bench::target::Dialled, SqlError> {
+    pub async fn dial(&self) -> Result<quorate_bench::target::DialedConnection, SqlError> {
         let config = self.config(None);
-        let (stream, password) = config.dial(&Tcp).await.map_err(no_session)?;
+        let (stream, password) = config.dial(&TcpDialer).await.map_err(no_session)?;
         let (user, database) = (config.user().to_owned(), config.database().to_owned());
-        Ok(quorate_bench::target::Dialled { stream: Box::new(stream), user, database, password })
+        Ok(quorate_bench::target::DialedConnection { stream: Box::new(stream), user, database, password })
     }
 
     fn config(&self, database: Option<&str>) -> Config {
@@ -86,15 +86,15 @@ fn no_session(error: quorate_pgclient::Error) -> SqlError {
 impl Connector for RemoteConnector {
     async fn connect(&self, database: Option<&str>) -> Result<Box<dyn Connection>, SqlError> {
         let (config, runtime) = (self.config(database), Runtime::real());
-        let client = match config.connect(&Tcp, &runtime).await {
+        let client = match config.connect(&TcpDialer, &runtime).await {
             Err(error) if self.asks && error.kind == ErrorKind::NoPassword => {
                 let typed = ask_password(format!("Password for user {}: ", config.user())).await?;
                 *self.typed.lock().unwrap_or_else(PoisonError::into_inner) = Some(typed);
-                self.config(database).connect(&Tcp, &runtime).await
+                self.config(database).connect(&TcpDialer, &runtime).await
             }
             started => started,
         };
-        Ok(Box::new(Wire::new(client.map_err(no_session)?, config.user(), config.database())))
+        Ok(Box::new(WireConnection::new(client.map_err(no_session)?, config.user(), config.database())))
     }
 
     fn describe(&self) -> String {

@@ -4,7 +4,7 @@
 //!
 //! Invariant: a transaction block that is lost fails its next statement, so that the rest never runs outside of it.
 
-use super::{Canceller, Connection, Flow, Receive, SqlError, Status};
+use super::{Canceller, Connection, ExpectedInput, PromptStatus, ResultReceiver, SqlError};
 use async_trait::async_trait;
 use std::sync::{Arc, Weak};
 use tokio::sync::Mutex;
@@ -15,13 +15,13 @@ type Slot = Mutex<Option<Box<dyn Connection>>>;
 
 /// The sessions of one run of a node.
 #[derive(Default)]
-pub(crate) struct Sessions {
+pub(crate) struct RevocableSessions {
     slots: Mutex<Vec<Weak<Slot>>>,
     revoked: CancellationToken,
 }
 
-impl Sessions {
-    /// Wraps a session so that [`Sessions::revoke`] ends it.
+impl RevocableSessions {
+    /// Wraps a session so that [`RevocableSessions::revoke`] ends it.
     pub(crate) async fn adopt(&self, connection: Box<dyn Connection>) -> Box<dyn Connection> {
         let revocable = Revocable {
             revoked: self.revoked.clone(),
@@ -53,7 +53,7 @@ impl Sessions {
 struct Revocable {
     slot: Arc<Slot>,
     revoked: CancellationToken,
-    status: Status,
+    status: PromptStatus,
     is_closed: bool,
     canceller: Canceller,
     process_id: i32,
@@ -69,7 +69,7 @@ impl Revocable {
         done: Option<Result<T, SqlError>>,
     ) -> Result<T, SqlError> {
         let (Some(connection), Some(done)) = (slot, done) else {
-            (self.status, self.is_closed) = (Status::Idle, true);
+            (self.status, self.is_closed) = (PromptStatus::Idle, true);
             let error = SqlError::connection("the node of this session has gone, and what was not committed with it");
             return Err(error.with_hint("The next statement runs in a new session."));
         };
@@ -84,7 +84,7 @@ impl Revocable {
 
 #[async_trait]
 impl Connection for Revocable {
-    async fn run(&mut self, sql: &str, out: &mut dyn Receive) -> Result<Flow, SqlError> {
+    async fn run(&mut self, sql: &str, out: &mut dyn ResultReceiver) -> Result<ExpectedInput, SqlError> {
         let mut slot = self.slot.clone().lock_owned().await;
         let done = self.unless_revoked(slot.as_mut().map(|session| session.run(sql, out))).await;
         self.finish(&slot, done)
@@ -96,7 +96,7 @@ impl Connection for Revocable {
         self.finish(&slot, done)
     }
 
-    async fn copy_done(&mut self, out: &mut dyn Receive) -> Result<Flow, SqlError> {
+    async fn copy_done(&mut self, out: &mut dyn ResultReceiver) -> Result<ExpectedInput, SqlError> {
         let mut slot = self.slot.clone().lock_owned().await;
         let done = self.unless_revoked(slot.as_mut().map(|session| session.copy_done(out))).await;
         self.finish(&slot, done)
@@ -108,7 +108,7 @@ impl Connection for Revocable {
         self.finish(&slot, done)
     }
 
-    fn status(&self) -> Status {
+    fn status(&self) -> PromptStatus {
         self.status
     }
 
@@ -121,7 +121,7 @@ impl Connection for Revocable {
     }
 
     fn is_closed(&self) -> bool {
-        self.is_closed || self.revoked.is_cancelled() && self.status == Status::Idle
+        self.is_closed || self.revoked.is_cancelled() && self.status == PromptStatus::Idle
     }
 
     fn database(&self) -> &str {

@@ -9,11 +9,11 @@
 //!
 //! Invariant: between two statements the server has answered ReadyForQuery, or the connection is closed.
 
-use super::{Canceller, Column, Connection, Flow, Notice, Receive, SqlError, Status};
+use super::{Canceller, Column, Connection, ExpectedInput, Notice, PromptStatus, ResultReceiver, SqlError};
 use async_trait::async_trait;
 use bytes::BytesMut;
 use postgres_protocol::message::frontend;
-use quorate_pgclient::{Client, Field, Frame};
+use quorate_pgclient::{Client, FieldDescription, Frame};
 use std::io;
 use tokio::io::AsyncWriteExt;
 use tokio::net::TcpStream;
@@ -44,9 +44,9 @@ impl CancelKey {
 
 /// One session.
 #[derive(Debug)]
-pub struct Wire {
+pub struct WireConnection {
     client: Client,
-    status: Status,
+    status: PromptStatus,
     closed: bool,
     user: String,
     database: String,
@@ -56,11 +56,11 @@ pub struct Wire {
     token: Option<String>,
 }
 
-impl Wire {
-    pub(super) fn new(client: Client, user: &str, database: &str) -> Wire {
-        Wire {
+impl WireConnection {
+    pub(super) fn new(client: Client, user: &str, database: &str) -> WireConnection {
+        WireConnection {
             client,
-            status: Status::Idle,
+            status: PromptStatus::Idle,
             closed: false,
             user: user.to_owned(),
             database: database.to_owned(),
@@ -70,7 +70,7 @@ impl Wire {
     }
 
     /// Flushes the outgoing messages and passes the replies to `out`, up to ReadyForQuery or a COPY that wants data.
-    async fn exchange(&mut self, out: &mut dyn Receive) -> Result<Flow, SqlError> {
+    async fn exchange(&mut self, out: &mut dyn ResultReceiver) -> Result<ExpectedInput, SqlError> {
         self.token = None;
         let done = self.try_exchange(out).await;
         let Err(error) = done else { return done };
@@ -82,7 +82,7 @@ impl Wire {
         })
     }
 
-    async fn try_exchange(&mut self, out: &mut dyn Receive) -> Result<Flow, SqlError> {
+    async fn try_exchange(&mut self, out: &mut dyn ResultReceiver) -> Result<ExpectedInput, SqlError> {
         self.client.channel().flush().await.map_err(lost)?;
         let mut failed = None;
         loop {
@@ -90,9 +90,9 @@ impl Wire {
             match frame.tag {
                 b'Z' => {
                     self.ready(frame)?;
-                    return failed.map_or(Ok(Flow::Done), Err);
+                    return failed.map_or(Ok(ExpectedInput::Done), Err);
                 }
-                b'G' => return Ok(Flow::CopyIn),
+                b'G' => return Ok(ExpectedInput::CopyIn),
                 b'E' => {
                     let error = SqlError::of_fields(frame.body.fields().map_err(lost)?, &self.sql);
                     if error.kind == super::ErrorKind::Connection {
@@ -108,7 +108,7 @@ impl Wire {
     }
 
     /// Hands one message of a result over.
-    fn pass(&mut self, mut frame: Frame, out: &mut dyn Receive) -> io::Result<Result<(), SqlError>> {
+    fn pass(&mut self, mut frame: Frame, out: &mut dyn ResultReceiver) -> io::Result<Result<(), SqlError>> {
         let taken = match frame.tag {
             b'T' => out.columns(frame.body.columns()?.iter().map(column).collect()),
             b'D' => out.row(frame.body.row()?),
@@ -130,15 +130,15 @@ impl Wire {
 
     fn ready(&mut self, mut frame: Frame) -> Result<(), SqlError> {
         self.status = match frame.body.u8().map_err(lost)? {
-            b'T' => Status::Open,
-            b'E' => Status::Failed,
-            _ => Status::Idle,
+            b'T' => PromptStatus::Open,
+            b'E' => PromptStatus::Failed,
+            _ => PromptStatus::Idle,
         };
         Ok(())
     }
 }
 
-fn column(field: &Field) -> Column {
+fn column(field: &FieldDescription) -> Column {
     Column::of_wire(&field.name, field.type_oid, field.typmod)
 }
 
@@ -152,8 +152,8 @@ fn lost(error: io::Error) -> SqlError {
 }
 
 #[async_trait]
-impl Connection for Wire {
-    async fn run(&mut self, sql: &str, out: &mut dyn Receive) -> Result<Flow, SqlError> {
+impl Connection for WireConnection {
+    async fn run(&mut self, sql: &str, out: &mut dyn ResultReceiver) -> Result<ExpectedInput, SqlError> {
         sql.clone_into(&mut self.sql);
         frontend::query(sql, &mut self.client.channel().outgoing)
             .map_err(|error| SqlError::usage(error.to_string()))?;
@@ -166,20 +166,20 @@ impl Connection for Wire {
         self.client.channel().flush().await.map_err(lost)
     }
 
-    async fn copy_done(&mut self, out: &mut dyn Receive) -> Result<Flow, SqlError> {
+    async fn copy_done(&mut self, out: &mut dyn ResultReceiver) -> Result<ExpectedInput, SqlError> {
         frontend::copy_done(&mut self.client.channel().outgoing);
         self.exchange(out).await
     }
 
     async fn copy_fail(&mut self, reason: &str) -> Result<(), SqlError> {
         frontend::copy_fail(reason, &mut self.client.channel().outgoing).map_err(lost)?;
-        match self.exchange(&mut super::Rows::default()).await {
+        match self.exchange(&mut super::RowCollector::default()).await {
             Ok(_) => Ok(()),
             Err(error) => Err(error),
         }
     }
 
-    fn status(&self) -> Status {
+    fn status(&self) -> PromptStatus {
         self.status
     }
 

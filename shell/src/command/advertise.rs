@@ -70,7 +70,7 @@ fn source_towards(target: SocketAddr) -> Option<IpAddr> {
 }
 
 /// Waits until the advertised name has an address. An orchestrator may publish it only after the process has started.
-pub(super) async fn resolve_patiently(text: &str, port: u16) -> SocketAddr {
+pub(super) async fn resolve_with_retries(text: &str, port: u16) -> SocketAddr {
     let mut has_told = false;
     loop {
         let name = text.to_owned();

@@ -3,10 +3,10 @@
 //! A transaction's lines are buffered until its end, so that a reconnect repeats no line. A cursor advances only past
 //! lines that have been flushed.
 
-use super::sql::Opened;
-use super::{Context, runtime};
+use super::sql::OpenedTarget;
+use super::{CommandContext, runtime};
 use crate::client::{
-    Address, Column, Connection, Connector, ErrorKind, LocalNode, Notice, Receive, Row, SqlError, fetch,
+    Address, Column, Connection, Connector, ErrorKind, LocalNode, Notice, ResultReceiver, Row, SqlError, fetch,
 };
 use crate::exit::{Exit, Failure};
 use crate::repl::{literal, qualified};
@@ -24,11 +24,11 @@ Examples:
   quorate changes ./n1 --cursor search           go on from there, and move it";
 
 /// Buffer limit in bytes. A larger transaction's lines are written before its end is known.
-const MOST_KEPT: usize = 16 << 20;
+const MAX_KEPT: usize = 16 << 20;
 /// How often a cursor is moved while changes flow, and while none do.
-const ADVANCE: (Duration, Duration) = (Duration::from_secs(1), Duration::from_secs(10));
+const ADVANCE_INTERVALS: (Duration, Duration) = (Duration::from_secs(1), Duration::from_secs(10));
 /// How long a feed tries to reach the cluster again, and the pause between two tries.
-const RECONNECT: (Duration, Duration) = (Duration::from_secs(60), Duration::from_millis(500));
+const RECONNECT_TIMES: (Duration, Duration) = (Duration::from_secs(60), Duration::from_millis(500));
 /// How long an interrupted feed tries to move its cursor.
 const LAST_ADVANCE: Duration = Duration::from_secs(3);
 
@@ -66,7 +66,7 @@ pub struct ChangesArgs {
 }
 
 /// Runs the command.
-pub fn run(context: &Context, args: ChangesArgs) -> Result<(), Failure> {
+pub fn run(context: &CommandContext, args: ChangesArgs) -> Result<(), Failure> {
     let (runtime, address) = (runtime()?, Address::parse(Some(&args.target)));
     let is_alone = match &address {
         Address::Directory(path) if !path.exists() => {
@@ -76,7 +76,7 @@ pub fn run(context: &Context, args: ChangesArgs) -> Result<(), Failure> {
         Address::Memory => true,
         Address::Url(_) => false,
     };
-    let opened = Opened::open(&runtime, &address)?;
+    let opened = OpenedTarget::open(&runtime, &address)?;
     // Nothing else can write to a directory that this process has opened.
     let args = ChangesArgs { once: args.once || is_alone, ..args };
     let done = runtime.block_on(serve(context, &args, opened.connector.as_ref()));
@@ -110,7 +110,7 @@ async fn id(connection: &mut dyn Connection, sql: &str) -> Result<Option<u64>, S
     Ok(fetch(connection, sql).await?.into_iter().flatten().flatten().find_map(|text| text.parse().ok()))
 }
 
-async fn serve(context: &Context, args: &ChangesArgs, connector: &dyn Connector) -> Result<(), SqlError> {
+async fn serve(context: &CommandContext, args: &ChangesArgs, connector: &dyn Connector) -> Result<(), SqlError> {
     let mut connection = connect(connector).await?;
     if let Some(sql) = args.statement() {
         for line in fetch(connection.as_mut(), &qualified(&sql))
@@ -170,7 +170,7 @@ struct Feed<'a> {
 impl Feed<'_> {
     async fn follow(
         &mut self,
-        context: &Context,
+        context: &CommandContext,
         connector: &dyn Connector,
         connection: Box<dyn Connection>,
     ) -> Result<(), SqlError> {
@@ -189,11 +189,11 @@ impl Feed<'_> {
                         context.note(&format!("{}; trying again", error.message));
                         Instant::now()
                     });
-                    if since.elapsed() > RECONNECT.0 {
+                    if since.elapsed() > RECONNECT_TIMES.0 {
                         return Err(error);
                     }
                     (self.lines.open, self.lines.kept) = (None, Vec::new());
-                    tokio::time::sleep(RECONNECT.1).await;
+                    tokio::time::sleep(RECONNECT_TIMES.1).await;
                     connection = connect(connector).await;
                 }
             }
@@ -213,7 +213,7 @@ impl Feed<'_> {
             let _ = connection.run(&qualified(&sql), &mut self.lines).await?;
             self.lines.position = upto;
         }
-        let pause = if self.lines.last_commit > self.stored { ADVANCE.0 } else { ADVANCE.1 };
+        let pause = if self.lines.last_commit > self.stored { ADVANCE_INTERVALS.0 } else { ADVANCE_INTERVALS.1 };
         if self.advanced.elapsed() >= pause { self.advance(connection).await } else { Ok(()) }
     }
 
@@ -262,7 +262,7 @@ impl Lines {
     }
 }
 
-impl Receive for Lines {
+impl ResultReceiver for Lines {
     fn columns(&mut self, _: Vec<Column>) -> io::Result<()> {
         Ok(())
     }
@@ -277,7 +277,7 @@ impl Receive for Lines {
         let (_, head) = self.open.get_or_insert_with(|| (id, format!("{{\"commit_id\": {id}, \"time\": {time}")));
         write!(self.kept, "{head}, \"op\": \"{op}\", \"schema\": {schema}, \"table\": {table}, ")?;
         writeln!(self.kept, "\"key\": {key}, \"old\": {old}, \"new\": {new}}}")?;
-        if self.kept.len() > MOST_KEPT {
+        if self.kept.len() > MAX_KEPT {
             self.is_cut = true;
             self.write_kept()?;
         }

@@ -1,7 +1,7 @@
 //! `quorate console`: a one-time address of a node's console. The node keeps the key for it in its directory while it
 //! runs.
 
-use super::Context;
+use super::CommandContext;
 use crate::client::LocalNode;
 use crate::exit::{Exit, Failure};
 use clap::Args;
@@ -27,7 +27,7 @@ pub struct ConsoleArgs {
     dir: PathBuf,
 }
 
-pub fn run(context: &Context, ConsoleArgs { dir }: &ConsoleArgs) -> Result<(), Failure> {
+pub fn run(context: &CommandContext, ConsoleArgs { dir }: &ConsoleArgs) -> Result<(), Failure> {
     let shown = dir.display();
     if LocalNode::find(dir).is_none() {
         return Err(Failure::new(Exit::NoConnection, format!("no node is running in {shown}"))

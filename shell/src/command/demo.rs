@@ -1,20 +1,20 @@
 //! `quorate demo`: a cluster in this process, a shell on it, and ways to break it.
 
-use super::local::{Cluster, Faults, Keep, NodeState};
+use super::local::{DataLocation, InjectedFaults, LocalCluster, NodeState};
 use super::playground::Playground;
-use super::relay::Geography;
+use super::relay::NodeGeography;
 use super::sql::{converse, run_scripts};
 use super::web::USUAL_PORT;
-use super::{Context, runtime};
+use super::{CommandContext, runtime};
 use crate::client::SqlError;
 use crate::exit::{Exit, Failure};
 use crate::render::Format;
-use crate::repl::{DemoControl, Options, Shell, Told};
+use crate::repl::{DemoControl, DemoReply, Shell, ShellOptions};
 use async_trait::async_trait;
 use clap::Args;
 use quorate::http::{ConsoleKey, HttpListener};
 use quorate::node::Node;
-use quorate_bench::target::{Connection, Embedded, Row, Target as _, TargetError};
+use quorate_bench::target::{Connection, EmbeddedTarget, Row, Target as _, TargetError};
 use std::path::PathBuf;
 use std::sync::{Arc, Mutex, MutexGuard, OnceLock, PoisonError};
 use std::time::Duration;
@@ -31,12 +31,12 @@ Examples:
   quorate demo --no-shell -e 'SHOW NODES'";
 
 /// Time limit for watching a recovery.
-const WATCHING: Duration = Duration::from_secs(15);
+const RECOVERY_TIMEOUT: Duration = Duration::from_secs(15);
 /// Interval at which the recovery is polled.
 const SETTLE_STEP: Duration = Duration::from_millis(20);
-pub(super) const MOST_NODES: u64 = 9;
+pub(super) const MAX_NODES: u64 = 9;
 /// Time limit for the other nodes to get all replicas before a node is stopped.
-const SETTLING: Duration = Duration::from_secs(5);
+const SETTLE_TIMEOUT: Duration = Duration::from_secs(5);
 /// The time that `\demo slow` adds to each fsync.
 const SLOW_FSYNC: Duration = Duration::from_millis(500);
 const WATCH_HEALTH: &str = "Within some seconds: SELECT * FROM quorate.warnings;   SHOW RANGES;   \\demo heal";
@@ -46,7 +46,7 @@ const WATCH_HEALTH: &str = "Within some seconds: SELECT * FROM quorate.warnings;
 #[command(before_help = EXAMPLES)]
 pub struct DemoArgs {
     /// How many nodes
-    #[arg(short = 'n', long, default_value_t = 3, value_parser = clap::value_parser!(u64).range(1..=MOST_NODES))]
+    #[arg(short = 'n', long, default_value_t = 3, value_parser = clap::value_parser!(u64).range(1..=MAX_NODES))]
     nodes: u64,
     /// Keep the data in DIR/n1, DIR/n2, ...; in memory if left out
     #[arg(long)]
@@ -73,7 +73,7 @@ impl Regions {
     const ALL: [(&str, u64); 3] = [("us-east", 60), ("us-west", 140), ("eu-west", 80)];
 }
 
-impl Geography for Regions {
+impl NodeGeography for Regions {
     fn locality(&self, node: usize) -> String {
         format!("region={}", Regions::ALL[node % 3].0)
     }
@@ -85,22 +85,23 @@ impl Geography for Regions {
 }
 
 /// Runs the cluster and the shell.
-pub fn run(context: &Context, args: DemoArgs) -> Result<(), Failure> {
+pub fn run(context: &CommandContext, args: DemoArgs) -> Result<(), Failure> {
     let keeping = crate::allocator::keep_within(quorate::node::MemoryBudget::LEAST);
     let runtime = runtime()?;
     runtime.spawn(keeping);
     let count = usize::try_from(args.nodes).unwrap_or(1);
     let keep = match &args.dir {
-        Some(directory) => Keep::Directory(made(directory)?),
-        None => Keep::Memory,
+        Some(directory) => DataLocation::Directory(made(directory)?),
+        None => DataLocation::Memory,
     };
     let started = match args.regions {
-        true => runtime.block_on(Cluster::start_spread(count, true, Arc::new(Regions))),
-        false => runtime.block_on(Cluster::start(count, &keep, true)),
+        true => runtime.block_on(LocalCluster::start_spread(count, true, Arc::new(Regions))),
+        false => runtime.block_on(LocalCluster::start(count, &keep, true)),
     };
     let cluster = Arc::new(started.map_err(|error| Failure::of_start(&error))?);
     let interactive = context.terminal.stdin && !args.no_shell;
-    let control = Arc::new(Control { cluster: cluster.clone(), paused: Mutex::default(), console: OnceLock::new() });
+    let control =
+        Arc::new(DemoCluster { cluster: cluster.clone(), paused: Mutex::default(), console: OnceLock::new() });
     let playground = Arc::new(Playground::new(cluster.clone(), control.clone()));
     let bind = |port| runtime.block_on(HttpListener::bind_demo(port, playground.clone()));
     let console = bind(USUAL_PORT).or_else(|_| bind(0)).ok();
@@ -108,8 +109,13 @@ pub fn run(context: &Context, args: DemoArgs) -> Result<(), Failure> {
     if interactive && !context.global.quiet {
         greet(&cluster, &args, key);
     }
-    let options =
-        Options { format: args.format, keep_going: false, quiet: context.global.quiet, setup: Vec::new(), interactive };
+    let options = ShellOptions {
+        format: args.format,
+        keep_going: false,
+        quiet: context.global.quiet,
+        setup: Vec::new(),
+        interactive,
+    };
     let shell = Shell::connect(runtime.handle().clone(), cluster.clone(), options, context.terminal);
     let done = shell.map_err(Failure::from).and_then(|shell| {
         let mut shell = shell.with_demo(control.clone());
@@ -143,7 +149,7 @@ fn made(directory: &PathBuf) -> Result<PathBuf, Failure> {
     Ok(directory.clone())
 }
 
-fn greet(cluster: &Cluster, args: &DemoArgs, console: Option<&ConsoleKey>) {
+fn greet(cluster: &LocalCluster, args: &DemoArgs, console: Option<&ConsoleKey>) {
     let states = cluster.states();
     let data = match &args.dir {
         Some(directory) => format!("data is kept in {}", directory.display()),
@@ -166,8 +172,8 @@ fn greet(cluster: &Cluster, args: &DemoArgs, console: Option<&ConsoleKey>) {
 }
 
 /// Carries out the `\demo` commands.
-pub(super) struct Control {
-    cluster: Arc<Cluster>,
+pub(super) struct DemoCluster {
+    cluster: Arc<LocalCluster>,
     /// The paused transfer, if any. The lock is held only briefly.
     paused: Mutex<Option<Paused>>,
     console: OnceLock<ConsoleKey>,
@@ -184,8 +190,8 @@ struct Paused {
 }
 
 #[async_trait]
-impl DemoControl for Control {
-    async fn control(&self, words: &[&str]) -> Result<Option<Told>, SqlError> {
+impl DemoControl for DemoCluster {
+    async fn control(&self, words: &[&str]) -> Result<Option<DemoReply>, SqlError> {
         let (number, text) = match words {
             [] | ["ls"] => (0, self.list()),
             ["kill", "coordinator"] => self.kill_coordinator().await?,
@@ -202,11 +208,11 @@ impl DemoControl for Control {
             ["resume"] => (0, self.resume().await?),
             _ => return Ok(None),
         };
-        Ok(Some(Told { text, session_lost: self.cluster.is_current(number) }))
+        Ok(Some(DemoReply { text, session_lost: self.cluster.is_current(number) }))
     }
 }
 
-impl Control {
+impl DemoCluster {
     fn number(&self, word: &str) -> Result<usize, SqlError> {
         let count = self.cluster.states().len();
         let number = word.parse().ok().filter(|number| (1..=count).contains(number));
@@ -230,7 +236,7 @@ impl Control {
     /// Waits until the ranges are replicated, so that stopping a node loses nothing.
     async fn spare(&self) -> Result<(), SqlError> {
         let all_run = self.cluster.states().iter().all(|state| state.running);
-        if !all_run || self.cluster.settle(SETTLING).await {
+        if !all_run || self.cluster.settle(SETTLE_TIMEOUT).await {
             return Ok(());
         }
         let error = SqlError::usage("the other nodes do not have all replicas yet");
@@ -267,7 +273,7 @@ impl Control {
 
     fn heal(&self) -> String {
         for state in self.cluster.states() {
-            self.cluster.change_faults(state.number, |faults| *faults = Faults::default());
+            self.cluster.change_faults(state.number, |faults| *faults = InjectedFaults::default());
         }
         "all links and disks work again. A node that was found unfit gains no leaders for at least 30 s.".to_owned()
     }
@@ -296,7 +302,7 @@ impl Control {
         let before = session.balances().await?;
         node.hold_next_commit();
         let committing = tokio::spawn(async move { session.transfer().await });
-        let transaction = tokio::time::timeout(SETTLING, node.held_commit()).await.ok().flatten();
+        let transaction = tokio::time::timeout(SETTLE_TIMEOUT, node.held_commit()).await.ok().flatten();
         let Some(transaction) = transaction else {
             node.release_commits();
             let why = match committing.await {
@@ -355,7 +361,7 @@ impl Control {
         let witness = self.cluster.nodes().into_iter().next().ok_or_else(|| not_running(1))?;
         let mut session = Session::open(&witness).await?;
         let mut seen = Vec::new();
-        while began.elapsed() < WATCHING {
+        while began.elapsed() < RECOVERY_TIMEOUT {
             let now = session.in_doubt(&paused.transaction).await.unwrap_or_default();
             if now != seen {
                 let at = began.elapsed().as_secs_f64();
@@ -363,7 +369,7 @@ impl Control {
                 lines.push(format!("  {at:6.2} s   {what}"));
                 seen = now;
             }
-            if seen.is_empty() && began.elapsed() > WATCHING / 10 {
+            if seen.is_empty() && began.elapsed() > RECOVERY_TIMEOUT / 10 {
                 break;
             }
             tokio::time::sleep(SETTLE_STEP).await;
@@ -410,7 +416,7 @@ struct Session {
 
 impl Session {
     async fn open(node: &Node) -> Result<Session, SqlError> {
-        let connection = Embedded::new(std::slice::from_ref(node), "a node").connect(0).await;
+        let connection = EmbeddedTarget::new(std::slice::from_ref(node), "a node").connect(0).await;
         Ok(Session { connection: connection.map_err(told)? })
     }
 

@@ -13,13 +13,13 @@ use std::time::Duration;
 
 const NOTE: &str = "quorate.doubt";
 /// Time after founding in which a dial from another cluster stops the node.
-pub(super) const WATCH: Duration = Duration::from_secs(60);
+pub(super) const WATCH_PERIOD: Duration = Duration::from_secs(60);
 /// How long a founder that other machines can reach listens before it serves; members dial about once a second.
-pub(super) const LISTEN: Duration = Duration::from_secs(2);
+pub(super) const LISTEN_PERIOD: Duration = Duration::from_secs(2);
 
 /// The state of the directory that the operator's flags imply.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
-pub(super) enum Expected {
+pub(super) enum ExpectedDirectory {
     New,
     Existing,
     /// Empty or not, it is a member of the cluster of the token or of the list.
@@ -29,29 +29,31 @@ pub(super) enum Expected {
 
 /// Whether a start founds a cluster that the operator has not asked for with `--new`.
 #[derive(Clone, Copy, Debug)]
-pub(super) struct Guard {
+pub(super) struct FoundingGuard {
     is_in_doubt: bool,
 }
 
 /// Refuses a directory that is not as expected, before anything is written.
-pub(super) fn check(directory: &Path, expected: Expected) -> Result<Guard, Failure> {
+pub(super) fn check(directory: &Path, expected: ExpectedDirectory) -> Result<FoundingGuard, Failure> {
     let note = directory.join(NOTE);
     let has_identity = directory.join("identity/node.crt").exists();
     match (std::fs::read_to_string(&note), expected) {
-        (Ok(_), Expected::New) => std::fs::remove_file(note)?,
+        (Ok(_), ExpectedDirectory::New) => std::fs::remove_file(note)?,
         (Ok(from), _) => return Err(doubt(directory, from.trim())),
         // A join that was cut short has left only the certificate.
-        (Err(_), Expected::Existing) if !has_identity && !directory.join("node").exists() => {
+        (Err(_), ExpectedDirectory::Existing) if !has_identity && !directory.join("node").exists() => {
             let message = format!("{} holds no node, and --existing creates none", directory.display());
             return Err(Failure::new(Exit::Directory, message).with_hint("Is its volume mounted?"));
         }
         (Err(_), _) => {}
     }
     // `quorate sql DIR` fills an empty mount point too, but gives it no identity.
-    Ok(Guard { is_in_doubt: !has_identity && matches!(expected, Expected::Existing | Expected::Either) })
+    Ok(FoundingGuard {
+        is_in_doubt: !has_identity && matches!(expected, ExpectedDirectory::Existing | ExpectedDirectory::Either),
+    })
 }
 
-impl Guard {
+impl FoundingGuard {
     /// Fails if the node has just founded its cluster and is dialled as a member of another one within `time`.
     pub(super) async fn watch(self, node: &Node, directory: &Path, time: Duration) -> Result<(), Failure> {
         if !self.is_in_doubt {

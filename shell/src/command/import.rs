@@ -1,11 +1,11 @@
 //! `quorate import`: a database of SQLite, or its dump, into a directory or a server.
 
-use super::sql::Opened;
+use super::sql::OpenedTarget;
 use super::units::counted;
-use super::{Context, local, runtime};
+use super::{CommandContext, local, runtime};
 use crate::client::{Address, Connection, Connector, SqlError, fetch};
 use crate::exit::{Exit, Failure};
-use crate::import::{Dump, Loaded, load};
+use crate::import::{Dump, ImportOutcome, load};
 use crate::render::{harmless, quoted};
 use crate::repl::kind_of_file;
 use crate::terminal::tell;
@@ -39,18 +39,18 @@ pub struct ImportArgs {
 }
 
 /// Runs the command.
-pub fn run(context: &Context, args: &ImportArgs) -> Result<(), Failure> {
+pub fn run(context: &CommandContext, args: &ImportArgs) -> Result<(), Failure> {
     let began = Instant::now();
     let dump = read(context, &args.source)?;
     let target = Address::parse(Some(&args.target));
     let loaded = local::undoing_creation(&target, || {
         let runtime = runtime()?;
-        let opened = Opened::open(&runtime, &target)?;
+        let opened = OpenedTarget::open(&runtime, &target)?;
         let loaded = runtime.block_on(import(context, args, &dump, opened.connector.as_ref()));
         let closed = opened.close(&runtime);
         loaded.and_then(|loaded| closed.map(|()| loaded))
     })?;
-    let Loaded { tables, rows, indexes, views, remarks } = loaded;
+    let ImportOutcome { tables, rows, indexes, views, remarks } = loaded;
     let indexes = format!("{indexes} {}", if indexes == 1 { "index" } else { "indexes" });
     let (tables, rows, views) = (counted(tables.len() as u64, "table"), counted(rows, "row"), counted(views, "view"));
     let listed = if remarks.is_empty() {
@@ -64,11 +64,11 @@ pub fn run(context: &Context, args: &ImportArgs) -> Result<(), Failure> {
 }
 
 async fn import(
-    context: &Context,
+    context: &CommandContext,
     args: &ImportArgs,
     dump: &Dump,
     connector: &dyn Connector,
-) -> Result<Loaded, Failure> {
+) -> Result<ImportOutcome, Failure> {
     let mut terminate = signal(SignalKind::terminate())?;
     let (mut connection, bar) = (connector.connect(None).await?, context.bar("import"));
     let canceller = connection.canceller();
@@ -94,7 +94,11 @@ async fn import(
     })
 }
 
-async fn commit(connection: &mut dyn Connection, loaded: Loaded, is_strict: bool) -> Result<Loaded, SqlError> {
+async fn commit(
+    connection: &mut dyn Connection,
+    loaded: ImportOutcome,
+    is_strict: bool,
+) -> Result<ImportOutcome, SqlError> {
     for remark in &loaded.remarks {
         let place = if remark.line > 0 { format!("line {} of the dump: ", remark.line) } else { String::new() };
         tell(format_args!("warning: {place}{}", harmless(&remark.to_string())));
@@ -113,7 +117,7 @@ async fn commit(connection: &mut dyn Connection, loaded: Loaded, is_strict: bool
 }
 
 /// Runs the first pass. A dump is read twice, so a source that is not a regular file is copied to a temporary one.
-fn read(context: &Context, source: &Path) -> Result<Dump, Failure> {
+fn read(context: &CommandContext, source: &Path) -> Result<Dump, Failure> {
     let cannot = |error: io::Error| Failure::new(Exit::Failed, format!("cannot read {}: {error}", source.display()));
     let mut file = match source.to_str() {
         Some("-") => spool(io::stdin()),

@@ -1,13 +1,15 @@
 //! Nodes in this process: one alone, or a cluster over loopback.
 //!
 //! ```text
-//!   Alone      one node, no network                                       quorate sql, quorate sql DIR
-//!   Cluster    n nodes, each with QUIC on a loopback port of its own      quorate demo, quorate bench
+//!   SingleNode    one node, no network                                       quorate sql, quorate sql DIR
+//!   LocalCluster  n nodes, each with QUIC on a loopback port of its own      quorate demo, quorate bench
 //! ```
 //! The first node of a cluster makes tokens, with which the others join, as nodes on other machines would.
 
-use super::relay::{Geography, Relay};
-use crate::client::{Address, Connection, Connector, Embedded, GatewaySource, LocalNode, Sessions, SqlError};
+use super::relay::{DelayRelay, NodeGeography};
+use crate::client::{
+    Address, Connection, Connector, EmbeddedConnection, GatewaySource, LocalNode, RevocableSessions, SqlError,
+};
 use async_trait::async_trait;
 use quorate::error::Result;
 use quorate::node::{MemoryStorage, Network, Node, NodeOptions, Storage};
@@ -24,26 +26,26 @@ use std::{fs, io};
 /// How long a cluster in memory keeps old versions: every node of it holds them all in this process.
 const RETENTION_IN_MEMORY: Duration = Duration::from_secs(120);
 /// How long sessions may finish when a node is stopped.
-const GRACE: Duration = Duration::from_secs(2);
+const GRACE_PERIOD: Duration = Duration::from_secs(2);
 /// Time limit for a starting node to announce its address. Without a majority, it announces later.
-const ANNOUNCING: Duration = Duration::from_secs(2);
+const ANNOUNCE_TIMEOUT: Duration = Duration::from_secs(2);
 /// Interval at which the replicas are polled.
 const SETTLE_PAUSE: Duration = Duration::from_millis(50);
 
 /// One node without a network.
-pub struct Alone {
+pub struct SingleNode {
     node: Node,
     description: String,
 }
 
-impl Alone {
+impl SingleNode {
     /// Opens a directory, or memory.
-    pub async fn open(directory: Option<&Path>) -> Result<Alone> {
+    pub async fn open(directory: Option<&Path>) -> Result<SingleNode> {
         let (options, description) = match directory {
             Some(path) => (NodeOptions::directory(path), format!("directory {}", path.display())),
             None => (NodeOptions::memory(), "in memory".to_owned()),
         };
-        Ok(Alone { node: Node::start(options).await?, description })
+        Ok(SingleNode { node: Node::start(options).await?, description })
     }
 
     /// Makes everything durable and stops.
@@ -52,7 +54,7 @@ impl Alone {
     }
 }
 
-impl GatewaySource for Alone {
+impl GatewaySource for SingleNode {
     fn gateway(&self) -> Option<Arc<Gateway>> {
         Some(self.node.gateway())
     }
@@ -91,19 +93,19 @@ struct Slot {
     address: SocketAddr,
     id: Option<u64>,
     running: Option<Running>,
-    faults: Faults,
+    faults: InjectedFaults,
 }
 
 struct Running {
     node: Node,
     listener: Option<Listener>,
     /// The shell's sessions on this node.
-    sessions: Arc<Sessions>,
+    sessions: Arc<RevocableSessions>,
 }
 
 /// The faults that a node of a cluster is given. They outlast its restarts.
 #[derive(Clone, Debug, Default, PartialEq, Eq)]
-pub struct Faults {
+pub struct InjectedFaults {
     /// The numbers of the nodes to which its link is cut.
     pub cut: BTreeSet<usize>,
     /// The time that is added to each of its fsyncs.
@@ -126,12 +128,12 @@ pub struct NodeState {
     /// Where clients reach it, if it runs and listens.
     pub sql: Option<SocketAddr>,
     /// The faults that it was given.
-    pub faults: Faults,
+    pub faults: InjectedFaults,
 }
 
 /// Where the nodes of a cluster keep their data.
 #[derive(Clone, Debug)]
-pub enum Keep {
+pub enum DataLocation {
     /// In memory that survives the restart of a node, but not the process.
     Memory,
     /// In `DIR/n1`, `DIR/n2`, ...
@@ -139,32 +141,37 @@ pub enum Keep {
 }
 
 /// A cluster in this process.
-pub struct Cluster {
+pub struct LocalCluster {
     /// Held only briefly, never while a node starts or stops.
     slots: Mutex<Vec<Slot>>,
-    keep: Keep,
+    keep: DataLocation,
     listens: bool,
-    relay: Option<Relay>,
+    relay: Option<DelayRelay>,
     /// The node, from 0, that sessions were sent to last.
     current: AtomicUsize,
 }
 
-impl Cluster {
+impl LocalCluster {
     /// Starts `count` nodes; with `listens`, each accepts SQL clients on a free loopback port (the first on 7432 if it
     /// can).
-    pub async fn start(count: usize, keep: &Keep, listens: bool) -> Result<Cluster> {
-        Cluster::start_with(count, keep, listens, None).await
+    pub async fn start(count: usize, keep: &DataLocation, listens: bool) -> Result<LocalCluster> {
+        LocalCluster::start_with(count, keep, listens, None).await
     }
 
-    /// Like [`Cluster::start`], in memory, with nodes that are far apart.
-    pub async fn start_spread(count: usize, listens: bool, geography: Arc<dyn Geography>) -> Result<Cluster> {
-        let relay = Relay::new(geography);
+    /// Like [`LocalCluster::start`], in memory, with nodes that are far apart.
+    pub async fn start_spread(count: usize, listens: bool, geography: Arc<dyn NodeGeography>) -> Result<LocalCluster> {
+        let relay = DelayRelay::new(geography);
         (0..count).try_for_each(|at| relay.place(at).map(drop))?;
-        Cluster::start_with(count, &Keep::Memory, listens, Some(relay)).await
+        LocalCluster::start_with(count, &DataLocation::Memory, listens, Some(relay)).await
     }
 
-    async fn start_with(count: usize, keep: &Keep, listens: bool, relay: Option<Relay>) -> Result<Cluster> {
-        let cluster = Cluster {
+    async fn start_with(
+        count: usize,
+        keep: &DataLocation,
+        listens: bool,
+        relay: Option<DelayRelay>,
+    ) -> Result<LocalCluster> {
+        let cluster = LocalCluster {
             slots: Mutex::new((0..count).map(|at| slot(at, keep)).collect()),
             keep: keep.clone(),
             listens,
@@ -206,7 +213,7 @@ impl Cluster {
         let node = Node::start(options).await?;
         let listener = if self.listens { Some(listen(&node, at).await?) } else { None };
         let sql = listener.as_ref().map(|listener| listener.local_addr().to_string());
-        if let Ok(announced) = tokio::time::timeout(ANNOUNCING, node.announce(sql)).await {
+        if let Ok(announced) = tokio::time::timeout(ANNOUNCE_TIMEOUT, node.announce(sql)).await {
             announced?;
         }
         let mut slots = self.slots();
@@ -246,7 +253,7 @@ impl Cluster {
     }
 
     /// Changes the faults of node `number`.
-    pub fn change_faults(&self, number: usize, change: impl FnOnce(&mut Faults)) {
+    pub fn change_faults(&self, number: usize, change: impl FnOnce(&mut InjectedFaults)) {
         let mut slots = self.slots();
         change(&mut slots[number - 1].faults);
         apply_faults(&slots, number - 1);
@@ -268,8 +275,8 @@ impl Cluster {
     }
 
     /// Waits until every range has three replicas, or as many as there are nodes; false if that takes longer than
-    /// `patience`.
-    pub async fn settle(&self, patience: Duration) -> bool {
+    /// `timeout`.
+    pub async fn settle(&self, timeout: Duration) -> bool {
         let wanted = self.slots().len().min(3);
         let Some(node) = self.nodes().into_iter().next() else { return false };
         let settled = async {
@@ -278,7 +285,7 @@ impl Cluster {
                 tokio::time::sleep(SETTLE_PAUSE).await;
             }
         };
-        tokio::time::timeout(patience, settled).await.is_ok()
+        tokio::time::timeout(timeout, settled).await.is_ok()
     }
 
     /// How many replicas of a range vote once the cluster has settled.
@@ -307,7 +314,7 @@ impl Cluster {
     pub async fn stop(&self, number: usize) -> Result<bool> {
         let Some(running) = self.take(number) else { return Ok(false) };
         if let Some(listener) = running.listener {
-            listener.shutdown(GRACE).await;
+            listener.shutdown(GRACE_PERIOD).await;
         }
         running.sessions.revoke().await;
         running.node.shutdown().await?;
@@ -342,14 +349,14 @@ impl Cluster {
 }
 
 #[async_trait]
-impl Connector for Cluster {
+impl Connector for LocalCluster {
     async fn connect(&self, database: Option<&str>) -> Result<Box<dyn Connection>, SqlError> {
         let first = self.slots().iter().enumerate().find_map(|(at, slot)| {
             slot.running.as_ref().map(|running| (at, running.node.gateway(), running.sessions.clone()))
         });
         let (at, gateway, sessions) = first.ok_or_else(SqlError::no_node)?;
         self.current.store(at, Ordering::Relaxed);
-        let connection = Embedded::connect(gateway, database).await?;
+        let connection = EmbeddedConnection::connect(gateway, database).await?;
         Ok(sessions.adopt(connection).await)
     }
 
@@ -359,17 +366,17 @@ impl Connector for Cluster {
     }
 }
 
-fn slot(at: usize, keep: &Keep) -> Slot {
+fn slot(at: usize, keep: &DataLocation) -> Slot {
     let storage = match keep {
-        Keep::Memory => Storage::Held(Arc::new(MemoryStorage::with_crashes())),
-        Keep::Directory(directory) => Storage::Directory(directory.join(format!("n{}", at + 1))),
+        DataLocation::Memory => Storage::Held(Arc::new(MemoryStorage::with_crashes())),
+        DataLocation::Directory(directory) => Storage::Directory(directory.join(format!("n{}", at + 1))),
     };
     Slot {
         storage,
         address: SocketAddr::from((Ipv4Addr::LOCALHOST, 0)),
         id: None,
         running: None,
-        faults: Faults::default(),
+        faults: InjectedFaults::default(),
     }
 }
 

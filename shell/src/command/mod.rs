@@ -22,7 +22,7 @@ mod units;
 pub mod version;
 mod web;
 
-use crate::cli::Global;
+use crate::cli::GlobalFlags;
 use crate::exit::{Exit, Failure};
 use crate::terminal::Terminal;
 use indicatif::{ProgressBar, ProgressDrawTarget, ProgressStyle};
@@ -30,14 +30,14 @@ use tokio::runtime::Runtime;
 
 /// The context that all commands share.
 #[derive(Clone, Debug)]
-pub struct Context {
+pub struct CommandContext {
     /// Flags of all commands.
-    pub global: Global,
+    pub global: GlobalFlags,
     /// Which standard streams are terminals.
     pub terminal: Terminal,
 }
 
-impl Context {
+impl CommandContext {
     /// Prints a progress message on standard error, unless `--quiet` is given.
     pub fn note(&self, line: &str) {
         if !self.global.quiet {

@@ -1,7 +1,7 @@
 //! The buttons of the demo's console: a bank that is audited while it works, and nodes that come and go.
 
-use super::demo::{Control, MOST_NODES};
-use super::local::Cluster;
+use super::demo::{DemoCluster, MAX_NODES};
+use super::local::LocalCluster;
 use async_trait::async_trait;
 use quorate::http::{Demo, DemoAction, DemoNode, DemoState, Workload};
 use quorate::{Database, Node};
@@ -16,13 +16,13 @@ const ACCOUNTS: u64 = 1_000;
 /// Clients that make transfers; they are spread over the nodes that run.
 const TELLERS: usize = 6;
 /// Pause between two transfers of a teller: the demo shares its machine with a browser.
-const PAUSE: Duration = Duration::from_millis(20);
+const TRANSFER_PAUSE: Duration = Duration::from_millis(20);
 /// Pause between two audits.
-const AUDITS: Duration = Duration::from_millis(500);
+const AUDIT_INTERVAL: Duration = Duration::from_millis(500);
 /// Time limit of a statement, whose node may have been killed.
-const PATIENCE: Duration = Duration::from_secs(2);
+const STATEMENT_TIMEOUT: Duration = Duration::from_secs(2);
 /// Time limit of a button's action.
-const ACTING: Duration = Duration::from_secs(20);
+const ACTION_TIMEOUT: Duration = Duration::from_secs(20);
 
 const OPEN: [&str; 3] = [
     "CREATE TABLE IF NOT EXISTS demo_bank (id INT PRIMARY KEY, balance INT NOT NULL)",
@@ -34,20 +34,20 @@ const TRANSFER: &str =
 const TOTAL: &str = "SELECT sum(balance) FROM demo_bank";
 
 pub(super) struct Playground {
-    control: Arc<Control>,
+    control: Arc<DemoCluster>,
     bank: Arc<Bank>,
     /// The tellers and the auditor. Held while a button is carried out.
     staff: tokio::sync::Mutex<JoinSet<()>>,
 }
 
 struct Bank {
-    cluster: Arc<Cluster>,
+    cluster: Arc<LocalCluster>,
     /// Held only briefly.
     progress: Mutex<Option<Workload>>,
 }
 
 impl Playground {
-    pub(super) fn new(cluster: Arc<Cluster>, control: Arc<Control>) -> Playground {
+    pub(super) fn new(cluster: Arc<LocalCluster>, control: Arc<DemoCluster>) -> Playground {
         Playground { control, bank: Arc::new(Bank { cluster, progress: Mutex::default() }), staff: Default::default() }
     }
 
@@ -76,8 +76,8 @@ impl Playground {
                 self.bank.progress().iter_mut().for_each(|bank| bank.is_running = false);
                 Ok("Transfers have stopped.".to_owned())
             }
-            DemoAction::AddNode if cluster.states().len() as u64 >= MOST_NODES => {
-                Err(format!("The demo has room for {MOST_NODES} nodes."))
+            DemoAction::AddNode if cluster.states().len() as u64 >= MAX_NODES => {
+                Err(format!("The demo has room for {MAX_NODES} nodes."))
             }
             DemoAction::AddNode => {
                 let node = cluster.add(&member()?).await.map_err(|error| error.message().to_owned())?;
@@ -110,7 +110,7 @@ impl Demo for Playground {
     }
 
     async fn act(&self, action: DemoAction) -> Result<String, String> {
-        timeout(ACTING, self.carry_out(action))
+        timeout(ACTION_TIMEOUT, self.carry_out(action))
             .await
             .unwrap_or_else(|_| Err("That needs a majority of the nodes.".into()))
     }
@@ -140,13 +140,13 @@ impl Bank {
     async fn transfer(self: Arc<Self>, teller: usize) {
         let random = RandomState::new();
         for count in 0_u64.. {
-            sleep(PAUSE).await;
+            sleep(TRANSFER_PAUSE).await;
             let Some(db) = self.db(teller) else { continue };
             let draw = |what: u8, below: u64| (random.hash_one((count, what)) % below) as i32;
             // Account 0 is hot, and every other transfer stays near its source, mostly in one range.
             let from = if draw(0, 8) == 0 { 0 } else { draw(1, ACCOUNTS) };
             let to = (from + 1 + draw(2, if draw(3, 2) == 0 { 10 } else { ACCOUNTS - 1 })) % ACCOUNTS as i32;
-            if let Ok(Ok(_)) = timeout(PATIENCE, db.execute(TRANSFER, (from, to, 1 + draw(4, 20)))).await {
+            if let Ok(Ok(_)) = timeout(STATEMENT_TIMEOUT, db.execute(TRANSFER, (from, to, 1 + draw(4, 20)))).await {
                 self.progress().iter_mut().for_each(|bank| bank.transfers += 1);
             }
         }
@@ -154,9 +154,9 @@ impl Bank {
 
     async fn audit(self: Arc<Self>) {
         for turn in 0.. {
-            sleep(AUDITS).await;
+            sleep(AUDIT_INTERVAL).await;
             let Some(db) = self.db(turn) else { continue };
-            let Ok(Ok(total)) = timeout(PATIENCE, db.query_one::<i64>(TOTAL, ())).await else { continue };
+            let Ok(Ok(total)) = timeout(STATEMENT_TIMEOUT, db.query_one::<i64>(TOTAL, ())).await else { continue };
             if let Some(bank) = self.progress().as_mut() {
                 (bank.total, bank.audits, bank.wrong) =
                     (total, bank.audits + 1, bank.wrong + u64::from(total != bank.opening));

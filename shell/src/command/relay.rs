@@ -14,12 +14,12 @@ use tokio::time::{Instant, sleep_until};
 use tokio_util::sync::CancellationToken;
 
 /// The packets that a link holds; further ones are lost, as in a router.
-const QUEUE: usize = 8_192;
+const QUEUE_PACKETS: usize = 8_192;
 /// Timers end at the next millisecond, on average this much too late.
-const LATENESS: Duration = Duration::from_micros(500);
+const TIMER_LATENESS: Duration = Duration::from_micros(500);
 
 /// Where the nodes are, each by its position from 0.
-pub trait Geography: Send + Sync {
+pub trait NodeGeography: Send + Sync {
     /// The value of a node's `--locality`.
     fn locality(&self, node: usize) -> String;
 
@@ -30,16 +30,16 @@ pub trait Geography: Send + Sync {
 type End = (SocketAddr, Arc<UdpSocket>);
 
 /// The relay of one cluster. It stops when it is dropped.
-pub struct Relay {
-    pub geography: Arc<dyn Geography>,
+pub struct DelayRelay {
+    pub geography: Arc<dyn NodeGeography>,
     /// Held for a copy.
     ends: Arc<Mutex<Vec<End>>>,
     stop: CancellationToken,
 }
 
-impl Relay {
-    pub fn new(geography: Arc<dyn Geography>) -> Relay {
-        Relay { geography, ends: Arc::default(), stop: CancellationToken::new() }
+impl DelayRelay {
+    pub fn new(geography: Arc<dyn NodeGeography>) -> DelayRelay {
+        DelayRelay { geography, ends: Arc::default(), stop: CancellationToken::new() }
     }
 
     /// The address on which the node at position `at` listens, and the one that it advertises. Positions are asked for in order.
@@ -63,14 +63,14 @@ impl Relay {
     }
 }
 
-impl Drop for Relay {
+impl Drop for DelayRelay {
     fn drop(&mut self) {
         self.stop.cancel();
     }
 }
 
 /// Passes the packets for the node at position `at` to the links from their senders.
-async fn receive(at: usize, (behind, front): End, ends: Arc<Mutex<Vec<End>>>, geography: Arc<dyn Geography>) {
+async fn receive(at: usize, (behind, front): End, ends: Arc<Mutex<Vec<End>>>, geography: Arc<dyn NodeGeography>) {
     let (mut packet, mut links) = (vec![0; 1 << 16], BTreeMap::new());
     loop {
         // An error concerns an earlier packet, to a node that is down.
@@ -80,9 +80,9 @@ async fn receive(at: usize, (behind, front): End, ends: Arc<Mutex<Vec<End>>>, ge
             Entry::Vacant(place) => {
                 let ends = ends.lock().unwrap_or_else(PoisonError::into_inner);
                 let Some(from) = ends.iter().position(|(address, _)| *address == source) else { continue };
-                let (link, packets) = mpsc::channel(QUEUE);
+                let (link, packets) = mpsc::channel(QUEUE_PACKETS);
                 tokio::spawn(deliver(packets, ends[from].1.clone(), behind));
-                place.insert((link, (geography.round_trip(from, at) / 2).saturating_sub(LATENESS)))
+                place.insert((link, (geography.round_trip(from, at) / 2).saturating_sub(TIMER_LATENESS)))
             }
         };
         drop(link.try_send((Instant::now() + *delay, packet[..length].to_vec())));
@@ -91,7 +91,7 @@ async fn receive(at: usize, (behind, front): End, ends: Arc<Mutex<Vec<End>>>, ge
 
 async fn deliver(mut packets: mpsc::Receiver<(Instant, Vec<u8>)>, from: Arc<UdpSocket>, to: SocketAddr) {
     while let Some((due, packet)) = packets.recv().await {
-        if due > Instant::now() + LATENESS {
+        if due > Instant::now() + TIMER_LATENESS {
             sleep_until(due).await;
         }
         drop(from.send_to(&packet, to).await);

@@ -1,11 +1,11 @@
 //! `quorate sql`: the shell, on memory, a directory or a server.
 
-use super::local::Alone;
-use super::{Context, runtime, units, variable};
-use crate::client::{Address, Connector, Environment, LocalConnector, LocalNode, RemoteConnector};
+use super::local::SingleNode;
+use super::{CommandContext, runtime, units, variable};
+use crate::client::{Address, Connector, EnvReader, LocalConnector, LocalNode, RemoteConnector};
 use crate::exit::{Exit, Failure};
 use crate::render::Format;
-use crate::repl::{ENCODINGS, Options, Script, Shell, Stop, history_file, interact, kind_of_file};
+use crate::repl::{ENCODINGS, Script, Shell, ShellOptions, StopReason, history_file, interact, kind_of_file};
 use clap::Args;
 use quorate::sql::types::Encoding;
 use std::io::{self, IsTerminal as _};
@@ -70,7 +70,7 @@ fn encoding(name: &str) -> Result<Encoding, &'static str> {
 }
 
 impl SqlArgs {
-    fn options(&self, context: &Context, interactive: bool) -> Options {
+    fn options(&self, context: &CommandContext, interactive: bool) -> ShellOptions {
         let mut setup = Vec::new();
         if self.read_only {
             setup.push("SET default_transaction_read_only = on".to_owned());
@@ -78,12 +78,18 @@ impl SqlArgs {
         if let Some(timeout) = self.timeout {
             setup.push(format!("SET statement_timeout = {}", timeout.as_millis()));
         }
-        Options { format: self.format, keep_going: self.keep_going, quiet: context.global.quiet, setup, interactive }
+        ShellOptions {
+            format: self.format,
+            keep_going: self.keep_going,
+            quiet: context.global.quiet,
+            setup,
+            interactive,
+        }
     }
 }
 
 /// Runs the shell.
-pub fn run(context: &Context, args: SqlArgs) -> Result<(), Failure> {
+pub fn run(context: &CommandContext, args: SqlArgs) -> Result<(), Failure> {
     let runtime = runtime()?;
     let interactive = context.terminal.stdin && args.execute.is_empty() && args.file.is_empty();
     let address = match Address::parse(args.target.as_deref().filter(|target| !target.is_empty())) {
@@ -92,7 +98,7 @@ pub fn run(context: &Context, args: SqlArgs) -> Result<(), Failure> {
         }
         address => address,
     };
-    let opened = Opened::open(&runtime, &address)?;
+    let opened = OpenedTarget::open(&runtime, &address)?;
     if interactive && !context.global.quiet {
         eprintln!("quorate {} · {}   (\\? for help)", env!("CARGO_PKG_VERSION"), opened.greeting);
     }
@@ -102,10 +108,10 @@ pub fn run(context: &Context, args: SqlArgs) -> Result<(), Failure> {
 }
 
 fn session(
-    context: &Context,
+    context: &CommandContext,
     args: &SqlArgs,
     runtime: &Runtime,
-    opened: &Opened,
+    opened: &OpenedTarget,
     interactive: bool,
 ) -> Result<(), Failure> {
     let options = args.options(context, interactive);
@@ -154,11 +160,11 @@ pub(super) fn run_scripts(shell: &mut Shell, execute: &[String], files: &[PathBu
 }
 
 /// Whether the script asked to leave.
-fn ended(done: Result<(), Stop>) -> Result<bool, Failure> {
+fn ended(done: Result<(), StopReason>) -> Result<bool, Failure> {
     match done {
         Ok(()) => Ok(false),
-        Err(Stop::Quit) => Ok(true),
-        Err(Stop::Failed(exit)) => Err(Failure::told(exit)),
+        Err(StopReason::Quit) => Ok(true),
+        Err(StopReason::Failed(exit)) => Err(Failure::told(exit)),
     }
 }
 
@@ -183,43 +189,43 @@ fn not_a_directory(path: &Path) -> Failure {
 }
 
 /// A target that is open.
-pub(super) struct Opened {
+pub(super) struct OpenedTarget {
     pub(super) connector: Arc<dyn Connector>,
-    alone: Option<Arc<Alone>>,
+    alone: Option<Arc<SingleNode>>,
     greeting: String,
 }
 
-impl Opened {
+impl OpenedTarget {
     /// Opens a target. A directory whose node runs is reached through that node.
-    pub(super) fn open(runtime: &Runtime, address: &Address) -> Result<Opened, Failure> {
+    pub(super) fn open(runtime: &Runtime, address: &Address) -> Result<OpenedTarget, Failure> {
         match address {
-            Address::Memory => Opened::alone(runtime, None, "data is in memory and is lost on exit".to_owned()),
-            Address::Url(url) => Opened::remote(url, &variable),
+            Address::Memory => OpenedTarget::alone(runtime, None, "data is in memory and is lost on exit".to_owned()),
+            Address::Url(url) => OpenedTarget::remote(url, &variable),
             Address::Directory(path) if path.is_file() => Err(not_a_directory(path)),
             Address::Directory(path) => match LocalNode::find(path) {
-                Some(place) => Opened::at(&place),
-                None => Opened::alone(runtime, Some(path), format!("data is kept in {}", path.display())),
+                Some(place) => OpenedTarget::at(&place),
+                None => OpenedTarget::alone(runtime, Some(path), format!("data is kept in {}", path.display())),
             },
         }
     }
 
-    fn alone(runtime: &Runtime, directory: Option<&Path>, greeting: String) -> Result<Opened, Failure> {
-        let alone = runtime.block_on(Alone::open(directory)).map_err(|error| Failure::of_start(&error))?;
+    fn alone(runtime: &Runtime, directory: Option<&Path>, greeting: String) -> Result<OpenedTarget, Failure> {
+        let alone = runtime.block_on(SingleNode::open(directory)).map_err(|error| Failure::of_start(&error))?;
         let alone = Arc::new(alone);
-        Ok(Opened { connector: Arc::new(LocalConnector::new(alone.clone())), alone: Some(alone), greeting })
+        Ok(OpenedTarget { connector: Arc::new(LocalConnector::new(alone.clone())), alone: Some(alone), greeting })
     }
 
     /// Reaches the node that runs in a directory.
-    pub(super) fn at(place: &LocalNode) -> Result<Opened, Failure> {
-        Opened::remote(&place.url(), &|name| variable(name).filter(|_| GIVES_A_PASSWORD.contains(&name)))
+    pub(super) fn at(place: &LocalNode) -> Result<OpenedTarget, Failure> {
+        OpenedTarget::remote(&place.url(), &|name| variable(name).filter(|_| GIVES_A_PASSWORD.contains(&name)))
     }
 
-    fn remote(text: &str, environment: Environment<'_>) -> Result<Opened, Failure> {
+    fn remote(text: &str, environment: EnvReader<'_>) -> Result<OpenedTarget, Failure> {
         let connector = RemoteConnector::parse(text, environment)
             .map_err(|why| Failure::new(Exit::Usage, format!("the connection string cannot be used: {why}")))?;
         let connector = connector.asking(io::stderr().is_terminal());
         let greeting = format!("connected to {}", connector.describe());
-        Ok(Opened { connector: Arc::new(connector), alone: None, greeting })
+        Ok(OpenedTarget { connector: Arc::new(connector), alone: None, greeting })
     }
 
     /// Closes the database, if this process has opened it.

@@ -13,10 +13,10 @@
 use super::advertise::{self, host_name, host_of, listening, resolve};
 use super::cluster::{member_list, outage};
 use super::console::KeyFile;
-use super::founding::{self, Expected, Guard};
+use super::founding::{self, ExpectedDirectory, FoundingGuard};
 use super::signals::Signals;
 use super::web::HttpAddress;
-use super::{Context, runtime, units};
+use super::{CommandContext, runtime, units};
 use crate::client::NodeFile;
 use crate::exit::{Exit, Failure};
 use crate::terminal::tell;
@@ -39,9 +39,9 @@ Examples:
   quorate start ./n1 --sql-addr 0.0.0.0:7432             clients, too, with TLS and passwords";
 
 /// How long open transactions may go on when the node is asked to stop.
-const GRACE: Duration = Duration::from_secs(10);
+const GRACE_PERIOD: Duration = Duration::from_secs(10);
 /// Time without a majority after which the node reports that it is waiting.
-const PATIENCE: Duration = Duration::from_secs(3);
+const MAJORITY_TIMEOUT: Duration = Duration::from_secs(3);
 /// Time for sessions to receive the reason why the node stopped itself.
 const LAST_WORDS: Duration = Duration::from_millis(500);
 /// Time for blocking tasks after the node has ended; the look-up of a name may hang for much longer.
@@ -128,7 +128,7 @@ pub struct StartArgs {
     /// The cache, memtables, plans, statements and transactions get shares of it. At least 128MiB.
     #[arg(long, value_name = "SIZE", value_parser = units::size, env = "QUORATE_MAX_MEMORY")]
     max_memory: Option<u64>,
-    /// Size of the read cache [default: up to 1/4 of --max-memory]
+    /// Size of the timestamp cache [default: up to 1/4 of --max-memory]
     #[arg(long, value_name = "SIZE", value_parser = units::size, env = "QUORATE_CACHE", hide_short_help = true)]
     cache: Option<u64>,
     /// Failure domains, largest first: region=eu,zone=a
@@ -205,12 +205,12 @@ impl StartArgs {
         shares.with(self.cache, self.query_memory, self.txn_memory)
     }
 
-    fn expected(&self) -> Expected {
+    fn expected(&self) -> ExpectedDirectory {
         match () {
-            () if self.new => Expected::New,
-            () if self.join.is_some() || !self.members.is_empty() => Expected::Joining,
-            () if self.existing => Expected::Existing,
-            () => Expected::Either,
+            () if self.new => ExpectedDirectory::New,
+            () if self.join.is_some() || !self.members.is_empty() => ExpectedDirectory::Joining,
+            () if self.existing => ExpectedDirectory::Existing,
+            () => ExpectedDirectory::Either,
         }
     }
 
@@ -274,7 +274,7 @@ impl StartArgs {
 }
 
 /// Runs the node.
-pub fn run(context: &Context, args: StartArgs) -> Result<(), Failure> {
+pub fn run(context: &CommandContext, args: StartArgs) -> Result<(), Failure> {
     let (options, list) = (args.options()?, args.list()?);
     check_ports(&args, &options)?;
     check_certificate(&args)?;
@@ -338,11 +338,11 @@ fn check_certificate(args: &StartArgs) -> Result<(), Failure> {
 }
 
 async fn serve(
-    context: &Context,
+    context: &CommandContext,
     args: &StartArgs,
     options: NodeOptions,
     list: Option<&MemberList>,
-    guard: Guard,
+    guard: FoundingGuard,
 ) -> Result<(), Failure> {
     let mut signals = Signals::listen()?;
     while run_node(context, args, options.clone(), list, guard, &mut signals).await? == End::Restart {}
@@ -360,7 +360,8 @@ enum End {
 async fn start_node(args: &StartArgs, mut options: NodeOptions, list: Option<&MemberList>) -> Result<Node, Failure> {
     let starting = async {
         if let (None, Some(text)) = (&options.network, &args.advertise) {
-            options.network = Some(args.network(Some(advertise::resolve_patiently(text, args.node_addr.port()).await)));
+            options.network =
+                Some(args.network(Some(advertise::resolve_with_retries(text, args.node_addr.port()).await)));
         }
         match list {
             Some(list) => Node::start_listed(options, args.budget(), list, args.hold_version).await,
@@ -375,11 +376,11 @@ async fn start_node(args: &StartArgs, mut options: NodeOptions, list: Option<&Me
 }
 
 async fn run_node(
-    context: &Context,
+    context: &CommandContext,
     args: &StartArgs,
     options: NodeOptions,
     list: Option<&MemberList>,
-    guard: Guard,
+    guard: FoundingGuard,
     signals: &mut Signals,
 ) -> Result<End, Failure> {
     let node = tokio::select! {
@@ -400,7 +401,7 @@ async fn run_node(
     let file = NodeFile::write(&args.dir, sql)?;
     let served = tokio::select! {
         Err(failure) = introduce(context, args, &node, &listener, http.as_ref()) => Err(failure),
-        Err(failure) = guard.watch(&node, &args.dir, founding::WATCH) => Err(failure),
+        Err(failure) = guard.watch(&node, &args.dir, founding::WATCH_PERIOD) => Err(failure),
         never = outage::publish(&node, &args.dir) => match never {},
         () = node.draining() => Ok(()),
         why = node.failed() => Err(Failure::of_stop(&why)),
@@ -432,9 +433,13 @@ async fn stop(node: &Node, failure: Failure) -> Result<End, Failure> {
     Ok(End::Restart)
 }
 
-async fn listen(args: &StartArgs, node: &Node, guard: Guard) -> Result<(Listener, Option<HttpListener>), Failure> {
+async fn listen(
+    args: &StartArgs,
+    node: &Node,
+    guard: FoundingGuard,
+) -> Result<(Listener, Option<HttpListener>), Failure> {
     if node.node_address().is_some_and(|address| !address.ip().is_loopback()) {
-        guard.watch(node, &args.dir, founding::LISTEN).await?;
+        guard.watch(node, &args.dir, founding::LISTEN_PERIOD).await?;
     }
     node.limit_query_disk(args.query_disk);
     if let Some(statements) = args.max_running {
@@ -448,7 +453,7 @@ async fn listen(args: &StartArgs, node: &Node, guard: Guard) -> Result<(Listener
 async fn drain(node: &Node, listener: Listener) -> Result<(), Failure> {
     node.drain();
     tell(format_args!("draining: {} SQL sessions", listener.sessions()));
-    listener.shutdown(GRACE).await;
+    listener.shutdown(GRACE_PERIOD).await;
     tell("draining: handing over leaderships");
     node.shutdown().await.map_err(|error| Failure::of_stop(&error))?;
     tell("drained");
@@ -457,7 +462,7 @@ async fn drain(node: &Node, listener: Listener) -> Result<(), Failure> {
 
 /// Announces the node's address to the cluster, and prints how to use it. Waits for a majority if necessary.
 async fn introduce(
-    context: &Context,
+    context: &CommandContext,
     args: &StartArgs,
     node: &Node,
     listener: &Listener,
@@ -472,7 +477,7 @@ async fn introduce(
         }
     };
     let mut introduced = std::pin::pin!(introduced);
-    let text = match tokio::time::timeout(PATIENCE, &mut introduced).await {
+    let text = match tokio::time::timeout(MAJORITY_TIMEOUT, &mut introduced).await {
         Ok(done) => done,
         Err(_) => {
             let number = node.id();

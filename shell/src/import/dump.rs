@@ -6,7 +6,7 @@ use super::schema::{Index, Rule, Table, View, names};
 use super::shadow::VirtualTable;
 use super::types::Type;
 use super::value::Value;
-use super::{Remark, unreadable};
+use super::{ImportRemark, unreadable};
 use crate::client::SqlError;
 use crate::render::quoted;
 use indicatif::ProgressBar;
@@ -19,10 +19,10 @@ pub struct Dump {
     file: File,
     pub(super) tables: Vec<Table>,
     /// The rows of each table, indexed like `tables`.
-    pub(super) contents: Vec<Content>,
+    pub(super) contents: Vec<TableContent>,
     pub(super) indexes: Vec<Index>,
     pub(super) views: Vec<View>,
-    pub(super) remarks: Vec<Remark>,
+    pub(super) remarks: Vec<ImportRemark>,
     /// The index in `tables`, by lower-case name.
     places: HashMap<String, usize>,
     /// The last ids of `AUTOINCREMENT`, by the name of the table in lower case.
@@ -33,7 +33,7 @@ pub struct Dump {
 
 /// The rows of a table.
 #[derive(Debug, Default)]
-pub(super) struct Content {
+pub(super) struct TableContent {
     pub rows: u64,
     /// The start position and end offset of each run of `INSERT` statements.
     pub runs: Vec<(Position, u64)>,
@@ -80,7 +80,7 @@ impl Dump {
 
     /// Adds a remark on something that the text of the dump does not show.
     pub fn remark(&mut self, line: u64, object: String, fate: &str) {
-        self.remarks.push(Remark { line, object, fate: fate.to_owned() });
+        self.remarks.push(ImportRemark { line, object, fate: fate.to_owned() });
     }
 
     /// Reads the statements from `start` up to the offset `end`. All lexers share the position in the file.
@@ -136,7 +136,7 @@ impl Dump {
             "table" => {
                 self.places.insert(name.to_ascii_lowercase(), self.tables.len());
                 self.tables.push(Table::parse(name, line, cursor)?);
-                self.contents.push(Content::default());
+                self.contents.push(TableContent::default());
             }
             "view" => self.views.push(View::parse(name, line, cursor)?),
             "trigger" => self.remark(line, format!("trigger {}", quoted(&name)), "left out; write it in PL/pgSQL"),

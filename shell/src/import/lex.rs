@@ -7,13 +7,13 @@ use crate::client::SqlError;
 use std::io::BufRead;
 
 /// Maximum bytes of a statement: more than the largest row takes in hexadecimal digits.
-const LONGEST_STATEMENT: u64 = 64 << 20;
+const MAX_STATEMENT: u64 = 64 << 20;
 /// Maximum tokens of a statement. Tokens take more memory than their text.
-const MOST_TOKENS: usize = 4 << 20;
+const MAX_TOKENS: usize = 4 << 20;
 /// Maximum nesting of parentheses, because the functions that walk a tree recurse.
-const DEEPEST: usize = 100;
+const MAX_DEPTH: usize = 100;
 /// Bytes after which a message cuts an expression off.
-const ABRIDGED: usize = 60;
+const MAX_QUOTED_BYTES: usize = 60;
 /// Longer symbols stand before their prefixes.
 const SYMBOLS: [&str; 24] = [
     "->>", "->", "||", "<=", ">=", "<>", "<<", ">>", "==", "!=", "<", ">", "=", "+", "-", "*", "/", "%", "&", "|", "~",
@@ -68,7 +68,7 @@ pub fn list(tokens: &[Token]) -> impl Iterator<Item = &[Token]> {
 pub fn abridged(tokens: &[Token]) -> String {
     let mut text = String::new();
     for (at, token) in tokens.iter().enumerate() {
-        if text.len() > ABRIDGED {
+        if text.len() > MAX_QUOTED_BYTES {
             return text + " ...";
         }
         let is_call = at > 0 && matches!((&tokens[at - 1], token), (Token::Word(_), Token::Group(_)));
@@ -164,8 +164,8 @@ impl<R: BufRead> Lexer<R> {
             match self.take()? {
                 None if tokens.is_empty() && outer.is_empty() => return Ok(None),
                 None => return Err(self.error("the text ends inside this statement")),
-                Some(_) if count > MOST_TOKENS => return Err(self.error("the statement has too many values")),
-                Some(b'(') if outer.len() == DEEPEST => return Err(self.error("parentheses nest too deeply")),
+                Some(_) if count > MAX_TOKENS => return Err(self.error("the statement has too many values")),
+                Some(b'(') if outer.len() == MAX_DEPTH => return Err(self.error("parentheses nest too deeply")),
                 Some(b'(') => outer.push(std::mem::take(&mut tokens)),
                 Some(b')') => {
                     let before = outer.pop().ok_or_else(|| self.error("a parenthesis closes nothing"))?;
@@ -286,7 +286,7 @@ impl<R: BufRead> Lexer<R> {
     fn advance(&mut self, bytes: usize, lines: usize) -> Result<(), SqlError> {
         self.input.consume(bytes);
         self.at = Position { offset: self.at.offset + bytes as u64, line: self.at.line + lines as u64 };
-        if self.at.offset - self.start.offset > LONGEST_STATEMENT {
+        if self.at.offset - self.start.offset > MAX_STATEMENT {
             return Err(self.error("the statement is longer than 64 MiB"));
         }
         Ok(())

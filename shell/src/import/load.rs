@@ -3,24 +3,24 @@
 //! A failure of a table or row fails the import. Everything else runs under a savepoint, and a refusal becomes a
 //! remark.
 
-use super::Remark;
-use super::dump::{Content, Dump, Insert};
+use super::ImportRemark;
+use super::dump::{Dump, Insert, TableContent};
 use super::lex::abridged;
 use super::schema::{Column, Constraint, ForeignKey, Index, KeyPart, Rule, Table, View};
-use super::translate::{self, Refusal, Relation, Translation};
+use super::translate::{self, Relation, Translation, Untranslatable};
 use super::value::Value;
-use crate::client::{Connection, ErrorKind, Rows, SqlError};
+use crate::client::{Connection, ErrorKind, RowCollector, SqlError};
 use crate::render::quoted;
 use crate::repl::literal;
 use indicatif::ProgressBar;
 use quorate_sort::IndirectSort;
 
 /// Bytes of rows that are handed to `COPY` at once.
-const CHUNK: usize = 256 << 10;
+const CHUNK_BYTES: usize = 256 << 10;
 
 /// The outcome of an import.
 #[derive(Debug, Default)]
-pub struct Loaded {
+pub struct ImportOutcome {
     /// The names of the tables, as SQL.
     pub tables: Vec<String>,
     /// The rows of all tables.
@@ -30,13 +30,13 @@ pub struct Loaded {
     /// The views.
     pub views: u64,
     /// In the order of the dump.
-    pub remarks: Vec<Remark>,
+    pub remarks: Vec<ImportRemark>,
 }
 
 /// Loads the dump into the open transaction of `connection`, and moves `bar` by rows.
-pub async fn load(dump: &Dump, connection: &mut dyn Connection, bar: &ProgressBar) -> Result<Loaded, SqlError> {
+pub async fn load(dump: &Dump, connection: &mut dyn Connection, bar: &ProgressBar) -> Result<ImportOutcome, SqlError> {
     bar.set_length(dump.contents.iter().map(|content| content.rows).sum());
-    let loaded = Loaded { remarks: dump.remarks.clone(), ..Loaded::default() };
+    let loaded = ImportOutcome { remarks: dump.remarks.clone(), ..ImportOutcome::default() };
     let mut loader = Loader { dump, connection, bar, loaded, has_citext: false };
     loader.run("SET LOCAL timezone = 'UTC'").await?;
     for (table, content) in dump.tables.iter().zip(&dump.contents) {
@@ -65,13 +65,13 @@ struct Loader<'a> {
     dump: &'a Dump,
     connection: &'a mut dyn Connection,
     bar: &'a ProgressBar,
-    loaded: Loaded,
+    loaded: ImportOutcome,
     has_citext: bool,
 }
 
 impl Loader<'_> {
-    async fn run(&mut self, sql: &str) -> Result<Rows, SqlError> {
-        let mut rows = Rows::default();
+    async fn run(&mut self, sql: &str) -> Result<RowCollector, SqlError> {
+        let mut rows = RowCollector::default();
         self.connection.run(sql, &mut rows).await.map(|_| rows)
     }
 
@@ -100,7 +100,7 @@ impl Loader<'_> {
         &mut self,
         line: u64,
         object: &str,
-        statement: Result<Translation, Refusal>,
+        statement: Result<Translation, Untranslatable>,
     ) -> Result<Result<(), SqlError>, SqlError> {
         let Translation { sql, doubts } = match statement {
             Ok(statement) => statement,
@@ -119,21 +119,21 @@ impl Loader<'_> {
         &mut self,
         line: u64,
         object: String,
-        statement: Result<Translation, Refusal>,
+        statement: Result<Translation, Untranslatable>,
     ) -> Result<bool, SqlError> {
         let done = self.attempt(line, &object, statement).await?;
         Ok(done.map_err(|error| self.left_out(line, object, &error)).is_ok())
     }
 
     fn remark(&mut self, line: u64, object: String, fate: String) {
-        self.loaded.remarks.push(Remark { line, object, fate });
+        self.loaded.remarks.push(ImportRemark { line, object, fate });
     }
 
     fn left_out(&mut self, line: u64, object: String, error: &SqlError) {
         self.remark(line, object, format!("left out: {}", reason(error)));
     }
 
-    async fn table(&mut self, table: &Table, content: &Content) -> Result<(), SqlError> {
+    async fn table(&mut self, table: &Table, content: &TableContent) -> Result<(), SqlError> {
         let name = quoted(&table.name);
         let mut generated = self.generated_columns(table).await?;
         // SQLite lets NULL into a primary key; such a key becomes a unique constraint.
@@ -192,7 +192,7 @@ impl Loader<'_> {
         Ok(definitions)
     }
 
-    async fn fill(&mut self, create: &str, table: &Table, content: &Content) -> Result<(), SqlError> {
+    async fn fill(&mut self, create: &str, table: &Table, content: &TableContent) -> Result<(), SqlError> {
         self.run(create).await?;
         if content.rows == 0 {
             return Ok(());
@@ -207,7 +207,7 @@ impl Loader<'_> {
                     write_row(table, row, &mut chunk);
                     self.bar.inc(1);
                 }
-                if chunk.len() >= CHUNK {
+                if chunk.len() >= CHUNK_BYTES {
                     self.connection.copy_data(&std::mem::take(&mut chunk)).await?;
                     // An embedded session may never yield by itself, and ^C is noticed only when the task yields.
                     tokio::task::yield_now().await;
@@ -215,7 +215,7 @@ impl Loader<'_> {
             }
         }
         self.connection.copy_data(&chunk).await?;
-        self.connection.copy_done(&mut Rows::default()).await.map(drop)
+        self.connection.copy_done(&mut RowCollector::default()).await.map(drop)
     }
 
     /// Sets the default of a column, and remarks on its type and collation.
@@ -301,14 +301,14 @@ impl Loader<'_> {
         Ok(())
     }
 
-    fn foreign_key(&self, table: &Table, key: &ForeignKey) -> Result<String, Refusal> {
+    fn foreign_key(&self, table: &Table, key: &ForeignKey) -> Result<String, Untranslatable> {
         let parent =
             self.dump.table(&key.parent).ok_or_else(|| format!("there is no table {}", quoted(&key.parent)))?;
         let columns = |table: &Table, names: &[String]| {
             let find = |name: &String| table.column(name).ok_or_else(|| format!("there is no column {}", quoted(name)));
             let found =
                 if names.is_empty() { table.key() } else { names.iter().map(find).collect::<Result<_, _>>()? };
-            Ok::<_, Refusal>(column_list(found))
+            Ok::<_, Untranslatable>(column_list(found))
         };
         let (own, theirs) = (columns(table, &key.columns)?, columns(parent, &key.parent_columns)?);
         if theirs.is_empty() {
@@ -389,7 +389,12 @@ fn create_table(table: &Table, generated: &[(String, String)], has_key: bool) ->
     format!("CREATE TABLE {} ({})", quoted(&table.name), elements.join(", "))
 }
 
-fn create_index(table: &Table, name: Option<&str>, is_unique: bool, parts: &[KeyPart]) -> Result<Translation, Refusal> {
+fn create_index(
+    table: &Table,
+    name: Option<&str>,
+    is_unique: bool,
+    parts: &[KeyPart],
+) -> Result<Translation, Untranslatable> {
     let mut doubts = Vec::new();
     let part = |part: &KeyPart| {
         let column = part.column().and_then(|name| table.column(&name));

@@ -19,7 +19,7 @@
 //!
 //! Invariant: no text of the dump reaches the database as SQL. Names and values are quoted anew, and only listed
 //! functions are called.
-//! Invariant: whatever is left out or changed has a [`Remark`].
+//! Invariant: whatever is left out or changed has a [`ImportRemark`].
 
 mod dump;
 mod lex;
@@ -32,14 +32,14 @@ mod types;
 mod value;
 
 pub use dump::Dump;
-pub use load::{Loaded, load};
+pub use load::{ImportOutcome, load};
 
 use crate::client::SqlError;
 use std::fmt;
 
 /// A part of the database that is left out, or arrives changed.
 #[derive(Clone, Debug, PartialEq, Eq, PartialOrd, Ord)]
-pub struct Remark {
+pub struct ImportRemark {
     /// The line of the dump.
     pub line: u64,
     /// The object, such as `trigger audit`.
@@ -48,7 +48,7 @@ pub struct Remark {
     pub fate: String,
 }
 
-impl fmt::Display for Remark {
+impl fmt::Display for ImportRemark {
     fn fmt(&self, f: &mut fmt::Formatter<'_>) -> fmt::Result {
         write!(f, "{}: {}", self.object, self.fate)
     }

@@ -1,7 +1,7 @@
 //! The definitions of SQLite's tables, indexes and views. Expressions stay tokens until all names are known.
 
 use super::lex::{Cursor, Token, list};
-use super::types::{Survey, Type};
+use super::types::{ColumnSurvey, Type};
 
 /// Words that end the type of a column.
 const CONSTRAINT_WORDS: [&str; 11] =
@@ -30,7 +30,7 @@ pub struct Column {
     pub default: Option<Vec<Token>>,
     /// The expression of a generated column, whose values a dump leaves out.
     pub generated: Option<Vec<Token>>,
-    pub survey: Survey,
+    pub survey: ColumnSurvey,
     pub ty: Type,
 }
 
@@ -168,7 +168,7 @@ impl Column {
         let length = cursor.0.iter().position(|token| token.is_any(&CONSTRAINT_WORDS)).unwrap_or(cursor.0.len());
         let words: Vec<String> = cursor.0.split_off(..length)?.iter().filter_map(Token::name).collect();
         let declared = words.join(" ").to_ascii_lowercase();
-        let survey = Survey::new(&declared);
+        let survey = ColumnSurvey::new(&declared);
         let (collation, default, generated) = (None, None, None);
         Some(Column { name, declared, is_not_null: false, collation, default, generated, survey, ty: Type::Text })
     }

@@ -152,7 +152,7 @@ pub fn is_zone(text: &str) -> bool {
 
 /// The values of a column that do not fit its declaration.
 #[derive(Debug)]
-pub struct Misfits {
+pub struct MisfitValues {
     pub count: u64,
     /// The first of them, in words; its row in the table, and its line in the dump.
     pub first: String,
@@ -162,7 +162,7 @@ pub struct Misfits {
 
 /// The summary of a column's values.
 #[derive(Debug, Default)]
-pub struct Survey {
+pub struct ColumnSurvey {
     proposed: &'static [Type],
     /// The proposed types and those of `BY_VALUES` that all values so far fit, best first.
     possible: Vec<Type>,
@@ -182,14 +182,14 @@ pub struct Survey {
     /// The format of the texts; none without a text.
     pub spelling: Option<Spelling>,
     pub greatest: Option<i64>,
-    pub misfits: Option<Misfits>,
+    pub misfits: Option<MisfitValues>,
 }
 
-impl Survey {
-    pub fn new(declared: &str) -> Survey {
+impl ColumnSurvey {
+    pub fn new(declared: &str) -> ColumnSurvey {
         let proposed = Type::proposed(declared);
         let possible = proposed.iter().copied().chain(BY_VALUES).collect();
-        Survey { proposed, possible, ..Survey::default() }
+        ColumnSurvey { proposed, possible, ..ColumnSurvey::default() }
     }
 
     pub fn add(&mut self, value: &Value, row: u64, line: u64) {
@@ -215,7 +215,8 @@ impl Survey {
             _ => self.possible.contains(ty) || ty.fits(value),
         };
         if !self.proposed.iter().any(is_as_proposed) {
-            self.misfits.get_or_insert_with(|| Misfits { count: 0, first: value.describe(), row, line }).count += 1;
+            self.misfits.get_or_insert_with(|| MisfitValues { count: 0, first: value.describe(), row, line }).count +=
+                1;
         }
     }
 
@@ -283,7 +284,7 @@ mod tests {
             ("datetime", "1700000000", Type::Bigint, 1),
             ("json", "'{}', 1", Type::Json, 0),
         ] {
-            let mut survey = Survey::new(declared);
+            let mut survey = ColumnSurvey::new(declared);
             list(&tokens(values)).for_each(|value| survey.add(&Value::of(value).unwrap(), 1, 1));
             let found = (survey.choice(), survey.misfits.map_or(0, |misfits| misfits.count));
             assert_eq!(found, (Some(ty), misfits), "{declared}: {values}");

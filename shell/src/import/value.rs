@@ -3,7 +3,7 @@
 use super::lex::{Token, list};
 
 /// Maximum bytes of a value that `replace` may build.
-const LONGEST: usize = 64 << 20;
+const MAX_VALUE_BYTES: usize = 64 << 20;
 
 #[derive(Clone, Debug, PartialEq)]
 pub enum Value {
@@ -94,7 +94,7 @@ fn replace(mut text: &[u8], old: &[u8], new: &[u8]) -> Option<Vec<u8>> {
     let mut replaced = Vec::with_capacity(text.len());
     while let Some((first, rest)) = text.split_first() {
         text = match text.strip_prefix(old).filter(|_| !old.is_empty()) {
-            Some(_) if replaced.len() > LONGEST => return None,
+            Some(_) if replaced.len() > MAX_VALUE_BYTES => return None,
             Some(after) => {
                 replaced.extend_from_slice(new);
                 after

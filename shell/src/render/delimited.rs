@@ -1,20 +1,20 @@
 //! Values with separators between them: CSV (RFC 4180), TSV (as COPY writes it), and raw.
 
-use super::{Format, Renderer, Shown};
+use super::{Format, RenderedAmount, Renderer};
 use crate::client::{Column, Row};
 use std::borrow::Cow;
 use std::io::{self, Write};
 
 /// One line per row.
 #[derive(Debug)]
-pub struct Delimited {
+pub struct DelimitedRenderer {
     format: Format,
     rows: usize,
 }
 
-impl Delimited {
-    pub(super) fn new(format: Format) -> Delimited {
-        Delimited { format, rows: 0 }
+impl DelimitedRenderer {
+    pub(super) fn new(format: Format) -> DelimitedRenderer {
+        DelimitedRenderer { format, rows: 0 }
     }
 
     fn line<'a>(&self, values: impl Iterator<Item = Option<&'a str>>, out: &mut dyn Write) -> io::Result<()> {
@@ -55,7 +55,7 @@ fn tsv(text: &str) -> Cow<'_, str> {
     Cow::Owned(escaped)
 }
 
-impl Renderer for Delimited {
+impl Renderer for DelimitedRenderer {
     fn begin(&mut self, columns: Vec<Column>, out: &mut dyn Write) -> io::Result<()> {
         self.rows = 0;
         if self.format == Format::Raw {
@@ -69,7 +69,7 @@ impl Renderer for Delimited {
         self.line(row.iter().map(Option::as_deref), out)
     }
 
-    fn end(&mut self, _: &mut dyn Write) -> io::Result<Shown> {
-        Ok(Shown::all(self.rows))
+    fn end(&mut self, _: &mut dyn Write) -> io::Result<RenderedAmount> {
+        Ok(RenderedAmount::all(self.rows))
     }
 }

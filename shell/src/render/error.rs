@@ -13,7 +13,7 @@ use crate::client::{Notice, SqlError};
 
 /// The two layouts.
 #[derive(Clone, Copy, Debug)]
-pub enum Layout<'a> {
+pub enum ErrorLayout<'a> {
     /// For a person at the prompt.
     Shell,
     /// psql's, which editors can read; with the place, if there is one: file and line of the statement's start.
@@ -21,13 +21,13 @@ pub enum Layout<'a> {
 }
 
 /// The text of an error, with a newline at the end. `sql` is the statement that the span refers to.
-pub fn error_text(error: &SqlError, sql: &str, layout: Layout<'_>, palette: Palette, columns: usize) -> String {
+pub fn error_text(error: &SqlError, sql: &str, layout: ErrorLayout<'_>, palette: Palette, columns: usize) -> String {
     let sql = &with_newlines(error.statement.as_deref().unwrap_or(sql));
     let code = error.sqlstate.as_deref();
     let mut text = match (layout, code) {
-        (Layout::Shell, Some(code)) => palette.error(&format!("{} {code}:", error.severity)),
-        (Layout::Shell, None) => palette.error(&format!("{}:", error.severity)),
-        (Layout::Psql(place), code) => {
+        (ErrorLayout::Shell, Some(code)) => palette.error(&format!("{} {code}:", error.severity)),
+        (ErrorLayout::Shell, None) => palette.error(&format!("{}:", error.severity)),
+        (ErrorLayout::Psql(place), code) => {
             let place = place.map(|(file, line)| format!("{file}:{}: ", line + line_of(error, sql)));
             let code = code.map(|code| format!(" {code}:")).unwrap_or_default();
             format!("{}{}: {code}", place.unwrap_or_default(), error.severity)

@@ -11,8 +11,8 @@
 //! All rows are held, because widths depend on them; a box for a person keeps the first [`Style::max_rows`] only. A box
 //! that is wider than the terminal is written one value per line instead.
 
-use super::{Format, Renderer, Shown, Style, vertical};
-use crate::client::{Column, Kind, Row};
+use super::{Format, RenderedAmount, Renderer, Style, vertical};
+use crate::client::{Column, ColumnKind, Row};
 use std::io::{self, Write};
 use unicode_width::UnicodeWidthStr;
 
@@ -44,7 +44,7 @@ impl Grid {
             for (most, cell) in widths.iter_mut().zip(row) {
                 let wide = match self.style.format {
                     Format::Markdown => width(&markdown(self.text(cell))),
-                    _ => Lines::of(self.text(cell)).width(),
+                    _ => CellLines::of(self.text(cell)).width(),
                 };
                 *most = (*most).max(wide);
             }
@@ -70,7 +70,7 @@ impl Grid {
         let bar = palette.dim("│");
         writeln!(out, "{}", line('┌', '┬', '┐'))?;
         let heads = self.columns.iter().zip(widths).map(|(column, width)| {
-            let head = pad(&column.name, *width, column.kind == Kind::Number);
+            let head = pad(&column.name, *width, column.kind == ColumnKind::Number);
             format!(" {} ", palette.head(&head))
         });
         writeln!(out, "{bar}{}{bar}", heads.collect::<Vec<_>>().join(&bar))?;
@@ -109,15 +109,14 @@ impl Grid {
         let heads = self.columns.iter().zip(widths).map(|(column, width)| pad(&column.name, *width, false));
         writeln!(out, "{}", cells(heads.collect()))?;
         let bars = self.columns.iter().zip(widths).map(|(column, width)| {
-            let right = column.kind == Kind::Number;
+            let right = column.kind == ColumnKind::Number;
             format!("{}{}", "-".repeat(width + 2 - usize::from(right)), if right { ":" } else { "" })
         });
         writeln!(out, "|{}|", bars.collect::<Vec<_>>().join("|"))?;
         for row in &self.rows {
-            let texts =
-                row.iter().zip(&self.columns).zip(widths).map(|((cell, column), width)| {
-                    pad(&markdown(self.text(cell)), *width, column.kind == Kind::Number)
-                });
+            let texts = row.iter().zip(&self.columns).zip(widths).map(|((cell, column), width)| {
+                pad(&markdown(self.text(cell)), *width, column.kind == ColumnKind::Number)
+            });
             writeln!(out, "{}", cells(texts.collect()))?;
         }
         Ok(())
@@ -125,15 +124,15 @@ impl Grid {
 
     /// The lines that one row takes, padded; values with newlines take several.
     fn lines(&self, row: &Row, widths: &[usize]) -> Vec<Vec<String>> {
-        let cells: Vec<Lines> = row.iter().map(|cell| Lines::of(self.text(cell))).collect();
-        let height = cells.iter().map(Lines::height).max().unwrap_or(1);
+        let cells: Vec<CellLines> = row.iter().map(|cell| CellLines::of(self.text(cell))).collect();
+        let height = cells.iter().map(CellLines::height).max().unwrap_or(1);
         (0..height)
             .map(|at| {
                 row.iter()
                     .zip(&cells)
                     .zip(self.columns.iter().zip(widths))
                     .map(|((cell, lines), (column, width))| {
-                        let text = pad(lines.line(at), *width, column.kind == Kind::Number);
+                        let text = pad(lines.line(at), *width, column.kind == ColumnKind::Number);
                         if cell.is_none() { self.style.palette.dim(&text) } else { text }
                     })
                     .collect()
@@ -157,7 +156,7 @@ impl Renderer for Grid {
         Ok(())
     }
 
-    fn end(&mut self, out: &mut dyn Write) -> io::Result<Shown> {
+    fn end(&mut self, out: &mut dyn Write) -> io::Result<RenderedAmount> {
         let widths = self.widths();
         let total: usize = widths.iter().map(|width| width + 3).sum::<usize>() + 1;
         let too_wide = self.style.width.is_some_and(|most| total > most);
@@ -167,13 +166,13 @@ impl Renderer for Grid {
             Format::Markdown => self.write_markdown(&widths, out)?,
             _ => self.write_table(&widths, out)?,
         }
-        Ok(Shown { rows: self.total, shown: self.rows.len() })
+        Ok(RenderedAmount { rows: self.total, shown: self.rows.len() })
     }
 }
 
 impl Grid {
     fn write_vertical(&mut self, out: &mut dyn Write) -> io::Result<()> {
-        let mut instead = vertical::Vertical::new(self.style.palette);
+        let mut instead = vertical::VerticalRenderer::new(self.style.palette);
         instead.begin(self.columns.clone(), out)?;
         for row in &self.rows {
             instead.row(row.clone(), out)?;
@@ -183,14 +182,14 @@ impl Grid {
 }
 
 /// The lines of a value, safe to show: control characters become visible.
-pub struct Lines {
+pub struct CellLines {
     lines: Vec<String>,
 }
 
-impl Lines {
+impl CellLines {
     /// Cuts the text at its newlines.
-    pub fn of(text: &str) -> Lines {
-        Lines { lines: text.split('\n').map(visible).collect() }
+    pub fn of(text: &str) -> CellLines {
+        CellLines { lines: text.split('\n').map(visible).collect() }
     }
 
     /// Columns of the widest line.

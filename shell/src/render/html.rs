@@ -1,12 +1,12 @@
 //! Tables of HTML.
 
-use super::{Renderer, Shown};
-use crate::client::{Column, Kind, Row};
+use super::{RenderedAmount, Renderer};
+use crate::client::{Column, ColumnKind, Row};
 use std::io::{self, Write};
 
 /// One `<table>` per result.
 #[derive(Debug, Default)]
-pub struct Html {
+pub struct HtmlRenderer {
     columns: Vec<Column>,
     rows: usize,
 }
@@ -15,7 +15,7 @@ fn escape(text: &str) -> String {
     text.replace('&', "&amp;").replace('<', "&lt;").replace('>', "&gt;").replace('"', "&quot;")
 }
 
-impl Renderer for Html {
+impl Renderer for HtmlRenderer {
     fn begin(&mut self, columns: Vec<Column>, out: &mut dyn Write) -> io::Result<()> {
         self.columns = columns;
         self.rows = 0;
@@ -27,14 +27,14 @@ impl Renderer for Html {
         self.rows += 1;
         out.write_all(b"  <tr>")?;
         for (column, cell) in self.columns.iter().zip(&row) {
-            let align = if column.kind == Kind::Number { " align=\"right\"" } else { "" };
+            let align = if column.kind == ColumnKind::Number { " align=\"right\"" } else { "" };
             write!(out, "<td{align}>{}</td>", escape(cell.as_deref().unwrap_or_default()))?;
         }
         out.write_all(b"</tr>\n")
     }
 
-    fn end(&mut self, out: &mut dyn Write) -> io::Result<Shown> {
+    fn end(&mut self, out: &mut dyn Write) -> io::Result<RenderedAmount> {
         writeln!(out, "</table>")?;
-        Ok(Shown::all(self.rows))
+        Ok(RenderedAmount::all(self.rows))
     }
 }

@@ -1,21 +1,21 @@
 //! INSERT statements that reproduce a result.
 
-use super::{Renderer, Shown};
-use crate::client::{Column, Kind, Row};
+use super::{RenderedAmount, Renderer};
+use crate::client::{Column, ColumnKind, Row};
 use std::io::{self, Write};
 
 /// One statement per row.
 #[derive(Debug, Default)]
-pub struct Insert {
+pub struct InsertRenderer {
     table: Option<String>,
     columns: Vec<Column>,
     rows: usize,
 }
 
-impl Insert {
+impl InsertRenderer {
     /// Statements for a table, named as in SQL; `result` if there is none.
-    pub fn new(table: Option<String>) -> Insert {
-        Insert { table, ..Insert::default() }
+    pub fn new(table: Option<String>) -> InsertRenderer {
+        InsertRenderer { table, ..InsertRenderer::default() }
     }
 }
 
@@ -24,15 +24,15 @@ pub fn quoted(name: &str) -> String {
     quorate::sql::catalog::quote_ident(name)
 }
 
-fn literal(text: &str, kind: Kind) -> String {
+fn literal(text: &str, kind: ColumnKind) -> String {
     match kind {
-        Kind::Number if text.parse::<serde_json::Number>().is_ok() => text.to_owned(),
-        Kind::Bool => (text == "t").to_string(),
+        ColumnKind::Number if text.parse::<serde_json::Number>().is_ok() => text.to_owned(),
+        ColumnKind::Bool => (text == "t").to_string(),
         _ => format!("'{}'", text.replace('\'', "''")),
     }
 }
 
-impl Renderer for Insert {
+impl Renderer for InsertRenderer {
     fn begin(&mut self, columns: Vec<Column>, _: &mut dyn Write) -> io::Result<()> {
         self.columns = columns;
         self.rows = 0;
@@ -52,7 +52,7 @@ impl Renderer for Insert {
         writeln!(out, "INSERT INTO {table} ({}) VALUES ({});", names.join(", "), values.join(", "))
     }
 
-    fn end(&mut self, _: &mut dyn Write) -> io::Result<Shown> {
-        Ok(Shown::all(self.rows))
+    fn end(&mut self, _: &mut dyn Write) -> io::Result<RenderedAmount> {
+        Ok(RenderedAmount::all(self.rows))
     }
 }

@@ -1,36 +1,36 @@
 //! JSON: an array of objects per result, or one object per line. Numbers, booleans and JSON values stay what they are;
 //! everything else is a string, NULL is null.
 
-use super::{Renderer, Shown};
-use crate::client::{Column, Kind, Row};
+use super::{RenderedAmount, Renderer};
+use crate::client::{Column, ColumnKind, Row};
 use serde::de::IgnoredAny;
 use std::io::{self, Write};
 
 /// Objects with one field per column.
 #[derive(Debug)]
-pub struct Json {
+pub struct JsonRenderer {
     lines: bool,
     columns: Vec<Column>,
     rows: usize,
 }
 
-impl Json {
-    pub(super) fn array() -> Json {
-        Json { lines: false, columns: Vec::new(), rows: 0 }
+impl JsonRenderer {
+    pub(super) fn array() -> JsonRenderer {
+        JsonRenderer { lines: false, columns: Vec::new(), rows: 0 }
     }
 
-    pub(super) fn lines() -> Json {
-        Json { lines: true, ..Json::array() }
+    pub(super) fn lines() -> JsonRenderer {
+        JsonRenderer { lines: true, ..JsonRenderer::array() }
     }
 }
 
 /// A value as JSON text.
-fn value(text: &str, kind: Kind) -> String {
+fn value(text: &str, kind: ColumnKind) -> String {
     match kind {
-        Kind::Bool if text == "t" => "true".to_owned(),
-        Kind::Bool if text == "f" => "false".to_owned(),
+        ColumnKind::Bool if text == "t" => "true".to_owned(),
+        ColumnKind::Bool if text == "f" => "false".to_owned(),
         // NaN and Infinity are no numbers of JSON.
-        Kind::Number | Kind::Json if serde_json::from_str::<IgnoredAny>(text).is_ok() => compact(text),
+        ColumnKind::Number | ColumnKind::Json if serde_json::from_str::<IgnoredAny>(text).is_ok() => compact(text),
         _ => string(text),
     }
 }
@@ -51,7 +51,7 @@ fn string(text: &str) -> String {
     serde_json::Value::from(text).to_string()
 }
 
-impl Renderer for Json {
+impl Renderer for JsonRenderer {
     fn begin(&mut self, columns: Vec<Column>, out: &mut dyn Write) -> io::Result<()> {
         self.columns = columns;
         self.rows = 0;
@@ -72,10 +72,10 @@ impl Renderer for Json {
         out.write_all(if self.lines { b"}\n" } else { b"}" })
     }
 
-    fn end(&mut self, out: &mut dyn Write) -> io::Result<Shown> {
+    fn end(&mut self, out: &mut dyn Write) -> io::Result<RenderedAmount> {
         if !self.lines {
             out.write_all(b"]\n")?;
         }
-        Ok(Shown::all(self.rows))
+        Ok(RenderedAmount::all(self.rows))
     }
 }

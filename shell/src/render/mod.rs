@@ -21,9 +21,9 @@ mod json;
 mod vertical;
 
 pub use color::Palette;
-pub use error::{Layout, error_text, notice_text};
-pub use grid::{Lines, harmless, width};
-pub use insert::{Insert, quoted};
+pub use error::{ErrorLayout, error_text, notice_text};
+pub use grid::{CellLines, harmless, width};
+pub use insert::{InsertRenderer, quoted};
 
 use crate::client::{Column, Row};
 use clap::ValueEnum;
@@ -94,21 +94,21 @@ pub trait Renderer: Send {
     /// A row of it.
     fn row(&mut self, row: Row, out: &mut dyn Write) -> io::Result<()>;
     /// The result is complete.
-    fn end(&mut self, out: &mut dyn Write) -> io::Result<Shown>;
+    fn end(&mut self, out: &mut dyn Write) -> io::Result<RenderedAmount>;
 }
 
 /// How much of a result was shown.
 #[derive(Clone, Copy, Debug, Default, PartialEq, Eq)]
-pub struct Shown {
+pub struct RenderedAmount {
     /// Rows of the result.
     pub rows: usize,
     /// Rows written.
     pub shown: usize,
 }
 
-impl Shown {
-    fn all(rows: usize) -> Shown {
-        Shown { rows, shown: rows }
+impl RenderedAmount {
+    fn all(rows: usize) -> RenderedAmount {
+        RenderedAmount { rows, shown: rows }
     }
 }
 
@@ -116,17 +116,22 @@ impl Shown {
 pub fn renderer(style: &Style) -> Box<dyn Renderer> {
     match style.format {
         Format::Box | Format::Table | Format::Markdown => Box::new(grid::Grid::new(*style)),
-        Format::Csv | Format::Tsv | Format::Raw => Box::new(delimited::Delimited::new(style.format)),
-        Format::Json => Box::new(json::Json::array()),
-        Format::Jsonl => Box::new(json::Json::lines()),
-        Format::Html => Box::new(html::Html::default()),
-        Format::Vertical => Box::new(vertical::Vertical::new(style.palette)),
-        Format::Insert => Box::new(insert::Insert::default()),
+        Format::Csv | Format::Tsv | Format::Raw => Box::new(delimited::DelimitedRenderer::new(style.format)),
+        Format::Json => Box::new(json::JsonRenderer::array()),
+        Format::Jsonl => Box::new(json::JsonRenderer::lines()),
+        Format::Html => Box::new(html::HtmlRenderer::default()),
+        Format::Vertical => Box::new(vertical::VerticalRenderer::new(style.palette)),
+        Format::Insert => Box::new(insert::InsertRenderer::default()),
     }
 }
 
 /// Writes a whole result.
-pub fn write_result(style: &Style, columns: Vec<Column>, rows: Vec<Row>, out: &mut dyn Write) -> io::Result<Shown> {
+pub fn write_result(
+    style: &Style,
+    columns: Vec<Column>,
+    rows: Vec<Row>,
+    out: &mut dyn Write,
+) -> io::Result<RenderedAmount> {
     let mut renderer = renderer(style);
     renderer.begin(columns, out)?;
     for row in rows {

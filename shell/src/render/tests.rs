@@ -113,7 +113,7 @@ ok      | f
     assert_eq!(rendered(&narrow), expected);
     let (columns, rows) = sample();
     let shown = write_result(&narrow, columns, rows, &mut Vec::new()).unwrap();
-    assert_eq!(shown, Shown { rows: 3, shown: 2 });
+    assert_eq!(shown, RenderedAmount { rows: 3, shown: 2 });
 }
 
 #[test]
@@ -135,12 +135,12 @@ fn missing_table() -> SqlError {
 fn errors_underline_what_is_to_blame() {
     let sql = "select 1\n  from acounts a;";
     assert_eq!(
-        error_text(&missing_table(), sql, Layout::Shell, Palette::plain(), 80),
+        error_text(&missing_table(), sql, ErrorLayout::Shell, Palette::plain(), 80),
         "ERROR 42P01: relation \"acounts\" does not exist\nLINE 2:   from acounts a;\n               ^^^^^^^\n\
          HINT:  Did you mean \"accounts\"?\n"
     );
     assert_eq!(
-        error_text(&missing_table(), sql, Layout::Psql(Some(("a.sql", 7))), Palette::plain(), 80),
+        error_text(&missing_table(), sql, ErrorLayout::Psql(Some(("a.sql", 7))), Palette::plain(), 80),
         "a.sql:8: ERROR:  42P01: relation \"acounts\" does not exist\nLINE 2:   from acounts a;\n               ^^^^^^^\n\
          HINT:  Did you mean \"accounts\"?\n"
     );
@@ -152,7 +152,7 @@ fn long_lines_are_cut_around_the_error() {
     let at = sql.find("acounts").unwrap();
     let mut error = missing_table();
     error.span = Some((at, at + 7));
-    let text = error_text(&error, &sql, Layout::Shell, Palette::plain(), 60);
+    let text = error_text(&error, &sql, ErrorLayout::Shell, Palette::plain(), 60);
     let lines: Vec<&str> = text.lines().collect();
     assert!(width(lines[1]) <= 60, "{text}");
     let column = lines[2].find('^').unwrap();
@@ -163,7 +163,7 @@ fn long_lines_are_cut_around_the_error() {
 fn positions_beyond_the_text_are_left_out() {
     let mut error = missing_table();
     error.span = Some((900, 901));
-    assert!(!error_text(&error, "select", Layout::Shell, Palette::plain(), 80).contains("LINE"));
+    assert!(!error_text(&error, "select", ErrorLayout::Shell, Palette::plain(), 80).contains("LINE"));
 }
 
 #[test]
@@ -200,7 +200,7 @@ fn no_escape_character_of_the_data_reaches_a_person() {
     let mut shown = formats.map(|format| one_value(format, Column::text(text), text)).to_vec();
     let some = || Some(text.to_owned());
     let error = SqlError { detail: some(), hint: some(), context: some(), span: Some((0, 1)), ..SqlError::usage(text) };
-    shown.push(error_text(&error, text, Layout::Shell, Palette::plain(), 80));
+    shown.push(error_text(&error, text, ErrorLayout::Shell, Palette::plain(), 80));
     let notice = Notice { severity: "NOTICE".into(), message: text.into(), detail: some(), hint: some() };
     shown.push(notice_text(&notice, Palette::plain()));
     shown.push(crate::exit::Failure::from(error).to_string());

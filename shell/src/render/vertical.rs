@@ -1,25 +1,25 @@
 //! One line per value, under a line per row.
 
-use super::grid::{Lines, visible, width, with_names};
-use super::{Palette, Renderer, Shown};
+use super::grid::{CellLines, visible, width, with_names};
+use super::{Palette, RenderedAmount, Renderer};
 use crate::client::{Column, Row};
 use std::io::{self, Write};
 
 /// Rows one below the other.
 #[derive(Debug)]
-pub struct Vertical {
+pub struct VerticalRenderer {
     palette: Palette,
     columns: Vec<Column>,
     rows: usize,
 }
 
-impl Vertical {
-    pub(super) fn new(palette: Palette) -> Vertical {
-        Vertical { palette, columns: Vec::new(), rows: 0 }
+impl VerticalRenderer {
+    pub(super) fn new(palette: Palette) -> VerticalRenderer {
+        VerticalRenderer { palette, columns: Vec::new(), rows: 0 }
     }
 }
 
-impl Renderer for Vertical {
+impl Renderer for VerticalRenderer {
     fn begin(&mut self, columns: Vec<Column>, _: &mut dyn Write) -> io::Result<()> {
         self.columns = with_names(columns, visible);
         self.rows = 0;
@@ -37,7 +37,7 @@ impl Renderer for Vertical {
                 writeln!(out, "{head}{space} | {}", self.palette.dim("NULL"))?;
                 continue;
             };
-            let lines = Lines::of(text);
+            let lines = CellLines::of(text);
             writeln!(out, "{head}{space} | {}", lines.line(0))?;
             for at in 1..lines.height() {
                 writeln!(out, "{} | {}", " ".repeat(most), lines.line(at))?;
@@ -46,7 +46,7 @@ impl Renderer for Vertical {
         Ok(())
     }
 
-    fn end(&mut self, _: &mut dyn Write) -> io::Result<Shown> {
-        Ok(Shown::all(self.rows))
+    fn end(&mut self, _: &mut dyn Write) -> io::Result<RenderedAmount> {
+        Ok(RenderedAmount::all(self.rows))
     }
 }

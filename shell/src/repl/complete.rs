@@ -9,7 +9,7 @@
 //! Candidates are matched by prefix. If none matches, those count that have the same first letter and contain the other
 //! typed letters in order.
 
-use super::lex::{Piece, Token, pieces};
+use super::lex::{Token, TokenKind, pieces};
 use super::meta::COMMANDS;
 use super::schema::Schema;
 use super::split::is_meta;
@@ -152,11 +152,11 @@ const FUNCTIONS: &[&str] = &[
 ];
 
 /// Completes from the names that are known.
-pub(super) struct Names {
+pub(super) struct NameCompleter {
     pub(super) schema: Arc<Mutex<Schema>>,
 }
 
-impl Completer for Names {
+impl Completer for NameCompleter {
     fn complete(&mut self, line: &str, pos: usize) -> CompletionResult {
         let schema = self.schema.lock().unwrap_or_else(PoisonError::into_inner);
         let (start, found) = suggest(line, pos, &schema);
@@ -183,9 +183,9 @@ fn suggest(line: &str, pos: usize, schema: &Schema) -> (usize, Vec<(String, &'st
         let names = COMMANDS.iter().map(|meta| meta.name).filter(|name| name.starts_with(typed));
         return (start, names.map(|name| (name.to_owned(), "command")).collect());
     }
-    let words: Vec<Piece> =
-        pieces(before).filter(|piece| !matches!(piece.token, Token::Space | Token::Comment)).collect();
-    let typed = words.last().filter(|piece| piece.end == before.len() && piece.token == Token::Word);
+    let words: Vec<Token> =
+        pieces(before).filter(|piece| !matches!(piece.token, TokenKind::Space | TokenKind::Comment)).collect();
+    let typed = words.last().filter(|piece| piece.end == before.len() && piece.token == TokenKind::Word);
     let (start, typed) = typed.map_or((pos, ""), |piece| (piece.start, piece.text(before)));
     let done = words.iter().filter(|piece| piece.end <= start).map(|piece| piece.text(before));
     let done: Vec<&str> = done.collect();
@@ -212,7 +212,7 @@ fn candidates(done: &[&str], line: &str, schema: &Schema) -> Vec<(String, &'stat
         return tables().chain(keywords).collect();
     }
     let mut found: Vec<(String, &'static str)> = Vec::new();
-    for word in pieces(line).filter(|piece| piece.token == Token::Word) {
+    for word in pieces(line).filter(|piece| piece.token == TokenKind::Word) {
         found.extend(columns(word.text(line)));
     }
     let functions = FUNCTIONS.iter().map(|name| ((*name).to_owned(), "function"));
@@ -226,7 +226,7 @@ fn aliased(alias: &str, line: &str, schema: &Schema) -> Option<String> {
         return None;
     }
     let words: Vec<&str> = pieces(line)
-        .filter(|piece| piece.token == Token::Word)
+        .filter(|piece| piece.token == TokenKind::Word)
         .map(|piece| piece.text(line))
         .filter(|word| !word.eq_ignore_ascii_case("as"))
         .collect();

@@ -3,75 +3,75 @@
 //! Invariant: a COPY whose data cannot be read to their end is given up, so that no part of them is kept.
 //! Invariant: the data in a script are consumed even if their COPY fails; they never run as statements.
 
-use super::csv::Tidy;
-use super::keyboard::Keyboard;
-use super::lex::{Token, pieces};
+use super::csv::CsvNormalizer;
+use super::keyboard::InterruptListener;
+use super::lex::{TokenKind, pieces};
 use super::run::{interruptible, left_behind};
 use super::script::Script;
 use super::shell::Shell;
-use super::source::Source;
-use super::waiting::Waiting;
-use crate::client::{Flow, Notice, Receive, SqlError};
+use super::source::LineSource;
+use super::waiting::WaitingIndicator;
+use crate::client::{ExpectedInput, Notice, ResultReceiver, SqlError};
 use crate::render::notice_text;
 use quorate::sql::types::Encoding;
 
 /// Data are sent in pieces of about this size.
-const PIECE: usize = 64 << 10;
+const CHUNK_BYTES: usize = 64 << 10;
 
 /// The lines that a COPY reads.
 pub(super) struct CopyData<'a> {
-    origin: Origin<'a>,
+    origin: CopyOrigin<'a>,
     /// A line that was read ahead for inspection.
     first: Option<Vec<u8>>,
     /// Normalizes the lines of a CSV file that COPY might misread.
-    tidy: Option<&'a mut Tidy>,
+    tidy: Option<&'a mut CsvNormalizer>,
     lines: usize,
     ended: bool,
 }
 
-pub(super) enum Origin<'a> {
+pub(super) enum CopyOrigin<'a> {
     /// The lines after the statement, up to `\.`.
     Script(&'a mut Script),
     /// All that is left of a file.
-    File(Source),
+    File(LineSource),
     /// Typed, or piped into a shell that has its statements from elsewhere.
     StandardInput,
 }
 
 impl<'a> CopyData<'a> {
-    pub(super) fn new(origin: Origin<'a>) -> CopyData<'a> {
+    pub(super) fn new(origin: CopyOrigin<'a>) -> CopyData<'a> {
         CopyData { origin, first: None, tidy: None, lines: 0, ended: false }
     }
 
     /// The data of a statement that stands in this script.
     pub(super) fn after(script: &'a mut Script) -> CopyData<'a> {
-        CopyData::new(if script.holds_data() { Origin::Script(script) } else { Origin::StandardInput })
+        CopyData::new(if script.holds_data() { CopyOrigin::Script(script) } else { CopyOrigin::StandardInput })
     }
 
     pub(super) fn starting_with(self, line: String) -> CopyData<'a> {
         CopyData { first: Some(line.into_bytes()), ..self }
     }
 
-    pub(super) fn through(self, tidy: &'a mut Tidy) -> CopyData<'a> {
+    pub(super) fn through(self, tidy: &'a mut CsvNormalizer) -> CopyData<'a> {
         CopyData { tidy: Some(tidy), ..self }
     }
 
     /// Skips the remaining data lines of a failed COPY in a script.
     pub(super) fn skip(&mut self) -> Result<(), SqlError> {
-        while let (Origin::Script(script), false) = (&mut self.origin, self.ended) {
+        while let (CopyOrigin::Script(script), false) = (&mut self.origin, self.ended) {
             self.ended = script.copy_line(Encoding::Utf8)?.is_empty();
         }
         Ok(())
     }
 
-    fn piece(&mut self, encoding: Encoding, keyboard: &mut Keyboard) -> Result<Vec<u8>, SqlError> {
+    fn piece(&mut self, encoding: Encoding, keyboard: &mut InterruptListener) -> Result<Vec<u8>, SqlError> {
         let mut piece = Vec::new();
-        while piece.len() < PIECE && !self.ended {
+        while piece.len() < CHUNK_BYTES && !self.ended {
             let line = match (self.first.take(), &mut self.origin) {
                 (Some(first), _) => first,
-                (None, Origin::Script(script)) => script.copy_line(encoding)?,
-                (None, Origin::File(source)) => source.line(encoding)?,
-                (None, Origin::StandardInput) => match keyboard.line(">> ")? {
+                (None, CopyOrigin::Script(script)) => script.copy_line(encoding)?,
+                (None, CopyOrigin::File(source)) => source.line(encoding)?,
+                (None, CopyOrigin::StandardInput) => match keyboard.line(">> ")? {
                     end if end.trim_end() == "\\." => Vec::new(),
                     row => row.into_bytes(),
                 },
@@ -92,13 +92,13 @@ impl Shell {
     pub(super) fn copy_in(
         &mut self,
         sql: &str,
-        out: &mut dyn Receive,
+        out: &mut dyn ResultReceiver,
         data: &mut CopyData<'_>,
     ) -> Result<(), SqlError> {
         let shows_waiting =
-            self.options.interactive && self.terminal.stderr && !matches!(data.origin, Origin::StandardInput);
+            self.options.interactive && self.terminal.stderr && !matches!(data.origin, CopyOrigin::StandardInput);
         let watched = self.connection.as_deref().filter(|_| shows_waiting);
-        let _waiting = watched.map(|connection| Waiting::begin(&self.runtime, &self.connector, connection));
+        let _waiting = watched.map(|connection| WaitingIndicator::begin(&self.runtime, &self.connector, connection));
         let sent = self.send(sql, data);
         let Some(connection) = self.connection.as_mut() else { return sent };
         if let Err(error) = sent {
@@ -107,8 +107,10 @@ impl Shell {
             return Err(error);
         }
         match self.runtime.block_on(interruptible(connection.canceller(), connection.copy_done(out))).transpose()? {
-            Some(Flow::Done) => Ok(()),
-            Some(Flow::CopyIn) => self.runtime.block_on(connection.copy_fail("a second COPY in one statement")),
+            Some(ExpectedInput::Done) => Ok(()),
+            Some(ExpectedInput::CopyIn) => {
+                self.runtime.block_on(connection.copy_fail("a second COPY in one statement"))
+            }
             None => {
                 self.connection = None;
                 Err(left_behind())
@@ -117,16 +119,16 @@ impl Shell {
     }
 
     fn send(&mut self, sql: &str, data: &mut CopyData<'_>) -> Result<(), SqlError> {
-        let mut keyboard = Keyboard::new(&self.runtime)?;
+        let mut keyboard = InterruptListener::new(&self.runtime)?;
         match data.origin {
-            Origin::StandardInput if self.terminal.stdin => {
+            CopyOrigin::StandardInput if self.terminal.stdin => {
                 self.tell("Type one row per line. End with \\. on a line of its own.")
             }
-            Origin::StandardInput if self.script_is_piped => {
+            CopyOrigin::StandardInput if self.script_is_piped => {
                 let error = SqlError::usage("standard input holds the statements, so it has no data for this COPY");
                 return Err(error.with_hint("Pass the statements with -e or -f."));
             }
-            Origin::StandardInput => data.origin = Origin::File(Source::standard_input()),
+            CopyOrigin::StandardInput => data.origin = CopyOrigin::File(LineSource::standard_input()),
             _ => {}
         }
         // With an ENCODING option the database converts the bytes.
@@ -148,7 +150,7 @@ impl Shell {
     pub(super) fn warn_of_no_rows(&mut self, data: &CopyData<'_>) {
         let (message, hint) = match (data.lines, &data.origin) {
             _ if !data.ended => return,
-            (0, Origin::Script(script)) if script.lacks_end_marker => (
+            (0, CopyOrigin::Script(script)) if script.lacks_end_marker => (
                 "no rows were copied: the script ends after the COPY".to_owned(),
                 "In a script the data follow the statement. \\copy ... FROM pstdin reads standard input.",
             ),
@@ -168,6 +170,7 @@ impl Shell {
 }
 
 fn names_encoding(sql: &str) -> bool {
-    let words: Vec<_> = pieces(sql).filter(|piece| !matches!(piece.token, Token::Space | Token::Comment)).collect();
-    words.windows(2).any(|pair| pair[0].is(sql, &["encoding"]) && pair[1].token == Token::Text)
+    let words: Vec<_> =
+        pieces(sql).filter(|piece| !matches!(piece.token, TokenKind::Space | TokenKind::Comment)).collect();
+    words.windows(2).any(|pair| pair[0].is(sql, &["encoding"]) && pair[1].token == TokenKind::Text)
 }

@@ -5,7 +5,7 @@ use async_trait::async_trait;
 
 /// The result of a `\demo` command.
 #[derive(Clone, Debug, PartialEq, Eq)]
-pub struct Told {
+pub struct DemoReply {
     /// The message for the user.
     pub text: String,
     /// Whether the node of the shell's session is gone.
@@ -16,5 +16,5 @@ pub struct Told {
 #[async_trait]
 pub trait DemoControl: Send + Sync {
     /// Runs the words after `\demo` as a command. `None` if there is no such command.
-    async fn control(&self, words: &[&str]) -> Result<Option<Told>, SqlError>;
+    async fn control(&self, words: &[&str]) -> Result<Option<DemoReply>, SqlError>;
 }

@@ -1,8 +1,8 @@
 //! The line editor: one buffer per statement, Enter runs it when it is complete, Tab completes, ^R searches.
 
-use super::complete::Names;
-use super::highlight::Painter;
-use super::history::Discreet;
+use super::complete::NameCompleter;
+use super::highlight::SqlHighlighter;
+use super::history::FilteredHistory;
 use super::schema::Schema;
 use super::split::is_complete;
 use nu_ansi_term::{Color, Style};
@@ -27,8 +27,8 @@ pub(super) fn editor(schema: Arc<Mutex<Schema>>, history: Option<PathBuf>, color
     let mut editor = Reedline::create()
         .with_edit_mode(Box::new(Emacs::new(keys)))
         .with_validator(Box::new(Complete))
-        .with_highlighter(Box::new(Painter { enabled: color }))
-        .with_completer(Box::new(Names { schema }))
+        .with_highlighter(Box::new(SqlHighlighter { enabled: color }))
+        .with_completer(Box::new(NameCompleter { schema }))
         .with_menu(ReedlineMenu::EngineCompleter(Box::new(menu)))
         .with_quick_completions(true)
         .with_partial_completions(true)
@@ -38,7 +38,7 @@ pub(super) fn editor(schema: Arc<Mutex<Schema>>, history: Option<PathBuf>, color
         let style = Style::new().fg(Color::DarkGray);
         editor = editor.with_hinter(Box::new(DefaultHinter::default().with_style(style).with_min_chars(3)));
     }
-    match Discreet::open(history) {
+    match FilteredHistory::open(history) {
         Ok(history) => editor = editor.with_history(Box::new(history)),
         Err(error) => tracing::warn!(%error, "what is typed will not be remembered"),
     }

@@ -1,17 +1,17 @@
 //! Syntax highlighting at the prompt.
 
 use super::complete::KEYWORDS;
-use super::lex::{Token, pieces};
+use super::lex::{TokenKind, pieces};
 use super::split::is_meta;
 use nu_ansi_term::{Color, Style};
 use reedline::{Highlighter, StyledText};
 
 /// Colours keywords, strings, numbers and comments. Unterminated ones are red.
-pub(super) struct Painter {
+pub(super) struct SqlHighlighter {
     pub(super) enabled: bool,
 }
 
-impl Highlighter for Painter {
+impl Highlighter for SqlHighlighter {
     fn highlight(&self, line: &str, _: usize) -> StyledText {
         let mut styled = StyledText::new();
         if !self.enabled || is_meta(line.trim_start()) {
@@ -26,13 +26,13 @@ impl Highlighter for Painter {
     }
 }
 
-fn style(token: Token, text: &str) -> Style {
+fn style(token: TokenKind, text: &str) -> Style {
     match token {
-        Token::Word if is_keyword(text) => Style::new().bold().fg(Color::Blue),
-        Token::Text => Style::new().fg(Color::Green),
-        Token::Number => Style::new().fg(Color::Cyan),
-        Token::Comment => Style::new().dimmed(),
-        Token::Open => Style::new().fg(Color::Red),
+        TokenKind::Word if is_keyword(text) => Style::new().bold().fg(Color::Blue),
+        TokenKind::Text => Style::new().fg(Color::Green),
+        TokenKind::Number => Style::new().fg(Color::Cyan),
+        TokenKind::Comment => Style::new().dimmed(),
+        TokenKind::Open => Style::new().fg(Color::Red),
         _ => Style::new(),
     }
 }
@@ -54,7 +54,7 @@ mod tests {
     #[test]
     fn painting_changes_no_text() {
         let line = "select 'a' || \"b\" -- c\n from t where x = 'open";
-        let styled = Painter { enabled: true }.highlight(line, 0);
+        let styled = SqlHighlighter { enabled: true }.highlight(line, 0);
         assert_eq!(styled.buffer.iter().map(|(_, text)| text.as_str()).collect::<String>(), line);
         assert_eq!(styled.buffer.last().map(|(style, _)| *style), Some(Style::new().fg(Color::Red)));
     }

@@ -9,13 +9,13 @@ use std::path::PathBuf;
 const CAPACITY: usize = 10_000;
 
 /// A history that forgets statements with passwords.
-pub(super) struct Discreet {
+pub(super) struct FilteredHistory {
     inner: FileBackedHistory,
 }
 
-impl Discreet {
+impl FilteredHistory {
     /// The history in a file; in memory if there is none.
-    pub(super) fn open(file: Option<PathBuf>) -> Result<Discreet> {
+    pub(super) fn open(file: Option<PathBuf>) -> Result<FilteredHistory> {
         let inner = match file {
             Some(file) => {
                 private(&file)?;
@@ -23,7 +23,7 @@ impl Discreet {
             }
             None => FileBackedHistory::new(CAPACITY)?,
         };
-        Ok(Discreet { inner })
+        Ok(FilteredHistory { inner })
     }
 }
 
@@ -41,7 +41,7 @@ fn is_secret(line: &str) -> bool {
     line.to_lowercase().contains("password") || line.split_once("://").is_some_and(|(_, rest)| rest.contains('@'))
 }
 
-impl History for Discreet {
+impl History for FilteredHistory {
     fn save(&mut self, item: HistoryItem) -> Result<HistoryItem> {
         if is_secret(&item.command_line) { Ok(item) } else { self.inner.save(item) }
     }
@@ -87,7 +87,7 @@ mod tests {
     fn secrets_are_not_kept_and_the_file_is_private() {
         let directory = tempfile::tempdir().unwrap();
         let file = directory.path().join("state/history");
-        let mut history = Discreet::open(Some(file.clone())).unwrap();
+        let mut history = FilteredHistory::open(Some(file.clone())).unwrap();
         history.save(HistoryItem::from_command_line("select 1;")).unwrap();
         history.save(HistoryItem::from_command_line("ALTER ROLE a PASSWORD 'x';")).unwrap();
         history.save(HistoryItem::from_command_line("ALTER SUBSCRIPTION s CONNECTION 'postgres://a:x@h';")).unwrap();

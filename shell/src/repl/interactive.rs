@@ -2,12 +2,12 @@
 
 use super::editor::editor;
 use super::prompt::StatusPrompt;
-use super::run::Stop;
+use super::run::StopReason;
 use super::schema::Schema;
 use super::script::Script;
 use super::shell::Shell;
 use super::split::is_complete;
-use crate::client::{SqlError, Status};
+use crate::client::{PromptStatus, SqlError};
 use crate::exit::{Exit, Failure};
 use reedline::{EditCommand, HistoryItem, Reedline, Signal};
 use std::path::PathBuf;
@@ -24,7 +24,7 @@ pub fn interact(shell: &mut Shell, history: Option<PathBuf>) -> Result<(), Failu
         let signal =
             edited(shell, &mut editor).map_or_else(|| editor.read_line(&prompt), |text| Ok(Signal::Success(text)));
         match signal.map_err(|error| Failure::new(Exit::Failed, format!("the terminal cannot be read: {error}")))? {
-            Signal::Success(text) if typed(shell, &text) == Some(Stop::Quit) => {
+            Signal::Success(text) if typed(shell, &text) == Some(StopReason::Quit) => {
                 return Ok(());
             }
             Signal::CtrlD => return Ok(()),
@@ -35,7 +35,7 @@ pub fn interact(shell: &mut Shell, history: Option<PathBuf>) -> Result<(), Failu
 }
 
 /// Runs what was typed, statement by statement, up to the first error.
-fn typed(shell: &mut Shell, text: &str) -> Option<Stop> {
+fn typed(shell: &mut Shell, text: &str) -> Option<StopReason> {
     let mut script = Script::typed(text);
     let stop = run_typed(shell, &mut script).unwrap_or_else(|error| {
         shell.show_error(&error, None);
@@ -47,7 +47,7 @@ fn typed(shell: &mut Shell, text: &str) -> Option<Stop> {
     stop
 }
 
-fn run_typed(shell: &mut Shell, script: &mut Script) -> Result<Option<Stop>, SqlError> {
+fn run_typed(shell: &mut Shell, script: &mut Script) -> Result<Option<StopReason>, SqlError> {
     while let Some(input) = script.next_input(shell.encoding, &shell.variables)? {
         if let Some(stop) = shell.input(input, script)? {
             return Ok(Some(stop));
@@ -72,7 +72,7 @@ fn edited(shell: &mut Shell, editor: &mut Reedline) -> Option<String> {
 
 /// Reads the names for completion again, if they may have changed.
 fn refresh(shell: &mut Shell) {
-    let idle = matches!(shell.status(), Status::Idle | Status::Unknown);
+    let idle = matches!(shell.status(), PromptStatus::Idle | PromptStatus::Unknown);
     if !shell.schema().stale || !idle {
         return;
     }

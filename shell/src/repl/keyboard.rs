@@ -9,17 +9,17 @@ use tokio::runtime::Handle;
 use tokio::signal::unix::{Signal, SignalKind, signal};
 
 /// Notices every ^C from its creation on.
-pub(super) struct Keyboard {
+pub(super) struct InterruptListener {
     runtime: Handle,
     interrupts: Signal,
 }
 
-impl Keyboard {
-    pub(super) fn new(runtime: &Handle) -> Result<Keyboard, SqlError> {
+impl InterruptListener {
+    pub(super) fn new(runtime: &Handle) -> Result<InterruptListener, SqlError> {
         let _inside = runtime.enter();
         let interrupts =
             signal(SignalKind::interrupt()).map_err(|error| SqlError::cannot("watch for", "^C", &error))?;
-        Ok(Keyboard { runtime: runtime.clone(), interrupts })
+        Ok(InterruptListener { runtime: runtime.clone(), interrupts })
     }
 
     /// Fails if ^C was pressed.

@@ -5,11 +5,11 @@
 //!
 //! Invariant: any text gives pieces, in order, and each boundary is a character boundary.
 
-use quorate::sql::parser::{Lexeme, LexemeKind, Lexer, Rare};
+use quorate::sql::parser::{Lexeme, LexemeKind, Lexer, RareToken};
 
 /// The kind of a piece.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
-pub enum Token {
+pub enum TokenKind {
     /// Space and newlines.
     Space,
     /// One or more comments in a row: `-- ...` or `/* ... */`.
@@ -33,16 +33,16 @@ pub enum Token {
 
 /// A piece of the text: bytes `[start, end)`.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
-pub struct Piece {
+pub struct Token {
     /// The kind of the piece.
-    pub token: Token,
+    pub token: TokenKind,
     /// Its first byte.
     pub start: usize,
     /// The byte after it.
     pub end: usize,
 }
 
-impl Piece {
+impl Token {
     /// Whether it is one of these keywords or symbols.
     pub fn is(&self, sql: &str, words: &[&str]) -> bool {
         words.iter().any(|word| self.text(sql).eq_ignore_ascii_case(word))
@@ -55,19 +55,19 @@ impl Piece {
 }
 
 /// Cuts a text into pieces.
-pub fn pieces(sql: &str) -> impl Iterator<Item = Piece> + '_ {
+pub fn pieces(sql: &str) -> impl Iterator<Item = Token> + '_ {
     let mut at = 0;
     std::iter::from_fn(move || {
         let rest = sql.get(at..).filter(|rest| !rest.is_empty())?;
         let (token, length) = first(rest);
-        let piece = Piece { token, start: at, end: at + length };
+        let piece = Token { token, start: at, end: at + length };
         at = piece.end;
         Some(piece)
     })
 }
 
 /// The pieces outside of parentheses, without space and comments. Of a parenthesized part only the `(` is returned.
-pub fn outermost(sql: &str) -> impl Iterator<Item = Piece> + '_ {
+pub fn outermost(sql: &str) -> impl Iterator<Item = Token> + '_ {
     let mut depth = 0_usize;
     pieces(sql).filter(move |piece| {
         let is_outside = depth == 0;
@@ -76,7 +76,7 @@ pub fn outermost(sql: &str) -> impl Iterator<Item = Piece> + '_ {
             ")" => depth = depth.saturating_sub(1),
             _ => {}
         }
-        is_outside && !matches!(piece.token, Token::Space | Token::Comment)
+        is_outside && !matches!(piece.token, TokenKind::Space | TokenKind::Comment)
     })
 }
 
@@ -86,34 +86,34 @@ pub fn literal(text: &str) -> String {
 }
 
 /// The kind and length of the first piece of a text that is not empty.
-fn first(rest: &str) -> (Token, usize) {
+fn first(rest: &str) -> (TokenKind, usize) {
     let bytes = rest.as_bytes();
     let run = |from: usize, is_inside: fn(&u8) -> bool| bytes[from..].iter().take_while(|byte| is_inside(byte)).count();
     match bytes {
-        [b' ' | b'\t'..=b'\r', ..] => return (Token::Space, run(0, |byte| matches!(byte, b' ' | b'\t'..=b'\r'))),
-        [b'\\', b'!' | b'?', ..] => return (Token::Backslash, 2),
+        [b' ' | b'\t'..=b'\r', ..] => return (TokenKind::Space, run(0, |byte| matches!(byte, b' ' | b'\t'..=b'\r'))),
+        [b'\\', b'!' | b'?', ..] => return (TokenKind::Backslash, 2),
         [b'\\', letter, ..] if letter.is_ascii_alphabetic() => {
-            return (Token::Backslash, 1 + run(1, u8::is_ascii_alphabetic));
+            return (TokenKind::Backslash, 1 + run(1, u8::is_ascii_alphabetic));
         }
         _ => {}
     }
     let Lexeme { token, end, .. } = match Lexer::new(rest).next() {
         Some(lexeme) if lexeme.start == 0 => lexeme,
         // The lexer has skipped comments.
-        next => return (Token::Comment, rest[..next.map_or(rest.len(), |next| next.start)].trim_ascii_end().len()),
+        next => return (TokenKind::Comment, rest[..next.map_or(rest.len(), |next| next.start)].trim_ascii_end().len()),
     };
     match token {
-        LexemeKind::Word => (Token::Word, end),
+        LexemeKind::Word => (TokenKind::Word, end),
         // Only `E` changes where a string ends. Other prefixes are words, since `:x'...'` refers to the variable `x`.
-        _ if matches!(bytes[0].to_ascii_lowercase(), b'b' | b'n' | b'u' | b'x') => (Token::Word, 1),
-        LexemeKind::Quoted | LexemeKind::Other(Rare::UnicodeName) => (Token::Quoted, end),
-        LexemeKind::Text | LexemeKind::Other(Rare::String | Rare::Dollars) => (Token::Text, end),
-        LexemeKind::Integer | LexemeKind::Decimal | LexemeKind::Placeholder | LexemeKind::Other(Rare::Glued) => {
-            (Token::Number, end)
+        _ if matches!(bytes[0].to_ascii_lowercase(), b'b' | b'n' | b'u' | b'x') => (TokenKind::Word, 1),
+        LexemeKind::Quoted | LexemeKind::Other(RareToken::UnicodeName) => (TokenKind::Quoted, end),
+        LexemeKind::Text | LexemeKind::Other(RareToken::String | RareToken::Dollars) => (TokenKind::Text, end),
+        LexemeKind::Integer | LexemeKind::Decimal | LexemeKind::Placeholder | LexemeKind::Other(RareToken::Glued) => {
+            (TokenKind::Number, end)
         }
-        LexemeKind::Other(Rare::Unterminated(_)) => (Token::Open, end),
-        LexemeKind::Symbol if bytes[0] == b';' => (Token::Semicolon, 1),
-        LexemeKind::Symbol | LexemeKind::Other(Rare::NamedPlaceholder) => (Token::Symbol, 1),
+        LexemeKind::Other(RareToken::Unterminated(_)) => (TokenKind::Open, end),
+        LexemeKind::Symbol if bytes[0] == b';' => (TokenKind::Semicolon, 1),
+        LexemeKind::Symbol | LexemeKind::Other(RareToken::NamedPlaceholder) => (TokenKind::Symbol, 1),
     }
 }
 
@@ -121,13 +121,16 @@ fn first(rest: &str) -> (Token, usize) {
 mod tests {
     use super::*;
 
-    fn shown(sql: &str) -> Vec<(Token, &str)> {
-        pieces(sql).filter(|piece| piece.token != Token::Space).map(|piece| (piece.token, piece.text(sql))).collect()
+    fn shown(sql: &str) -> Vec<(TokenKind, &str)> {
+        pieces(sql)
+            .filter(|piece| piece.token != TokenKind::Space)
+            .map(|piece| (piece.token, piece.text(sql)))
+            .collect()
     }
 
     #[test]
     fn strings_and_comments_hide_what_they_hold() {
-        use Token::*;
+        use TokenKind::*;
         assert_eq!(
             shown("a 'b;''c' \"d;\" E'\\';' $$;$$ $x$ $$ ; $x$ /* ; /* */ ; */ -- ;\n;"),
             vec![
@@ -146,10 +149,10 @@ mod tests {
     #[test]
     fn what_does_not_end_is_open() {
         for open in ["'a", "\"a", "/* a", "$$ a", "E'a\\'"] {
-            assert_eq!(shown(open), vec![(Token::Open, open)]);
+            assert_eq!(shown(open), vec![(TokenKind::Open, open)]);
         }
-        assert_eq!(shown("$1"), vec![(Token::Number, "$1")]);
-        assert_eq!(shown("$"), vec![(Token::Symbol, "$")]);
+        assert_eq!(shown("$1"), vec![(TokenKind::Number, "$1")]);
+        assert_eq!(shown("$"), vec![(TokenKind::Symbol, "$")]);
     }
 
     #[test]

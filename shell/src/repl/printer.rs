@@ -1,7 +1,7 @@
 //! Takes the results of one statement and writes them in the shell's style.
 
-use crate::client::{Column, Notice, Receive, Row};
-use crate::render::{Format, Insert, Palette, Renderer, Shown, Style, notice_text, renderer};
+use crate::client::{Column, Notice, ResultReceiver, Row};
+use crate::render::{Format, InsertRenderer, Palette, RenderedAmount, Renderer, Style, notice_text, renderer};
 use std::io::{self, Write};
 
 /// Results of one statement on their way to the output.
@@ -13,7 +13,7 @@ pub struct Printer<'a> {
     /// The table that the format `insert` names.
     pub table: Option<String>,
     /// How much of the last result was shown; none if there was no result.
-    pub shown: Option<Shown>,
+    pub shown: Option<RenderedAmount>,
     /// The command tag.
     pub tag: Option<String>,
 }
@@ -25,10 +25,10 @@ impl<'a> Printer<'a> {
     }
 }
 
-impl Receive for Printer<'_> {
+impl ResultReceiver for Printer<'_> {
     fn columns(&mut self, columns: Vec<Column>) -> io::Result<()> {
         let mut next = match self.style.format {
-            Format::Insert => Box::new(Insert::new(self.table.clone())),
+            Format::Insert => Box::new(InsertRenderer::new(self.table.clone())),
             _ => renderer(&self.style),
         };
         next.begin(columns, self.out)?;

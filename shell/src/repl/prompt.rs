@@ -5,7 +5,7 @@
 //!      ->     the statement goes on     bank?>    a commit has an unknown outcome
 //! ```
 
-use crate::client::Status;
+use crate::client::PromptStatus;
 use reedline::{Color, Prompt, PromptEditMode, PromptHistorySearch};
 use std::borrow::Cow;
 
@@ -16,12 +16,12 @@ pub(super) struct StatusPrompt {
 }
 
 impl StatusPrompt {
-    pub(super) fn new(database: &str, status: Status) -> StatusPrompt {
+    pub(super) fn new(database: &str, status: PromptStatus) -> StatusPrompt {
         let mark = match status {
-            Status::Idle => "",
-            Status::Open => "*",
-            Status::Failed => "!",
-            Status::Unknown => "?",
+            PromptStatus::Idle => "",
+            PromptStatus::Open => "*",
+            PromptStatus::Failed => "!",
+            PromptStatus::Unknown => "?",
         };
         let text = format!("{}{mark}> ", crate::render::harmless(database));
         let next = format!("{:>1$}", "-> ", crate::render::width(&text));
@@ -66,8 +66,8 @@ mod tests {
     #[test]
     fn marks_and_continuation() {
         let prompt = |status| StatusPrompt::new("bank", status).text;
-        let all = [Status::Idle, Status::Open, Status::Failed, Status::Unknown].map(prompt);
+        let all = [PromptStatus::Idle, PromptStatus::Open, PromptStatus::Failed, PromptStatus::Unknown].map(prompt);
         assert_eq!(all, ["bank> ", "bank*> ", "bank!> ", "bank?> "]);
-        assert_eq!(StatusPrompt::new("bank", Status::Open).next, "    -> ");
+        assert_eq!(StatusPrompt::new("bank", PromptStatus::Open).next, "    -> ");
     }
 }

@@ -4,7 +4,7 @@
 //! fitting signature, or a view or a type of the same name. The path itself has to stay: it decides how names are
 //! printed.
 
-use super::lex::{Token, pieces};
+use super::lex::{TokenKind, pieces};
 
 /// Words of the grammar that look like the name of a function or a type.
 const SYNTAX: [&str; 7] = ["array", "bigint", "coalesce", "extract", "greatest", "least", "nullif"];
@@ -17,7 +17,7 @@ pub fn qualified(sql: &str) -> String {
         let (word, before, after) = (piece.text(sql), &sql[..piece.start], &sql[piece.end..]);
         let is_built_in = after.starts_with('(') || before.ends_with("::") || word.starts_with("pg_");
         let is_bare = !before.ends_with('.') && !after.starts_with('.');
-        if piece.token == Token::Word && is_built_in && is_bare && !piece.is(sql, &SYNTAX) {
+        if piece.token == TokenKind::Word && is_built_in && is_bare && !piece.is(sql, &SYNTAX) {
             out.push_str("pg_catalog.");
         }
         out.push_str(word);

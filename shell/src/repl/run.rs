@@ -1,19 +1,19 @@
 //! Running statements: results, footers, timing, cancelling; and whole scripts.
 
-use super::copy::{CopyData, Origin};
+use super::copy::{CopyData, CopyOrigin};
 use super::foreign::blaming;
-use super::keyboard::Keyboard;
+use super::keyboard::InterruptListener;
 use super::meta;
 use super::printer::Printer;
-use super::safety::{Danger, danger};
-use super::script::{Input, Script};
+use super::safety::{DestructiveEffect, danger};
+use super::script::{Script, ScriptItem};
 use super::shell::Shell;
 use super::split::{first_words, is_copy_in, only_table};
-use super::waiting::Waiting;
+use super::waiting::WaitingIndicator;
 use super::{literal, qualified};
-use crate::client::{ErrorKind, Flow, Receive, Rows, SqlError, Status, fetch};
+use crate::client::{ErrorKind, ExpectedInput, PromptStatus, ResultReceiver, RowCollector, SqlError, fetch};
 use crate::exit::{Exit, Failure};
-use crate::render::{Format, Shown};
+use crate::render::{Format, RenderedAmount};
 use quorate::sql::types::Encoding;
 use std::fmt::Write as _;
 use std::io::Write;
@@ -22,11 +22,11 @@ use std::time::Duration;
 use tokio::time::Instant;
 
 /// Limit of the row count in a confirmation; beyond it the question says "more than".
-const COUNTED: usize = 1_000_000;
+const MAX_COUNTED_ROWS: usize = 1_000_000;
 
 /// Why a script or a shell ends.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
-pub enum Stop {
+pub enum StopReason {
     /// It was asked to (`\q`).
     Quit,
     /// An error that the user has seen.
@@ -38,7 +38,7 @@ impl Shell {
     ///
     /// # Errors
     /// The first failure, already told; with `keep_going` at the end.
-    pub fn run_script(&mut self, script: &mut Script) -> Result<(), Stop> {
+    pub fn run_script(&mut self, script: &mut Script) -> Result<(), StopReason> {
         self.script_is_piped |= script.is_standard_input;
         self.depth += 1;
         let done = self.run_inputs(script);
@@ -46,15 +46,17 @@ impl Shell {
         done
     }
 
-    fn run_inputs(&mut self, script: &mut Script) -> Result<(), Stop> {
+    fn run_inputs(&mut self, script: &mut Script) -> Result<(), StopReason> {
         let name = script.name.clone();
         let place = |line| name.as_deref().map(|name| (name, line));
         loop {
             let input = script.next_input(self.encoding, &self.variables).map_err(|error| {
                 self.show_error(&error, place(script.next_line()));
-                Stop::Failed(Exit::Failed)
+                StopReason::Failed(Exit::Failed)
             })?;
-            let Some(input @ (Input::Meta { line, .. } | Input::Statement { line, .. })) = input else { return Ok(()) };
+            let Some(input @ (ScriptItem::Meta { line, .. } | ScriptItem::Statement { line, .. })) = input else {
+                return Ok(());
+            };
             match self.input(input, script) {
                 Ok(None) => {}
                 Ok(Some(stop)) => return Err(stop),
@@ -70,19 +72,19 @@ impl Shell {
     }
 
     /// Runs a statement or a meta-command of a script; `Some` if that ends the script.
-    pub(super) fn input(&mut self, input: Input, script: &mut Script) -> Result<Option<Stop>, SqlError> {
+    pub(super) fn input(&mut self, input: ScriptItem, script: &mut Script) -> Result<Option<StopReason>, SqlError> {
         match input {
-            Input::Meta { text, statement, .. } => {
+            ScriptItem::Meta { text, statement, .. } => {
                 if let Some(sql) = statement {
                     self.last = sql;
                 }
                 let done = script.expect_alone(&text).and_then(|()| meta::run(self, &text, script));
                 done.inspect_err(|_| script.spoil())
             }
-            Input::Statement { sql, .. } if sql == ";" => Ok(None),
-            Input::Statement { sql, vertical, .. } => {
+            ScriptItem::Statement { sql, .. } if sql == ";" => Ok(None),
+            ScriptItem::Statement { sql, vertical, .. } => {
                 if !self.is_confirmed(&sql) {
-                    return Ok(Some(Stop::Failed(Exit::Interrupted)));
+                    return Ok(Some(StopReason::Failed(Exit::Interrupted)));
                 }
                 sql.clone_into(&mut self.last);
                 self.paged(|shell| shell.statement(&sql, vertical, CopyData::after(script))).map(|()| None)
@@ -91,12 +93,12 @@ impl Shell {
     }
 
     /// Handles an error in a script: ends the script, unless it runs with `keep_going`.
-    fn script_failed(&mut self, error: &SqlError, place: Option<(&str, usize)>) -> Result<(), Stop> {
+    fn script_failed(&mut self, error: &SqlError, place: Option<(&str, usize)>) -> Result<(), StopReason> {
         self.show_error(error, place);
         let exit = error.exit();
         let go_on = self.options.keep_going && error.kind == ErrorKind::Statement && exit != Exit::Interrupted;
         if !go_on {
-            return Err(Stop::Failed(exit));
+            return Err(StopReason::Failed(exit));
         }
         self.failed.get_or_insert(Exit::Failed);
         Ok(())
@@ -129,13 +131,13 @@ impl Shell {
 
     /// Runs and shows a statement that is not part of a script.
     pub(super) fn show(&mut self, sql: &str, vertical: bool) -> Result<(), SqlError> {
-        self.statement(sql, vertical, CopyData::new(Origin::StandardInput))
+        self.statement(sql, vertical, CopyData::new(CopyOrigin::StandardInput))
     }
 
     /// Runs a statement and keeps its result.
-    pub(super) fn rows(&mut self, sql: &str) -> Result<Rows, SqlError> {
-        let mut rows = Rows::default();
-        self.submit(sql, &mut rows, &mut CopyData::new(Origin::StandardInput)).map(|()| rows)
+    pub(super) fn rows(&mut self, sql: &str) -> Result<RowCollector, SqlError> {
+        let mut rows = RowCollector::default();
+        self.submit(sql, &mut rows, &mut CopyData::new(CopyOrigin::StandardInput)).map(|()| rows)
     }
 
     /// A dump names its encoding with `SET client_encoding`. The shell converts the file, so the session stays in
@@ -147,7 +149,12 @@ impl Shell {
     }
 
     /// Runs a statement into `out`, and notes what it changes for the shell.
-    pub(super) fn submit(&mut self, sql: &str, out: &mut dyn Receive, copy: &mut CopyData<'_>) -> Result<(), SqlError> {
+    pub(super) fn submit(
+        &mut self,
+        sql: &str,
+        out: &mut dyn ResultReceiver,
+        copy: &mut CopyData<'_>,
+    ) -> Result<(), SqlError> {
         self.session()?;
         if let Err(error) = self.drive(sql, out, copy) {
             self.note_failure(&error, sql);
@@ -164,7 +171,7 @@ impl Shell {
         sql: &str,
         vertical: bool,
         copy: &mut CopyData<'_>,
-    ) -> Result<(Option<String>, Option<Shown>), SqlError> {
+    ) -> Result<(Option<String>, Option<RenderedAmount>), SqlError> {
         let (style, errors) = (self.style(vertical), self.errors());
         let mut output = std::mem::replace(&mut self.output, super::output::Output::stdout());
         let mut printer = Printer::new(style, errors, &mut output);
@@ -181,7 +188,7 @@ impl Shell {
     }
 
     /// Runs the statement to its end. An interrupt cancels it, and a second one abandons it.
-    fn drive(&mut self, sql: &str, out: &mut dyn Receive, copy: &mut CopyData<'_>) -> Result<(), SqlError> {
+    fn drive(&mut self, sql: &str, out: &mut dyn ResultReceiver, copy: &mut CopyData<'_>) -> Result<(), SqlError> {
         let runtime = self.runtime.clone();
         // Rows of other formats may be on the screen before the statement ends.
         let grid = matches!(self.settings.format, Format::Box | Format::Table);
@@ -189,7 +196,7 @@ impl Shell {
         let Some(connection) = self.connection.as_mut() else { return Err(SqlError::connection("no connection")) };
         let canceller = connection.canceller();
         self.running.store(true, Ordering::Release);
-        let waiting = shows_waiting.then(|| Waiting::begin(&runtime, &self.connector, connection.as_ref()));
+        let waiting = shows_waiting.then(|| WaitingIndicator::begin(&runtime, &self.connector, connection.as_ref()));
         let result = runtime.block_on(interruptible(canceller, connection.run(sql, out)));
         drop(waiting);
         self.running.store(false, Ordering::Release);
@@ -198,7 +205,7 @@ impl Shell {
                 self.connection = None;
                 Err(left_behind())
             }
-            Some(Ok(Flow::CopyIn)) => self.copy_in(sql, out, copy),
+            Some(Ok(ExpectedInput::CopyIn)) => self.copy_in(sql, out, copy),
             Some(done) => done.map(|_| ()),
         }
     }
@@ -207,7 +214,7 @@ impl Shell {
     pub(super) fn footer(
         &mut self,
         tag: Option<String>,
-        shown: Option<Shown>,
+        shown: Option<RenderedAmount>,
         vertical: bool,
         took: Duration,
     ) -> Result<(), SqlError> {
@@ -253,8 +260,8 @@ impl Shell {
             return true;
         }
         self.flush();
-        let answer =
-            Keyboard::new(&self.runtime).and_then(|mut keyboard| keyboard.line(&danger.question(rows.as_deref())));
+        let answer = InterruptListener::new(&self.runtime)
+            .and_then(|mut keyboard| keyboard.line(&danger.question(rows.as_deref())));
         let is_yes = answer.is_ok_and(|answer| matches!(answer.trim(), "y" | "Y" | "yes"));
         if !is_yes {
             self.tell("Nothing was done.");
@@ -263,9 +270,9 @@ impl Shell {
     }
 
     /// The number of rows that the statement would affect; `None` if counting them could have side effects.
-    fn count(&mut self, danger: &Danger) -> Option<String> {
+    fn count(&mut self, danger: &DestructiveEffect) -> Option<String> {
         let table = danger.table()?;
-        if self.status() != Status::Idle {
+        if self.status() != PromptStatus::Idle {
             // In a block the count would take part in the transaction, or fail it.
             return None;
         }
@@ -275,11 +282,14 @@ impl Shell {
         let plain = "SELECT 1 FROM pg_class WHERE relkind IN ('r', 'p') AND NOT row_security_active(oid) AND oid =";
         let plain = qualified(&format!("{plain} to_regclass({})", literal(table)));
         runtime.block_on(fetch(connection.as_mut(), &plain)).ok()?.pop()?;
-        let sql = format!("SELECT pg_catalog.count(*) FROM (SELECT 1 FROM {table} LIMIT {}) AS counted", COUNTED + 1);
+        let sql = format!(
+            "SELECT pg_catalog.count(*) FROM (SELECT 1 FROM {table} LIMIT {}) AS counted",
+            MAX_COUNTED_ROWS + 1
+        );
         let rows = runtime.block_on(fetch(connection.as_mut(), &sql)).ok()?;
         let count: usize = rows.first()?.first()?.as_deref()?.parse().ok()?;
-        Some(if count > COUNTED {
-            format!("(more than {}) ", grouped(COUNTED)).trim_end().to_owned()
+        Some(if count > MAX_COUNTED_ROWS {
+            format!("(more than {}) ", grouped(MAX_COUNTED_ROWS)).trim_end().to_owned()
         } else {
             grouped(count)
         })
@@ -326,7 +336,7 @@ pub(super) fn left_behind() -> SqlError {
     error.with_hint("It may still take effect. The next statement runs in a new session.")
 }
 
-fn rows_text(shown: Shown, format: Format) -> String {
+fn rows_text(shown: RenderedAmount, format: Format) -> String {
     let noun = if shown.rows == 1 { "row" } else { "rows" };
     let cut = if shown.shown < shown.rows { format!(" ({} shown)", shown.shown) } else { String::new() };
     match format {
@@ -375,7 +385,7 @@ mod tests {
 
     #[test]
     fn cut_results_say_so() {
-        assert_eq!(rows_text(Shown { rows: 5000, shown: 40 }, Format::Box), "5,000 rows (40 shown)");
-        assert_eq!(rows_text(Shown { rows: 1, shown: 1 }, Format::Table), "(1 row)");
+        assert_eq!(rows_text(RenderedAmount { rows: 5000, shown: 40 }, Format::Box), "5,000 rows (40 shown)");
+        assert_eq!(rows_text(RenderedAmount { rows: 1, shown: 1 }, Format::Table), "(1 row)");
     }
 }

@@ -1,10 +1,10 @@
 //! Detects destructive statements, which an interactive user must confirm.
 
-use super::lex::{Piece, Token, pieces};
+use super::lex::{Token, TokenKind, pieces};
 
 /// The data that a statement would destroy.
 #[derive(Clone, Debug, PartialEq, Eq)]
-pub enum Danger {
+pub enum DestructiveEffect {
     /// All rows of a table, by DELETE or TRUNCATE.
     DeletesAll(String),
     /// All rows of a table are changed.
@@ -15,12 +15,14 @@ pub enum Danger {
     DropsAll(&'static str, String),
 }
 
-impl Danger {
+impl DestructiveEffect {
     /// The table whose rows are concerned.
     pub fn table(&self) -> Option<&str> {
         match self {
-            Danger::DeletesAll(table) | Danger::UpdatesAll(table) | Danger::DropsTable(table) => Some(table),
-            Danger::DropsAll(..) => None,
+            DestructiveEffect::DeletesAll(table)
+            | DestructiveEffect::UpdatesAll(table)
+            | DestructiveEffect::DropsTable(table) => Some(table),
+            DestructiveEffect::DropsAll(..) => None,
         }
     }
 
@@ -28,23 +30,24 @@ impl Danger {
     pub fn question(&self, rows: Option<&str>) -> String {
         let rows = rows.map(|rows| format!("{rows} ")).unwrap_or_default();
         let what = match self {
-            Danger::DeletesAll(table) => format!("This deletes all {rows}rows of {table}."),
-            Danger::UpdatesAll(table) => format!("This changes all {rows}rows of {table}."),
-            Danger::DropsTable(table) if rows.is_empty() => format!("This drops the table {table}."),
-            Danger::DropsTable(table) => format!("This drops the table {table} with its {rows}rows."),
-            Danger::DropsAll(kind, name) => format!("This drops the {kind} {name} and all that is in it."),
+            DestructiveEffect::DeletesAll(table) => format!("This deletes all {rows}rows of {table}."),
+            DestructiveEffect::UpdatesAll(table) => format!("This changes all {rows}rows of {table}."),
+            DestructiveEffect::DropsTable(table) if rows.is_empty() => format!("This drops the table {table}."),
+            DestructiveEffect::DropsTable(table) => format!("This drops the table {table} with its {rows}rows."),
+            DestructiveEffect::DropsAll(kind, name) => format!("This drops the {kind} {name} and all that is in it."),
         };
         format!("{what} Go on? [y/N] ")
     }
 }
 
 /// The danger of a statement, if it has one.
-pub fn danger(sql: &str) -> Option<Danger> {
-    let words: Vec<Piece> =
-        pieces(sql).filter(|piece| matches!(piece.token, Token::Word | Token::Quoted | Token::Symbol)).collect();
+pub fn danger(sql: &str) -> Option<DestructiveEffect> {
+    let words: Vec<Token> = pieces(sql)
+        .filter(|piece| matches!(piece.token, TokenKind::Word | TokenKind::Quoted | TokenKind::Symbol))
+        .collect();
     let word = |at: usize| words.get(at).map(|piece| piece.text(sql).to_uppercase()).unwrap_or_default();
     let has_where =
-        words.iter().any(|piece| piece.token == Token::Word && piece.text(sql).eq_ignore_ascii_case("where"));
+        words.iter().any(|piece| piece.token == TokenKind::Word && piece.text(sql).eq_ignore_ascii_case("where"));
     let after = |mut at: usize, skip: &[&str]| {
         while skip.contains(&word(at).as_str()) {
             at += 1;
@@ -52,19 +55,19 @@ pub fn danger(sql: &str) -> Option<Danger> {
         name(&words, at, sql)
     };
     match (word(0).as_str(), word(1).as_str()) {
-        ("DELETE", "FROM") if !has_where => Some(Danger::DeletesAll(after(2, &["ONLY"])?)),
-        ("UPDATE", _) if !has_where => Some(Danger::UpdatesAll(after(1, &["ONLY"])?)),
-        ("TRUNCATE", _) => Some(Danger::DeletesAll(after(1, &["TABLE", "ONLY"])?)),
-        ("DROP", "TABLE") => Some(Danger::DropsTable(after(2, &["IF", "EXISTS"])?)),
-        ("DROP", "SCHEMA") => Some(Danger::DropsAll("schema", after(2, &["IF", "EXISTS"])?)),
-        ("DROP", "DATABASE") => Some(Danger::DropsAll("database", after(2, &["IF", "EXISTS"])?)),
+        ("DELETE", "FROM") if !has_where => Some(DestructiveEffect::DeletesAll(after(2, &["ONLY"])?)),
+        ("UPDATE", _) if !has_where => Some(DestructiveEffect::UpdatesAll(after(1, &["ONLY"])?)),
+        ("TRUNCATE", _) => Some(DestructiveEffect::DeletesAll(after(1, &["TABLE", "ONLY"])?)),
+        ("DROP", "TABLE") => Some(DestructiveEffect::DropsTable(after(2, &["IF", "EXISTS"])?)),
+        ("DROP", "SCHEMA") => Some(DestructiveEffect::DropsAll("schema", after(2, &["IF", "EXISTS"])?)),
+        ("DROP", "DATABASE") => Some(DestructiveEffect::DropsAll("database", after(2, &["IF", "EXISTS"])?)),
         _ => None,
     }
 }
 
 /// A name with its qualification, as written.
-pub(super) fn name(words: &[Piece], at: usize, sql: &str) -> Option<String> {
-    let is_name = |at: usize| words.get(at).is_some_and(|piece| piece.token != Token::Symbol);
+pub(super) fn name(words: &[Token], at: usize, sql: &str) -> Option<String> {
+    let is_name = |at: usize| words.get(at).is_some_and(|piece| piece.token != TokenKind::Symbol);
     if !is_name(at) {
         return None;
     }
@@ -82,15 +85,15 @@ mod tests {
     #[test]
     fn what_destroys_all_is_found() {
         let table = |name: &str| name.to_owned();
-        assert_eq!(danger("delete from accounts;"), Some(Danger::DeletesAll(table("accounts"))));
+        assert_eq!(danger("delete from accounts;"), Some(DestructiveEffect::DeletesAll(table("accounts"))));
         assert_eq!(
             danger("DELETE FROM only public.\"Acc\" -- where\n;"),
-            Some(Danger::DeletesAll(table("public.\"Acc\"")))
+            Some(DestructiveEffect::DeletesAll(table("public.\"Acc\"")))
         );
-        assert_eq!(danger("update t set a = 'where'"), Some(Danger::UpdatesAll(table("t"))));
-        assert_eq!(danger("truncate table t, u"), Some(Danger::DeletesAll(table("t"))));
-        assert_eq!(danger("drop table if exists t"), Some(Danger::DropsTable(table("t"))));
-        assert_eq!(danger("drop database bank"), Some(Danger::DropsAll("database", table("bank"))));
+        assert_eq!(danger("update t set a = 'where'"), Some(DestructiveEffect::UpdatesAll(table("t"))));
+        assert_eq!(danger("truncate table t, u"), Some(DestructiveEffect::DeletesAll(table("t"))));
+        assert_eq!(danger("drop table if exists t"), Some(DestructiveEffect::DropsTable(table("t"))));
+        assert_eq!(danger("drop database bank"), Some(DestructiveEffect::DropsAll("database", table("bank"))));
     }
 
     #[test]
@@ -104,7 +107,7 @@ mod tests {
 
     #[test]
     fn questions_name_rows_if_they_are_known() {
-        let danger = Danger::DeletesAll("t".to_owned());
+        let danger = DestructiveEffect::DeletesAll("t".to_owned());
         assert_eq!(danger.question(Some("100,000")), "This deletes all 100,000 rows of t. Go on? [y/N] ");
         assert_eq!(danger.question(None), "This deletes all rows of t. Go on? [y/N] ");
     }

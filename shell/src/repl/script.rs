@@ -1,8 +1,8 @@
 //! Statements from a file, a pipe or an argument, one after the other, as they arrive.
 
 use super::foreign::dumped_by;
-use super::source::Source;
-use super::split::{Command, cut, is_blank, is_meta, lead};
+use super::source::LineSource;
+use super::split::{BufferEffect, cut, is_blank, is_meta, lead};
 use super::variables::Variables;
 use crate::client::SqlError;
 use quorate::sql::types::Encoding;
@@ -10,7 +10,7 @@ use std::path::Path;
 
 /// One item of a script.
 #[derive(Clone, Debug, PartialEq, Eq)]
-pub enum Input {
+pub enum ScriptItem {
     /// A statement.
     Statement {
         /// The SQL text, including the semicolon, after variables have been substituted.
@@ -41,7 +41,7 @@ pub struct Script {
     pub(super) lacks_end_marker: bool,
     /// The other database system that wrote this script as a dump, if any.
     pub(super) dumped_by: Option<&'static str>,
-    source: Source,
+    source: LineSource,
     /// Text that was read and is not a complete statement yet.
     pending: String,
     /// The start of a statement that a command has interrupted: its end in `pending`, and its text with the values that
@@ -57,7 +57,7 @@ pub struct Script {
 }
 
 impl Script {
-    fn new(name: Option<String>, source: Source) -> Script {
+    fn new(name: Option<String>, source: LineSource) -> Script {
         Script {
             name,
             is_standard_input: false,
@@ -75,17 +75,17 @@ impl Script {
 
     /// The text of a file.
     pub fn open(path: &Path) -> Result<Script, SqlError> {
-        Ok(Script::new(Some(path.display().to_string()), Source::open(path)?))
+        Ok(Script::new(Some(path.display().to_string()), LineSource::open(path)?))
     }
 
     /// A script on standard input.
     pub fn standard_input() -> Script {
-        Script { is_standard_input: true, ..Script::new(Some("<stdin>".to_owned()), Source::standard_input()) }
+        Script { is_standard_input: true, ..Script::new(Some("<stdin>".to_owned()), LineSource::standard_input()) }
     }
 
     /// The text of an argument.
     pub fn of_argument(text: &str) -> Script {
-        Script::new(None, Source::of_text(text))
+        Script::new(None, LineSource::of_text(text))
     }
 
     /// The text that was typed at the prompt. A statement that it leaves interrupted does not run.
@@ -120,7 +120,11 @@ impl Script {
     }
 
     /// The next statement or meta-command; `None` at the end. The last statement needs no semicolon.
-    pub(super) fn next_input(&mut self, encoding: Encoding, variables: &Variables) -> Result<Option<Input>, SqlError> {
+    pub(super) fn next_input(
+        &mut self,
+        encoding: Encoding,
+        variables: &Variables,
+    ) -> Result<Option<ScriptItem>, SqlError> {
         let mut look = true;
         loop {
             if let Some(input) = look.then(|| self.take(variables)).flatten() {
@@ -165,7 +169,7 @@ impl Script {
         Ok(if is_end { Vec::new() } else { line })
     }
 
-    fn take(&mut self, variables: &Variables) -> Option<Input> {
+    fn take(&mut self, variables: &Variables) -> Option<ScriptItem> {
         let blank = lead(&self.pending);
         if is_meta(&self.pending[blank..]) {
             return Some(self.take_meta(blank, None));
@@ -175,17 +179,17 @@ impl Script {
         let (command, vertical) = (cut.command, cut.vertical);
         let sql = self.statement(end, variables);
         Some(match command {
-            Some(Command::Takes) => self.take_meta(used, Some(sql)),
-            Some(Command::Interrupts) => {
+            Some(BufferEffect::Takes) => self.take_meta(used, Some(sql)),
+            Some(BufferEffect::Interrupts) => {
                 self.head = Some((end, sql));
                 let line = self.line + newlines(&self.pending[..used]);
                 let text: String = self.pending.drain(used..self.line_end(used)).collect();
-                Input::Meta { text: text.trim().to_owned(), line, statement: None }
+                ScriptItem::Meta { text: text.trim().to_owned(), line, statement: None }
             }
             None => {
                 let line = self.line + newlines(&self.pending[..blank]);
                 self.advance(used);
-                Input::Statement { sql, line, vertical }
+                ScriptItem::Statement { sql, line, vertical }
             }
         })
     }
@@ -196,15 +200,15 @@ impl Script {
         head + &variables.interpolate(self.pending.get(start..end).unwrap_or_default())
     }
 
-    fn take_meta(&mut self, start: usize, statement: Option<String>) -> Input {
+    fn take_meta(&mut self, start: usize, statement: Option<String>) -> ScriptItem {
         let line = self.line + newlines(&self.pending[..lead(&self.pending)]);
         let end = self.line_end(start);
         let text = self.pending[start..end].trim().to_owned();
         self.advance(end);
-        Input::Meta { text, line, statement }
+        ScriptItem::Meta { text, line, statement }
     }
 
-    fn take_last(&mut self, variables: &Variables) -> Option<Input> {
+    fn take_last(&mut self, variables: &Variables) -> Option<ScriptItem> {
         if is_blank(&self.pending) {
             self.pending.clear();
             return None;
@@ -218,7 +222,7 @@ impl Script {
         let line = self.line + newlines(&self.pending[..lead(&self.pending)]);
         let sql = self.statement(self.pending.trim_end().len(), variables);
         self.pending.clear();
-        Some(Input::Statement { sql, line, vertical: false })
+        Some(ScriptItem::Statement { sql, line, vertical: false })
     }
 
     fn line_end(&self, start: usize) -> usize {
@@ -239,21 +243,21 @@ fn newlines(text: &str) -> usize {
 mod tests {
     use super::*;
 
-    fn inputs(text: &'static str) -> Vec<Input> {
+    fn inputs(text: &'static str) -> Vec<ScriptItem> {
         let mut script = Script::of_argument(text);
         std::iter::from_fn(|| next(&mut script)).collect()
     }
 
-    fn next(script: &mut Script) -> Option<Input> {
+    fn next(script: &mut Script) -> Option<ScriptItem> {
         script.next_input(Encoding::Utf8, &Variables::default()).unwrap()
     }
 
-    fn statement(sql: &str, line: usize) -> Input {
-        Input::Statement { sql: sql.to_owned(), line, vertical: false }
+    fn statement(sql: &str, line: usize) -> ScriptItem {
+        ScriptItem::Statement { sql: sql.to_owned(), line, vertical: false }
     }
 
-    fn meta(text: &str, line: usize) -> Input {
-        Input::Meta { text: text.to_owned(), line, statement: None }
+    fn meta(text: &str, line: usize) -> ScriptItem {
+        ScriptItem::Meta { text: text.to_owned(), line, statement: None }
     }
 
     #[test]

@@ -4,9 +4,9 @@ use super::demo::DemoControl;
 use super::output::Output;
 use super::schema::Schema;
 use super::variables::Variables;
-use crate::client::{Connection, Connector, ErrorKind, SqlError, Status};
+use crate::client::{Connection, Connector, ErrorKind, PromptStatus, SqlError};
 use crate::exit::Exit;
-use crate::render::{Format, Layout, Palette, Style, error_text};
+use crate::render::{ErrorLayout, Format, Palette, Style, error_text};
 use crate::terminal::Terminal;
 use quorate::sql::types::Encoding;
 use std::io::Write;
@@ -19,7 +19,7 @@ const ROWS_SHOWN: usize = 40;
 
 /// The options with which a shell starts.
 #[derive(Clone, Debug)]
-pub struct Options {
+pub struct ShellOptions {
     /// Format of results; the default depends on whether they go to a terminal.
     pub format: Option<Format>,
     /// Whether a script goes on after an error.
@@ -34,7 +34,7 @@ pub struct Options {
 
 /// Settings that meta-commands change.
 #[derive(Clone, Debug)]
-pub struct Settings {
+pub struct ShellSettings {
     /// Format of results.
     pub format: Format,
     /// One value per line: always, or (`None`) when the terminal is too narrow.
@@ -58,8 +58,8 @@ pub struct Shell {
     pub(super) connection: Option<Box<dyn Connection>>,
     /// The database of the session, or of the last one.
     pub(super) database: String,
-    pub(super) options: Options,
-    pub(super) settings: Settings,
+    pub(super) options: ShellOptions,
+    pub(super) settings: ShellSettings,
     pub(super) terminal: Terminal,
     pub(super) output: Output,
     pub(super) demo: Option<Arc<dyn DemoControl>>,
@@ -90,12 +90,12 @@ impl Shell {
     pub fn connect(
         runtime: Handle,
         connector: Arc<dyn Connector>,
-        options: Options,
+        options: ShellOptions,
         terminal: Terminal,
     ) -> Result<Shell, SqlError> {
         let people = terminal.stdout;
         let default = if people { Format::Box } else { Format::Table };
-        let settings = Settings {
+        let settings = ShellSettings {
             format: options.format.unwrap_or(default),
             expanded: if people { None } else { Some(false) },
             timing: options.interactive,
@@ -178,11 +178,11 @@ impl Shell {
     }
 
     /// The transaction status.
-    pub(super) fn status(&self) -> Status {
+    pub(super) fn status(&self) -> PromptStatus {
         match &self.connection {
-            _ if self.unknown => Status::Unknown,
+            _ if self.unknown => PromptStatus::Unknown,
             Some(connection) => connection.status(),
-            None => Status::Idle,
+            None => PromptStatus::Idle,
         }
     }
 
@@ -226,7 +226,8 @@ impl Shell {
             return;
         }
         self.flush();
-        let layout = if self.options.interactive && place.is_none() { Layout::Shell } else { Layout::Psql(place) };
+        let layout =
+            if self.options.interactive && place.is_none() { ErrorLayout::Shell } else { ErrorLayout::Psql(place) };
         let width = self.terminal.width().unwrap_or(100);
         eprint!("{}", error_text(error, "", layout, self.errors(), width));
     }

@@ -19,35 +19,39 @@ use std::path::Path;
 /// The hint that lists the supported encodings.
 pub const ENCODINGS: &str = "The encodings are utf8, win1252 and latin1; UTF-16 is recognized by itself.";
 /// Bytes that are read at a time.
-const BUFFER: usize = 64 << 10;
+const BUFFER_BYTES: usize = 64 << 10;
 /// Maximum bytes of a line, which is the database's limit for a statement and for a row.
-const LONGEST_LINE: usize = 64 << 20;
+const MAX_LINE: usize = 64 << 20;
 
 /// Lines of a file, a pipe or a text.
-pub(super) struct Source {
+pub(super) struct LineSource {
     name: String,
     reader: Box<dyn BufRead + Send>,
     /// Whether the source has shown that it is Unicode; `None` before the first read.
     is_unicode: Option<bool>,
 }
 
-impl Source {
-    pub(super) fn new(name: &str, reader: impl Read + Send + 'static) -> Source {
-        Source { name: name.to_owned(), reader: Box::new(BufReader::with_capacity(BUFFER, reader)), is_unicode: None }
+impl LineSource {
+    pub(super) fn new(name: &str, reader: impl Read + Send + 'static) -> LineSource {
+        LineSource {
+            name: name.to_owned(),
+            reader: Box::new(BufReader::with_capacity(BUFFER_BYTES, reader)),
+            is_unicode: None,
+        }
     }
 
-    pub(super) fn open(path: &Path) -> Result<Source, SqlError> {
+    pub(super) fn open(path: &Path) -> Result<LineSource, SqlError> {
         let name = path.display().to_string();
         let file = File::open(path).map_err(|error| SqlError::cannot("open", &name, &error))?;
-        Ok(Source::new(&name, file))
+        Ok(LineSource::new(&name, file))
     }
 
-    pub(super) fn standard_input() -> Source {
-        Source::new("standard input", io::stdin())
+    pub(super) fn standard_input() -> LineSource {
+        LineSource::new("standard input", io::stdin())
     }
 
-    pub(super) fn of_text(text: &str) -> Source {
-        Source { is_unicode: Some(true), ..Source::new("the text", Cursor::new(text.to_owned())) }
+    pub(super) fn of_text(text: &str) -> LineSource {
+        LineSource { is_unicode: Some(true), ..LineSource::new("the text", Cursor::new(text.to_owned())) }
     }
 
     /// The next line with its ending, converted from `encoding` unless the source shows its own; empty at the end.
@@ -86,7 +90,7 @@ impl Source {
             if end.is_some() || length == 0 {
                 break;
             }
-            if line.len() > LONGEST_LINE {
+            if line.len() > MAX_LINE {
                 return Err(io::Error::other("a line is longer than 64 MiB"));
             }
         }
@@ -163,7 +167,7 @@ mod tests {
         for bytes in [text.into(), utf16(u16::to_le_bytes), utf16(u16::to_be_bytes)] {
             for cut in 0..bytes.len() {
                 let mut source =
-                    Source::new("a", Cursor::new(bytes[..cut].to_vec()).chain(Cursor::new(bytes[cut..].to_vec())));
+                    LineSource::new("a", Cursor::new(bytes[..cut].to_vec()).chain(Cursor::new(bytes[cut..].to_vec())));
                 let lines = [(); 6].map(|()| source.text_line(Encoding::Utf8).unwrap());
                 assert_eq!(lines, ["a😀\r\n", "b\r", "c\n", "\r", "é", ""]);
             }
@@ -175,7 +179,7 @@ mod tests {
         for (bytes, cause) in
             [(&b"\xff\xfea"[..], "half of a character"), (b"\x1f\x8b\x08", "gzip"), (b"caf\xe9", "0xe9")]
         {
-            let error = Source::new("a", bytes).text_line(Encoding::Utf8).unwrap_err();
+            let error = LineSource::new("a", bytes).text_line(Encoding::Utf8).unwrap_err();
             assert!(error.message.contains(cause), "{error:?}");
         }
     }

@@ -1,7 +1,7 @@
 //! Where a statement ends: at a semicolon, or at one of psql's `\g`, `\gx`, `\G` in its place, or before a command
 //! that takes the statement as its input. Any other backslash command only interrupts it.
 
-use super::lex::{Piece, Token, outermost, pieces};
+use super::lex::{Token, TokenKind, outermost, pieces};
 use super::safety::name;
 
 /// Commands that may follow an unfinished statement, and decide what becomes of it.
@@ -9,7 +9,7 @@ const TAKE_STATEMENT: [&str; 7] = ["\\gexec", "\\gset", "\\watch", "\\e", "\\edi
 
 /// The first statement of a text.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
-pub struct Cut<'a> {
+pub struct FirstStatement<'a> {
     /// Its text, with the semicolon.
     pub sql: &'a str,
     /// Bytes before its first word (space and comments).
@@ -17,14 +17,14 @@ pub struct Cut<'a> {
     /// Whether it ended with `\gx` or `\G`: one value per line, this once.
     pub vertical: bool,
     /// The command that `rest` begins with, if that is where it was cut.
-    pub command: Option<Command>,
+    pub command: Option<BufferEffect>,
     /// The text after the statement.
     pub rest: &'a str,
 }
 
 /// The effect of a backslash command on the unfinished statement before it.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
-pub enum Command {
+pub enum BufferEffect {
     /// The statement is its input, as for `\watch`.
     Takes,
     /// The statement goes on in the next line, as after `\echo`.
@@ -40,8 +40,8 @@ struct Body {
 }
 
 impl Body {
-    fn pass(&mut self, piece: Piece, text: &str) {
-        let is = |word: &str| piece.token == Token::Word && piece.is(text, &[word]);
+    fn pass(&mut self, piece: Token, text: &str) {
+        let is = |word: &str| piece.token == TokenKind::Word && piece.is(text, &[word]);
         if self.is_after_begin && is("atomic") || self.depth > 0 && is("case") {
             self.depth += 1;
         } else if is("end") {
@@ -52,18 +52,26 @@ impl Body {
 }
 
 /// Cuts the first statement off; none if it does not end in this text.
-pub fn cut(text: &str) -> Option<Cut<'_>> {
+pub fn cut(text: &str) -> Option<FirstStatement<'_>> {
     let (mut start, mut body) = (None, Body::default());
     for piece in pieces(text) {
         let end = match piece.token {
-            Token::Space | Token::Comment => continue,
-            Token::Semicolon if body.depth == 0 => piece.end,
-            Token::Backslash if matches!(piece.text(text), "\\g" | "\\gx" | "\\G") && start.is_some() => piece.start,
-            Token::Backslash if start.is_some() => {
+            TokenKind::Space | TokenKind::Comment => continue,
+            TokenKind::Semicolon if body.depth == 0 => piece.end,
+            TokenKind::Backslash if matches!(piece.text(text), "\\g" | "\\gx" | "\\G") && start.is_some() => {
+                piece.start
+            }
+            TokenKind::Backslash if start.is_some() => {
                 let takes = TAKE_STATEMENT.contains(&piece.text(text));
-                let command = Some(if takes { Command::Takes } else { Command::Interrupts });
+                let command = Some(if takes { BufferEffect::Takes } else { BufferEffect::Interrupts });
                 let (skipped, (before, rest)) = (start?, text.split_at(piece.start));
-                return Some(Cut { sql: before[skipped..].trim_end(), skipped, vertical: false, command, rest });
+                return Some(FirstStatement {
+                    sql: before[skipped..].trim_end(),
+                    skipped,
+                    vertical: false,
+                    command,
+                    rest,
+                });
             }
             _ => {
                 start.get_or_insert(piece.start);
@@ -72,9 +80,15 @@ pub fn cut(text: &str) -> Option<Cut<'_>> {
             }
         };
         let skipped = start.unwrap_or(piece.start);
-        let vertical = piece.token == Token::Backslash && piece.text(text) != "\\g";
+        let vertical = piece.token == TokenKind::Backslash && piece.text(text) != "\\g";
         let rest = text.get(piece.end..).unwrap_or_default();
-        return Some(Cut { sql: text.get(skipped..end)?.trim_end(), skipped, vertical, command: None, rest });
+        return Some(FirstStatement {
+            sql: text.get(skipped..end)?.trim_end(),
+            skipped,
+            vertical,
+            command: None,
+            rest,
+        });
     }
     None
 }
@@ -95,7 +109,7 @@ pub fn dumped_statements(mut text: &str) -> Option<Vec<&str>> {
         let (mut rest, mut depth) = (text, 0);
         while rest.len() == text.len() || depth > 0 {
             let part = cut(rest).filter(|part| part.command.is_none())?;
-            let is = |piece: Piece, symbol| i64::from(piece.text(part.sql) == symbol);
+            let is = |piece: Token, symbol| i64::from(piece.text(part.sql) == symbol);
             depth += pieces(part.sql).map(|piece| is(piece, "(") - is(piece, ")")).sum::<i64>();
             rest = part.rest;
         }
@@ -106,18 +120,20 @@ pub fn dumped_statements(mut text: &str) -> Option<Vec<&str>> {
 
 /// The start of a statement, before its first string.
 pub fn up_to_first_string(sql: &str) -> &str {
-    pieces(sql).find(|piece| matches!(piece.token, Token::Text | Token::Open)).map_or(sql, |piece| &sql[..piece.start])
+    pieces(sql)
+        .find(|piece| matches!(piece.token, TokenKind::Text | TokenKind::Open))
+        .map_or(sql, |piece| &sql[..piece.start])
 }
 
 /// Whether the text holds nothing but space and comments.
 pub fn is_blank(text: &str) -> bool {
-    pieces(text).all(|piece| matches!(piece.token, Token::Space | Token::Comment))
+    pieces(text).all(|piece| matches!(piece.token, TokenKind::Space | TokenKind::Comment))
 }
 
 /// Bytes of space and comments at the start.
 pub fn lead(text: &str) -> usize {
     pieces(text)
-        .find(|piece| !matches!(piece.token, Token::Space | Token::Comment))
+        .find(|piece| !matches!(piece.token, TokenKind::Space | TokenKind::Comment))
         .map_or(text.len(), |piece| piece.start)
 }
 
@@ -136,7 +152,7 @@ pub fn is_complete(text: &str) -> bool {
         rest = &rest[lead(rest)..];
         rest = match cut(rest) {
             _ if is_meta(rest) => rest.split_once(['\n', '\r']).map_or("", |(_, after)| after),
-            Some(cut) if cut.command == Some(Command::Interrupts) => {
+            Some(cut) if cut.command == Some(BufferEffect::Interrupts) => {
                 let Some((_, after)) = cut.rest.split_once(['\n', '\r']) else { return true };
                 joined = format!("{}\n{after}", cut.sql);
                 joined.as_str()
@@ -150,7 +166,8 @@ pub fn is_complete(text: &str) -> bool {
 
 /// The first words of a statement, in capitals.
 pub fn first_words<const N: usize>(sql: &str) -> [String; N] {
-    let mut words = pieces(sql).filter(|piece| piece.token == Token::Word).map(|piece| piece.text(sql).to_uppercase());
+    let mut words =
+        pieces(sql).filter(|piece| piece.token == TokenKind::Word).map(|piece| piece.text(sql).to_uppercase());
     std::array::from_fn(|_| words.next().unwrap_or_default())
 }
 
@@ -161,7 +178,7 @@ pub fn is_copy_in(sql: &str) -> bool {
 
 /// The one table that a statement's rows come from, as it is written; none for joins, subqueries and functions.
 pub fn only_table(sql: &str) -> Option<String> {
-    let words: Vec<Piece> = outermost(sql).collect();
+    let words: Vec<Token> = outermost(sql).collect();
     let is = |at: usize, wanted: &[&str]| words.get(at).is_some_and(|word| word.is(sql, wanted));
     let [verb] = first_words(sql);
     let at = match verb.as_str() {

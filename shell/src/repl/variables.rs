@@ -7,7 +7,7 @@
 //!
 //! Invariant: a value is substituted once, after the input was split; it never becomes a meta-command.
 
-use super::lex::{Token, literal, pieces};
+use super::lex::{TokenKind, literal, pieces};
 use std::collections::BTreeMap;
 
 #[derive(Debug, Default)]
@@ -39,9 +39,9 @@ impl Variables {
         }
         let name = piece.text(rest);
         let value = match piece.token {
-            Token::Word => self.0.get(name)?.clone(),
-            Token::Text => literal(self.0.get(name.trim_matches('\''))?),
-            Token::Quoted => format!("\"{}\"", self.0.get(name.trim_matches('"'))?.replace('"', "\"\"")),
+            TokenKind::Word => self.0.get(name)?.clone(),
+            TokenKind::Text => literal(self.0.get(name.trim_matches('\''))?),
+            TokenKind::Quoted => format!("\"{}\"", self.0.get(name.trim_matches('"'))?.replace('"', "\"\"")),
             _ if name == ":" => "::".to_owned(),
             _ => return None,
         };

@@ -17,26 +17,30 @@ use tokio::task::JoinHandle;
 use tokio::time::{Instant, sleep};
 
 /// Time after which the line appears.
-const PATIENCE: Duration = Duration::from_secs(2);
+const DISPLAY_DELAY: Duration = Duration::from_secs(2);
 /// Interval at which the progress is polled and redrawn.
-const REFRESH: Duration = Duration::from_millis(500);
+const REFRESH_INTERVAL: Duration = Duration::from_millis(500);
 /// Characters of the bar.
-const BAR: usize = 20;
+const BAR_WIDTH: usize = 20;
 
 /// The line; erased when it is dropped, which must happen outside of the runtime.
-pub(super) struct Waiting {
+pub(super) struct WaitingIndicator {
     runtime: Handle,
     task: JoinHandle<()>,
 }
 
-impl Waiting {
+impl WaitingIndicator {
     /// A line on standard error for the statement that `connection` is about to run.
-    pub(super) fn begin(runtime: &Handle, connector: &Arc<dyn Connector>, connection: &dyn Connection) -> Waiting {
+    pub(super) fn begin(
+        runtime: &Handle,
+        connector: &Arc<dyn Connector>,
+        connection: &dyn Connection,
+    ) -> WaitingIndicator {
         let (connector, database, session) =
             (connector.clone(), connection.database().to_owned(), connection.process_id());
         let task = runtime.spawn(async move {
             let began = Instant::now();
-            sleep(PATIENCE).await;
+            sleep(DISPLAY_DELAY).await;
             let (found, job) = watch::channel(None);
             let asking = async {
                 if let Err(error) = ask(&*connector, &database, session, &found).await {
@@ -46,11 +50,11 @@ impl Waiting {
             };
             tokio::join!(asking, draw(began, job));
         });
-        Waiting { runtime: runtime.clone(), task }
+        WaitingIndicator { runtime: runtime.clone(), task }
     }
 }
 
-impl Drop for Waiting {
+impl Drop for WaitingIndicator {
     fn drop(&mut self) {
         self.task.abort();
         // After this the task draws no more.
@@ -71,7 +75,7 @@ async fn ask(
     let mut connection = connector.connect(Some(database)).await?;
     loop {
         found.send_replace(fetch(connection.as_mut(), &sql).await?.pop());
-        sleep(REFRESH).await;
+        sleep(REFRESH_INTERVAL).await;
     }
 }
 
@@ -81,7 +85,7 @@ async fn draw(began: Instant, mut job: watch::Receiver<Option<Row>>) {
         eprint!("\r {line}   ^C cancels \x1b[K");
         tokio::select! {
             Ok(()) = job.changed() => {}
-            () = sleep(2 * REFRESH) => {}
+            () = sleep(2 * REFRESH_INTERVAL) => {}
         }
     }
 }
@@ -95,8 +99,8 @@ fn line(elapsed: Duration, job: &[Option<String>]) -> String {
     let (rows, verb) = if written > 0 { (written, "written") } else { (read, "read") };
     let progress = match unit {
         Some(unit) if total > 1 => {
-            let filled = "#".repeat(done.min(total).saturating_mul(BAR) / total);
-            format!("   [{filled:.<BAR$}] {}/{} {unit}", grouped(done), grouped(total))
+            let filled = "#".repeat(done.min(total).saturating_mul(BAR_WIDTH) / total);
+            format!("   [{filled:.<BAR_WIDTH$}] {}/{} {unit}", grouped(done), grouped(total))
         }
         _ if rows == 0 => String::new(),
         _ => format!("   {} rows {verb}, {}/s", grouped(rows), grouped((rows as f64 / elapsed.as_secs_f64()) as usize)),

@@ -49,7 +49,7 @@ fn flip(file: &Path) -> bool {
 
 /// Damages the largest table of the third server, and returns it once a scrub has found it.
 ///
-/// The server has only just joined. So a compaction or another image may replace the table first, and then its successor is damaged;
+/// The server has only just joined. So a compaction or another snapshot may replace the table first, and then its successor is damaged;
 /// or the table may come into use only after a scrub has begun, and then the next one finds it.
 async fn damage_found_by_scrub(cluster: &Cluster) -> PathBuf {
     let (server, mut damaged) = (&cluster.servers[2], None::<PathBuf>);
@@ -85,7 +85,7 @@ async fn a_flipped_block_and_a_missing_file_are_repaired() {
     connection.batch("CREATE TABLE t (id int PRIMARY KEY, data text)").await.unwrap();
     let fill = "INSERT INTO t SELECT n, md5(n::text) || md5((-n)::text) FROM generate_series(1, 4000) AS n";
     connection.batch(fill).await.unwrap();
-    // The others get the rows in an image, which goes into tables at once.
+    // The others get the rows in a snapshot, which goes into tables at once.
     let mut cluster = Cluster::join(servers).await;
     cluster.servers[1].kill();
 

@@ -7,7 +7,7 @@
 
 use super::servers::{Cluster, LOOPBACK, Server, postgres, three};
 use quorate_bench::bank::{self, Transfer};
-use quorate_bench::target::{Connection, Postgres, Target, TargetError};
+use quorate_bench::target::{Connection, PostgresTarget, Target, TargetError};
 use std::collections::BTreeSet;
 use std::sync::Arc;
 use std::sync::atomic::{AtomicBool, AtomicI64, Ordering};
@@ -53,7 +53,7 @@ fn pauses(clients: &[Vec<Instant>], kills: &[Instant]) -> (Duration, Duration) {
     (all[all.len() / 2], all[all.len() - 1])
 }
 
-async fn client(target: Postgres, at: usize, stop: Arc<AtomicBool>, next: Arc<AtomicI64>) -> Ledger {
+async fn client(target: PostgresTarget, at: usize, stop: Arc<AtomicBool>, next: Arc<AtomicI64>) -> Ledger {
     let mut ledger = Ledger::default();
     let mut connection: Option<Box<dyn Connection>> = None;
     let mut server = at;
@@ -149,7 +149,7 @@ async fn a_cluster_whose_servers_have_all_died_serves_again() {
     assert_eq!(bank::audit(&cluster.target(), OPENING).await.unwrap().total, ACCOUNTS * OPENING);
 }
 
-/// The rows are large enough for an image to take several pieces.
+/// The rows are large enough for a snapshot to take several pieces.
 #[tokio::test(flavor = "multi_thread", worker_threads = 2)]
 async fn servers_that_join_late_get_the_rows_that_are_there() {
     let root = tempfile::tempdir().unwrap();

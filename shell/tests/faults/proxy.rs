@@ -19,7 +19,7 @@ use std::time::Duration;
 use tokio::net::UdpSocket;
 
 /// The longest datagram.
-const LONGEST: usize = 65_536;
+const MAX_DATAGRAM_BYTES: usize = 65_536;
 
 /// The faults that the proxy applies to datagrams.
 #[derive(Clone, Copy, Debug)]
@@ -137,7 +137,7 @@ impl Way {
 /// Carries what peers send to the server that listens at `server`, and what it answers.
 async fn run_front(network: Arc<Network>, front: Arc<UdpSocket>, server: SocketAddr) {
     let mut ways: BTreeMap<SocketAddr, Arc<Way>> = BTreeMap::new();
-    let mut bytes = vec![0; LONGEST];
+    let mut bytes = vec![0; MAX_DATAGRAM_BYTES];
     loop {
         let (length, peer) = front.recv_from(&mut bytes).await.unwrap();
         let way = match ways.entry(peer) {
@@ -153,7 +153,7 @@ async fn run_front(network: Arc<Network>, front: Arc<UdpSocket>, server: SocketA
 }
 
 async fn carry_answers(from: Arc<UdpSocket>, back: Arc<Way>) {
-    let mut bytes = vec![0; LONGEST];
+    let mut bytes = vec![0; MAX_DATAGRAM_BYTES];
     loop {
         let (length, _) = from.recv_from(&mut bytes).await.unwrap();
         back.carry(&bytes[..length]).await;

@@ -1,7 +1,7 @@
 //! Real `quorate start` processes on directories of their own: started, killed, paused, started under another program.
 
 use crate::support::kill_command;
-use quorate_bench::target::{Postgres, Protocol, Target};
+use quorate_bench::target::{PostgresTarget, QueryProtocol, Target};
 use std::net::{SocketAddr, TcpListener, UdpSocket};
 use std::os::unix::process::CommandExt;
 use std::path::{Path, PathBuf};
@@ -186,8 +186,8 @@ fn free_port(ip: &str) -> u16 {
 }
 
 /// A target of these servers.
-pub fn postgres(urls: Vec<String>) -> Postgres {
-    Postgres { urls, protocol: Protocol::Prepared }
+pub fn postgres(urls: Vec<String>) -> PostgresTarget {
+    PostgresTarget { urls, protocol: QueryProtocol::Prepared }
 }
 
 /// Three servers, not running yet, on directories below `root`.
@@ -238,7 +238,7 @@ impl Cluster {
     }
 
     /// A workload target that uses all servers.
-    pub fn target(&self) -> Postgres {
+    pub fn target(&self) -> PostgresTarget {
         postgres(self.servers.iter().map(Server::url).collect())
     }
 

@@ -2,7 +2,7 @@
 
 use crate::server::Server;
 use crate::support::{Ran, quorate, run};
-use quorate_tests::postgres::{Directory, Postgres, programs_or_skip};
+use quorate_tests::postgres::{PostgresDirectory, PostgresServer, programs_or_skip};
 use std::io::{BufRead, BufReader, Write};
 use std::path::PathBuf;
 use std::process::{Child, Command, Stdio};
@@ -30,13 +30,13 @@ const SCHEMA: &str = "
 
 struct Move {
     programs: PathBuf,
-    postgres: Postgres,
+    postgres: PostgresServer,
     folder: tempfile::TempDir,
 }
 
 impl Move {
     fn new(programs: PathBuf) -> Move {
-        let (directory, folder) = (Directory::create(&programs, "C").unwrap(), tempfile::tempdir().unwrap());
+        let (directory, folder) = (PostgresDirectory::create(&programs, "C").unwrap(), tempfile::tempdir().unwrap());
         let signed = rcgen::generate_simple_self_signed(["localhost".to_owned()]).unwrap();
         std::fs::write(folder.path().join("root.crt"), signed.cert.pem()).unwrap();
         directory.write("server.crt", &signed.cert.pem()).unwrap();

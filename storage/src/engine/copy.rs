@@ -10,9 +10,9 @@ use super::{Engine, Op};
 use crate::{Error, Keyspace, Span};
 
 /// Bytes of keys and values after which the copy is made durable.
-const RUN: usize = 64 << 20;
+const SYNC_BYTES: usize = 64 << 20;
 /// Bytes of one batch.
-const BATCH: usize = 256 << 10;
+const BATCH_BYTES: usize = 256 << 10;
 
 /// Copies the pairs that `to` does not have yet. `to` must have started empty, and only this function may have written
 /// to it.
@@ -26,7 +26,7 @@ pub(crate) fn copy(from: &dyn Engine, to: &dyn Engine) -> Result<(), Error> {
             let mut run = Run { pairs: from.scan(keyspace, &rest), keyspace, bytes: 0 };
             to.ingest(&mut run)?;
             to.persist()?;
-            if run.bytes < RUN {
+            if run.bytes < SYNC_BYTES {
                 break;
             }
         }
@@ -45,7 +45,7 @@ impl Iterator for Run<'_> {
 
     fn next(&mut self) -> Option<Self::Item> {
         let (mut batch, begin) = (Vec::new(), self.bytes);
-        while self.bytes < RUN && self.bytes - begin < BATCH {
+        while self.bytes < SYNC_BYTES && self.bytes - begin < BATCH_BYTES {
             match self.pairs.next() {
                 None => break,
                 Some(Err(error)) => return Some(Err(error)),

@@ -23,20 +23,20 @@ pub trait SpanCursor: Iterator<Item = Result<Pair, Error>> {
 }
 
 /// The cursor of an engine that opens a scan for each span.
-pub(super) struct Rescanning<'a, E: ?Sized> {
+pub(super) struct RescanningCursor<'a, E: ?Sized> {
     pub(super) engine: &'a E,
     pub(super) needed_from: u64,
     pub(super) pairs: Option<Pairs<'a>>,
 }
 
-impl<E: Engine + ?Sized> SpanCursor for Rescanning<'_, E> {
+impl<E: Engine + ?Sized> SpanCursor for RescanningCursor<'_, E> {
     fn seek(&mut self, span: &Span) -> Result<(), Error> {
         self.pairs = Some(self.engine.scan_live(span, false, self.needed_from));
         Ok(())
     }
 }
 
-impl<E: ?Sized> Iterator for Rescanning<'_, E> {
+impl<E: ?Sized> Iterator for RescanningCursor<'_, E> {
     type Item = Result<Pair, Error>;
 
     fn next(&mut self) -> Option<Self::Item> {
@@ -45,18 +45,18 @@ impl<E: ?Sized> Iterator for Rescanning<'_, E> {
 }
 
 /// The cursor of an engine that has only owned pairs.
-pub(super) struct Lending<'a> {
+pub(super) struct LendingCursor<'a> {
     pairs: Pairs<'a>,
     current: Option<Pair>,
 }
 
-impl<'a> Lending<'a> {
-    pub(super) fn new(pairs: Pairs<'a>) -> Lending<'a> {
-        Lending { pairs, current: None }
+impl<'a> LendingCursor<'a> {
+    pub(super) fn new(pairs: Pairs<'a>) -> LendingCursor<'a> {
+        LendingCursor { pairs, current: None }
     }
 }
 
-impl PairCursor for Lending<'_> {
+impl PairCursor for LendingCursor<'_> {
     fn next_pair(&mut self) -> Result<Option<(&[u8], &[u8])>, Error> {
         self.current = self.pairs.next().transpose()?;
         Ok(self.current.as_ref().map(|(key, value)| (&key[..], &value[..])))

@@ -5,7 +5,7 @@ use crate::{Keyspace, Span};
 /// A table that a read, a compaction or the scrub has found damaged. Its intact blocks are still read. The table stays
 /// until all of `spans` are discarded, since the older values that it hides would otherwise come back.
 #[derive(Clone, Debug, PartialEq, Eq)]
-pub struct Damage {
+pub struct TableDamage {
     /// The number of the table, which names its file.
     pub table: u64,
     /// The keyspace of its keys.
@@ -14,7 +14,7 @@ pub struct Damage {
     pub spans: Vec<Span>,
 }
 
-impl Damage {
+impl TableDamage {
     /// Whether the table overlaps the data of a range with this span.
     #[must_use]
     pub fn concerns(&self, range: &Span) -> bool {

@@ -24,7 +24,7 @@
 //!
 //! Invariant: readers never wait for a writer.
 
-use super::recall::Recall;
+use super::recall::RowCache;
 use super::{Engine, EngineView, Op, Pairs, check_keys};
 use crate::{Error, Keyspace, Span};
 use bytes::Bytes;
@@ -48,7 +48,7 @@ const EVERY_BATCH: &str = "batch";
 /// How much memory an engine on disk may use.
 #[derive(Clone, Debug, PartialEq, Eq)]
 pub struct EngineSettings {
-    /// Bytes of the read caches: half for blocks of all keyspaces, half for single keys of the data keyspace. Filters
+    /// Bytes of the timestamp caches: half for blocks of all keyspaces, half for single keys of the data keyspace. Filters
     /// and indexes of tables take up to an eighth of this in addition.
     pub cache_bytes: u64,
     /// Bytes of writes after which a memtable is flushed. Two memtables exist at most, and each takes up to twice as
@@ -88,7 +88,7 @@ pub struct DiskEngine {
     /// Odd while a batch is being applied; see the head of this file.
     batches: AtomicU64,
     /// A cache of the newest values of the data keyspace.
-    recall: Recall,
+    recall: RowCache,
     /// The state before the batch that is being applied. Held to exchange or clone the snapshot, never longer.
     before_batch: RwLock<Option<Snapshot>>,
     /// One writer at a time. Held for one batch, taken before `before_batch`; readers never take it.
@@ -116,7 +116,7 @@ impl DiskEngine {
             database,
             path: path.to_path_buf(),
             batches: AtomicU64::new(0),
-            recall: Recall::new(settings.cache_bytes / 2),
+            recall: RowCache::new(settings.cache_bytes / 2),
             before_batch: RwLock::new(None),
             writer: Mutex::new(()),
         })

@@ -11,7 +11,7 @@ use std::cmp::Ordering;
 /// Steps of a scan that cost about as much as one lookup.
 const LOOKUP_STEPS: usize = 8;
 /// Maximum steps that a scan may save up to cross a gap between two keys.
-const MOST_CREDIT: usize = 64;
+const MAX_CREDIT: usize = 64;
 
 /// The state that is read.
 #[derive(Clone, Copy)]
@@ -82,8 +82,8 @@ impl<'a> SortedLookup<'a> {
             }
         };
         self.credit += LOOKUP_STEPS;
-        if self.credit > MOST_CREDIT {
-            (self.credit, self.penalty) = (MOST_CREDIT, 0);
+        if self.credit > MAX_CREDIT {
+            (self.credit, self.penalty) = (MAX_CREDIT, 0);
         }
         while let Some((stored, value)) = next {
             match (**stored).cmp(key) {

@@ -10,9 +10,9 @@
 //!
 //! Invariant: without crash tracking, memory is bounded by the live data and the open views.
 
-use super::dead_spans::{DeadSpans, Editor, Entries, Host, Skipper};
-use super::rot::Rot;
-use super::{Damage, Engine, EngineView, Op, Pair, Pairs, discard_by_keys};
+use super::dead_spans::{DeadSpanEditor, DeadSpanHost, DeadSpanSkipper, DeadSpans, RawEntries};
+use super::rot::InjectedDamage;
+use super::{Engine, EngineView, Op, Pair, Pairs, TableDamage, discard_by_keys};
 use crate::{Error, Keyspace, Span};
 use bytes::Bytes;
 use imbl::OrdMap;
@@ -86,7 +86,7 @@ struct State {
     track: Option<CrashTrack>,
     /// Of the batches since the durable state was last asked for, only the newest is remembered.
     is_coarse: bool,
-    rot: Rot,
+    rot: InjectedDamage,
 }
 
 /// An [`Engine`] in memory.
@@ -115,7 +115,7 @@ impl MemoryEngine {
     ///
     /// [`crash`]: MemoryEngine::crash
     pub fn with_crashes() -> MemoryEngine {
-        MemoryEngine::holding(Maps::default(), Rot::default())
+        MemoryEngine::holding(Maps::default(), InjectedDamage::default())
     }
 
     /// Makes the engine drop intermediate unpersisted states, so that its memory does not grow with the batches. For
@@ -126,7 +126,7 @@ impl MemoryEngine {
         self
     }
 
-    fn holding(maps: Maps, rot: Rot) -> MemoryEngine {
+    fn holding(maps: Maps, rot: InjectedDamage) -> MemoryEngine {
         let track = CrashTrack { persisted: maps.clone(), ..CrashTrack::default() };
         let state = RwLock::new(State { now: maps, track: Some(track), is_coarse: false, rot });
         MemoryEngine { state, ..MemoryEngine::default() }
@@ -146,7 +146,7 @@ impl MemoryEngine {
 
     /// Simulates a damaged table in which the keys of `block` cannot be read, from now on and across crashes. The
     /// damage is found by a read of those keys, or by a scrub.
-    pub fn rot(&self, table: Damage, block: Span) {
+    pub fn rot(&self, table: TableDamage, block: Span) {
         self.state.write().rot.add(table, block);
     }
 
@@ -171,12 +171,12 @@ impl MemoryEngine {
     }
 }
 
-impl Host for MemoryEngine {
+impl DeadSpanHost for MemoryEngine {
     fn dead_spans(&self) -> &DeadSpans {
         &self.dead_spans
     }
 
-    fn entries(&self, span: &Span, reverse: bool) -> Entries<'_> {
+    fn entries(&self, span: &Span, reverse: bool) -> RawEntries<'_> {
         Box::new(self.look(Keyspace::Data, span, reverse).map(|pair| pair.map(|(key, value)| (key, Some(value)))))
     }
 }
@@ -197,7 +197,7 @@ impl Engine for MemoryEngine {
     }
 
     fn scan_live<'a>(&'a self, span: &Span, reverse: bool, needed_from: u64) -> Pairs<'a> {
-        let mut skipper = Skipper::new(self, reverse, needed_from);
+        let mut skipper = DeadSpanSkipper::new(self, reverse, needed_from);
         let state = self.state.read();
         if state.rot.first(Keyspace::Data, span, reverse).is_some() {
             return look(&state.now, &state.rot, Keyspace::Data, span, reverse);
@@ -220,7 +220,7 @@ impl Engine for MemoryEngine {
     }
 
     fn write(&self, ops: Vec<Op>) -> Result<(), Error> {
-        let mut editor = Editor::new(self);
+        let mut editor = DeadSpanEditor::new(self);
         editor.before_ops(&ops);
         let mut state = self.state.write();
         for op in ops {
@@ -264,7 +264,7 @@ impl Engine for MemoryEngine {
         discard_by_keys(self, keyspace, span)
     }
 
-    fn damage(&self) -> Vec<Damage> {
+    fn damage(&self) -> Vec<TableDamage> {
         self.state.read().rot.found()
     }
 
@@ -285,7 +285,7 @@ impl Engine for MemoryEngine {
 
 struct MemoryView {
     maps: Maps,
-    rot: Rot,
+    rot: InjectedDamage,
 }
 
 impl EngineView for MemoryView {
@@ -300,7 +300,7 @@ impl EngineView for MemoryView {
 }
 
 /// The pairs of `span`, up to the first block that cannot be read.
-fn look(maps: &Maps, rot: &Rot, keyspace: Keyspace, span: &Span, reverse: bool) -> Pairs<'static> {
+fn look(maps: &Maps, rot: &InjectedDamage, keyspace: Keyspace, span: &Span, reverse: bool) -> Pairs<'static> {
     let map = maps.map(keyspace).clone();
     let Some(bad) = rot.first(keyspace, span, reverse) else { return Box::new(Scan::new(map, span, reverse)) };
     let (start, end) = if reverse { (&bad.keys.end, &span.end) } else { (&span.start, &bad.keys.start) };

@@ -20,7 +20,7 @@
 //!
 //! Invariant: the engine never knows what a key means.
 
-use crate::sorted::Block;
+use crate::sorted::SortedBlock;
 use crate::{Error, Keyspace, Span};
 use bytes::Bytes;
 
@@ -40,12 +40,12 @@ mod tests;
 pub(crate) use copy::copy;
 pub use cursor::{PairCursor, SpanCursor};
 pub(crate) use damage::without;
-pub use damage::{Damage, ScrubProgress};
+pub use damage::{ScrubProgress, TableDamage};
 pub use disk::{DiskEngine, EngineSettings};
 pub use lookup::SortedLookup;
 pub use lsm::LsmEngine;
 pub use memory::MemoryEngine;
-pub use sample::Sample;
+pub use sample::KeySample;
 
 /// One write of a batch.
 #[derive(Clone, Debug, PartialEq, Eq, bincode::Encode, bincode::Decode)]
@@ -79,10 +79,10 @@ pub type Batches<'a> = &'a mut dyn Iterator<Item = Result<Vec<Op>, Error>>;
 
 /// Background work of an engine that waits for the disk, and so gets its own thread.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
-pub enum Duty {
+pub enum EngineTask {
     /// Writing memtables to disk. It is short, and the writer may wait for it.
     Flush,
-    /// Merging tables on disk, which takes long.
+    /// Compacting tables on disk, which takes long.
     Compact,
 }
 
@@ -105,7 +105,7 @@ pub struct BlockLoads {
 }
 
 /// Maximum keys that one batch of [`Engine::discard`] deletes.
-const DISCARDED: usize = 4096;
+const MAX_DISCARDED_KEYS: usize = 4096;
 /// Longest key that an engine on disk stores.
 const MAX_KEY_BYTES: usize = u16::MAX as usize;
 
@@ -129,7 +129,7 @@ fn check_lengths(mut keys: impl Iterator<Item = usize>) -> Result<(), Error> {
 pub fn discard_by_keys(engine: &(impl Engine + ?Sized), keyspace: Keyspace, span: &Span) -> Result<(), Error> {
     let mut rest = span.clone();
     loop {
-        let keys = engine.scan(keyspace, &rest).take(DISCARDED).map(|pair| Ok(pair?.0.to_vec()));
+        let keys = engine.scan(keyspace, &rest).take(MAX_DISCARDED_KEYS).map(|pair| Ok(pair?.0.to_vec()));
         let keys = keys.collect::<Result<Vec<Vec<u8>>, Error>>()?;
         let Some(last) = keys.last() else { return Ok(()) };
         rest.start = Span::point(last).end;
@@ -161,22 +161,22 @@ pub trait Engine: Send + Sync + std::fmt::Debug + 'static {
 
     /// The pairs of an ascending [`Engine::scan_live`], borrowed. It costs more to open, and less for each pair.
     fn cursor<'a>(&'a self, span: &Span, needed_from: u64) -> Box<dyn PairCursor + 'a> {
-        Box::new(cursor::Lending::new(self.scan_live(span, false, needed_from)))
+        Box::new(cursor::LendingCursor::new(self.scan_live(span, false, needed_from)))
     }
 
     /// [`Engine::scan_live`] for many ascending spans within `bounds`. It costs more to open, and less for each span.
     fn span_cursor<'a>(&'a self, _bounds: &Span, needed_from: u64) -> Box<dyn SpanCursor + 'a> {
-        Box::new(cursor::Rescanning { engine: self, needed_from, pairs: None })
+        Box::new(cursor::RescanningCursor { engine: self, needed_from, pairs: None })
     }
 
-    /// A read view: later batches do not show in it. Source of images.
+    /// A read view: later batches do not show in it. Source of snapshots.
     fn view(&self) -> Box<dyn EngineView>;
 
     /// Applies all writes at once: visible together, surviving a crash together. Not yet durable.
     fn write(&self, ops: Vec<Op>) -> Result<(), Error>;
 
     /// As [`Engine::write`], with blocks of pairs to put. No key of a block is written twice in the batch.
-    fn write_blocks(&self, blocks: Vec<(Keyspace, Block)>, mut ops: Vec<Op>) -> Result<(), Error> {
+    fn write_blocks(&self, blocks: Vec<(Keyspace, SortedBlock)>, mut ops: Vec<Op>) -> Result<(), Error> {
         for (keyspace, block) in blocks {
             ops.extend(block.pairs().map(|(key, value)| Op::Put { keyspace, key: key.into(), value: value.into() }));
         }
@@ -212,7 +212,7 @@ pub trait Engine: Send + Sync + std::fmt::Debug + 'static {
 
     /// Does the engine's own work of one kind on this thread until [`Engine::end_service`]. Without a background worker,
     /// the engine does this work during writes.
-    fn serve(&self, _duty: Duty) {}
+    fn serve(&self, _duty: EngineTask) {}
 
     /// Lets the threads in [`Engine::serve`] return soon.
     fn end_service(&self) {}
@@ -224,7 +224,7 @@ pub trait Engine: Send + Sync + std::fmt::Debug + 'static {
 
     /// Weighted keys of `span`, in no particular order. Overwritten values may count until they are compacted, and a damaged
     /// table may be left out.
-    fn sample(&self, keyspace: Keyspace, span: &Span) -> Result<Vec<Sample>, Error> {
+    fn sample(&self, keyspace: Keyspace, span: &Span) -> Result<Vec<KeySample>, Error> {
         let readable = self.scan(keyspace, span).take_while(|pair| !matches!(pair, Err(Error::DamagedTable(_))));
         sample::by_scan(Box::new(readable))
     }
@@ -245,7 +245,7 @@ pub trait Engine: Send + Sync + std::fmt::Debug + 'static {
     }
 
     /// The tables that were found damaged and are still in use. Cheap while there are none.
-    fn damage(&self) -> Vec<Damage> {
+    fn damage(&self) -> Vec<TableDamage> {
         Vec::new()
     }
 

@@ -19,12 +19,12 @@ use quick_cache::sync::{Cache, DefaultLifecycle};
 use smallvec::SmallVec;
 
 /// The bytes of an entry besides its key and value: its slots in the map and in the queue, and two allocations.
-const OVERHEAD: u64 = 224;
+const OVERHEAD_BYTES: u64 = 224;
 /// The expected bytes of an entry. Only the map's initial size depends on it.
-const TYPICAL: u64 = 512;
+const TYPICAL_ENTRY_BYTES: u64 = 512;
 
 /// Longer values are not cached: copying one costs more than finding it again, and it would evict hundreds.
-const LONGEST: usize = 64 << 10;
+const MAX_VALUE_BYTES: usize = 64 << 10;
 
 #[derive(Clone, Debug)]
 struct Weigher;
@@ -37,24 +37,24 @@ type Key = SmallVec<[u8; 32]>;
 
 impl quick_cache::Weighter<Key, Known> for Weigher {
     fn weight(&self, key: &Key, (_, value): &Known) -> u64 {
-        OVERHEAD + (key.len() + value.as_ref().map_or(0, Bytes::len)) as u64
+        OVERHEAD_BYTES + (key.len() + value.as_ref().map_or(0, Bytes::len)) as u64
     }
 }
 
 /// Newest values by key; see the head of this file.
-pub(super) struct Recall {
+pub(super) struct RowCache {
     values: Cache<Key, Known, Weigher, ahash::RandomState>,
     /// Readers hold it shared while they insert, never while they read; the writer takes it exclusively for a moment.
     filling: RwLock<()>,
 }
 
-impl Recall {
+impl RowCache {
     /// A cache of so many bytes.
-    pub fn new(bytes: u64) -> Recall {
-        let items = usize::try_from(bytes / TYPICAL).unwrap_or(usize::MAX);
+    pub fn new(bytes: u64) -> RowCache {
+        let items = usize::try_from(bytes / TYPICAL_ENTRY_BYTES).unwrap_or(usize::MAX);
         let hasher = ahash::RandomState::new();
         let values = Cache::with(items, bytes, Weigher, hasher, DefaultLifecycle::default());
-        Recall { values, filling: RwLock::new(()) }
+        RowCache { values, filling: RwLock::new(()) }
     }
 
     /// The bytes that it holds.
@@ -70,7 +70,7 @@ impl Recall {
     /// Caches the value that was read for `key` as of `batch`, if that is still the newest state.
     pub fn fill(&self, key: &[u8], value: Option<&Bytes>, batch: u64, is_newest: impl FnOnce() -> bool) {
         // An absent key is mostly about to be inserted. Its entry then serves the commit, and the first read of the row.
-        if value.is_some_and(|value| value.len() > LONGEST) {
+        if value.is_some_and(|value| value.len() > MAX_VALUE_BYTES) {
             return;
         }
         let (key, value) = (Key::from_slice(key), value.map(|value| copy(value)));
@@ -90,7 +90,7 @@ impl Recall {
                 Op::Delete { keyspace: Keyspace::Data, key } => (key, None),
                 _ => continue,
             };
-            if value.is_some_and(|value| value.len() > LONGEST) {
+            if value.is_some_and(|value| value.len() > MAX_VALUE_BYTES) {
                 self.values.remove(key.as_slice());
             } else if self.values.contains_key(key.as_slice()) {
                 // If the key was evicted meanwhile, it stays uncached, which is correct too.

@@ -1,6 +1,6 @@
 //! Simulated damaged tables for the engine in memory, which behave like those of `lsm/damage.rs` on a disk.
 
-use super::damage::{Damage, without};
+use super::damage::{TableDamage, without};
 use crate::{Error, Keyspace, Span};
 use std::sync::Arc;
 use std::sync::atomic::{AtomicBool, Ordering};
@@ -8,7 +8,7 @@ use std::sync::atomic::{AtomicBool, Ordering};
 /// A table with one block that cannot be read.
 #[derive(Clone, Debug)]
 struct Rotten {
-    table: Damage,
+    table: TableDamage,
     /// The parts of the block that are not discarded.
     block: Vec<Span>,
     /// Shared with views, and with the engine after a crash.
@@ -17,7 +17,7 @@ struct Rotten {
 
 /// All damaged tables of an engine, found or not.
 #[derive(Clone, Debug, Default)]
-pub(super) struct Rot(Vec<Rotten>);
+pub(super) struct InjectedDamage(Vec<Rotten>);
 
 /// The part of a bad block that a read reaches first.
 pub(super) struct BadBlock {
@@ -32,12 +32,12 @@ impl BadBlock {
     }
 }
 
-impl Rot {
+impl InjectedDamage {
     pub(super) fn is_empty(&self) -> bool {
         self.0.is_empty()
     }
 
-    pub(super) fn add(&mut self, table: Damage, block: Span) {
+    pub(super) fn add(&mut self, table: TableDamage, block: Span) {
         self.0.push(Rotten { table, block: vec![block], found: Arc::default() });
     }
 
@@ -74,7 +74,7 @@ impl Rot {
         self.0.iter().for_each(|rotten| rotten.found.store(true, Ordering::Relaxed));
     }
 
-    pub(super) fn found(&self) -> Vec<Damage> {
+    pub(super) fn found(&self) -> Vec<TableDamage> {
         let found = self.0.iter().filter(|rotten| rotten.found.load(Ordering::Relaxed));
         found.map(|rotten| rotten.table.clone()).collect()
     }

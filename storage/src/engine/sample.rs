@@ -9,7 +9,7 @@ const MAX_SAMPLES: usize = 512;
 
 /// A key that stands for the data around it.
 #[derive(Clone, Debug, PartialEq, Eq)]
-pub struct Sample {
+pub struct KeySample {
     /// The engine key.
     pub key: Bytes,
     /// Approximate bytes of keys and values, before compression.
@@ -17,13 +17,13 @@ pub struct Sample {
 }
 
 /// Samples by reading everything. The weights add up to the exact size.
-pub(super) fn by_scan(pairs: Pairs<'_>) -> Result<Vec<Sample>, Error> {
-    let (mut samples, mut total) = (Vec::<Sample>::new(), 0);
+pub(super) fn by_scan(pairs: Pairs<'_>) -> Result<Vec<KeySample>, Error> {
+    let (mut samples, mut total) = (Vec::<KeySample>::new(), 0);
     for pair in pairs {
         let (key, value) = pair?;
         let bytes = (key.len() + value.len()) as u64;
         total += bytes;
-        samples.push(Sample { key, bytes });
+        samples.push(KeySample { key, bytes });
         if samples.len() == MAX_SAMPLES {
             merge_neighbours(&mut samples, total / (MAX_SAMPLES as u64 / 2));
         }
@@ -32,7 +32,7 @@ pub(super) fn by_scan(pairs: Pairs<'_>) -> Result<Vec<Sample>, Error> {
 }
 
 /// Merges adjacent samples until each but the last weighs at least `bytes`.
-pub(super) fn merge_neighbours(samples: &mut Vec<Sample>, bytes: u64) {
+pub(super) fn merge_neighbours(samples: &mut Vec<KeySample>, bytes: u64) {
     samples.dedup_by(|next, kept| {
         let merges = kept.bytes < bytes;
         if merges {

@@ -4,20 +4,20 @@ use crc32fast::Hasher;
 use std::ops::Range;
 
 /// The distance between two prefixes whose checksums are kept.
-const STEP: usize = 512;
+const STEP_BYTES: usize = 512;
 
-pub struct Checksums<'a> {
+pub struct LogChecksums<'a> {
     bytes: &'a [u8],
     prefixes: Vec<u32>,
 }
 
-impl Checksums<'_> {
-    pub fn new(bytes: &[u8]) -> Checksums<'_> {
+impl LogChecksums<'_> {
+    pub fn new(bytes: &[u8]) -> LogChecksums<'_> {
         let mut prefixes = vec![0];
-        for (at, step) in bytes.chunks_exact(STEP).enumerate() {
+        for (at, step) in bytes.chunks_exact(STEP_BYTES).enumerate() {
             prefixes.push(continued(prefixes[at], step));
         }
-        Checksums { bytes, prefixes }
+        LogChecksums { bytes, prefixes }
     }
 
     pub fn of(&self, part: Range<usize>) -> u32 {
@@ -28,7 +28,7 @@ impl Checksums<'_> {
     }
 
     fn before(&self, end: usize) -> u32 {
-        continued(self.prefixes[end / STEP], &self.bytes[end - end % STEP..end])
+        continued(self.prefixes[end / STEP_BYTES], &self.bytes[end - end % STEP_BYTES..end])
     }
 }
 
@@ -44,9 +44,9 @@ mod tests {
 
     #[test]
     fn each_part_has_the_checksum_of_its_bytes() {
-        let bytes: Vec<u8> = (0..4 * STEP).map(|at| (at * at / 7) as u8).collect();
-        let checksums = Checksums::new(&bytes);
-        let borders = [0, 1, 100, STEP - 1, STEP, STEP + 1, 3 * STEP + 5, bytes.len()];
+        let bytes: Vec<u8> = (0..4 * STEP_BYTES).map(|at| (at * at / 7) as u8).collect();
+        let checksums = LogChecksums::new(&bytes);
+        let borders = [0, 1, 100, STEP_BYTES - 1, STEP_BYTES, STEP_BYTES + 1, 3 * STEP_BYTES + 5, bytes.len()];
         for (at, &start) in borders.iter().enumerate() {
             for &end in &borders[at..] {
                 assert_eq!(checksums.of(start..end), crc32fast::hash(&bytes[start..end]), "{start}..{end}");

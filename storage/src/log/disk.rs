@@ -19,10 +19,10 @@
 
 use super::block_cache::BlockCache;
 use super::check::{check_append, only_truncates, select};
-use super::tail::Tail;
-use super::torn::Rewritten;
-use super::zeroed::Zeroed;
-use super::{GroupAppend, LogBatch, LogStore, Note, torn};
+use super::tail::EntryCache;
+use super::torn::RewriteProgress;
+use super::zeroed::ZeroedFileSystem;
+use super::{GroupAppend, LogBatch, LogStore, StoreNote, torn};
 use crate::directory::sync_dir;
 use crate::{Error, RangeId, invariant};
 use parking_lot::Mutex;
@@ -78,14 +78,14 @@ impl MessageExt for Entries {
 /// The in-memory state that readers need besides the files.
 #[derive(Debug)]
 struct Recent {
-    tail: Tail,
+    tail: EntryCache,
     /// Truncations that wait for the next append: entries below are hidden.
     hidden: BTreeMap<RangeId, u64>,
 }
 
 /// A [`LogStore`] on disk.
 pub struct DiskLog {
-    engine: Engine<Zeroed>,
+    engine: Engine<ZeroedFileSystem>,
     path: PathBuf,
     /// One writer at a time; holds the first failure. Held for one append with its fsync, and taken before `recent`.
     failure: Mutex<Option<Error>>,
@@ -93,11 +93,11 @@ pub struct DiskLog {
     recent: Mutex<Recent>,
     cache: BlockCache,
     /// Held for one purge.
-    rewritten: Mutex<Option<Rewritten>>,
+    rewritten: Mutex<Option<RewriteProgress>>,
     /// The files for the first purge to delete. Opening deletes nothing, since the store may yet refuse the directory.
     orphans: Mutex<Vec<PathBuf>>,
     /// The most files that the append queue has without a purge.
-    most_files: u64,
+    max_files: u64,
 }
 
 impl DiskLog {
@@ -108,18 +108,18 @@ impl DiskLog {
     /// has it open, [`Error::DiskFull`] or [`Error::Io`] if the disk refuses.
     pub fn open(path: &Path, settings: &LogSettings) -> Result<DiskLog, Error> {
         prepare(path)?;
-        let engine = Engine::open_with_file_system(config(path, settings)?, Arc::new(Zeroed))
+        let engine = Engine::open_with_file_system(config(path, settings)?, Arc::new(ZeroedFileSystem))
             .map_err(|error| map_open_error(error, path))?;
-        let recent = Recent { tail: Tail::new(settings.tail_bytes), hidden: BTreeMap::new() };
+        let recent = Recent { tail: EntryCache::new(settings.tail_bytes), hidden: BTreeMap::new() };
         Ok(DiskLog {
             orphans: Mutex::new(orphans(&engine, path)?),
-            most_files: settings.purge_bytes / settings.segment_bytes,
+            max_files: settings.purge_bytes / settings.segment_bytes,
             engine,
             path: path.to_path_buf(),
             failure: Mutex::new(None),
             recent: Mutex::new(recent),
             cache: BlockCache::default(),
-            rewritten: Mutex::new(Rewritten::read(path)?),
+            rewritten: Mutex::new(RewriteProgress::read(path)?),
         })
     }
 
@@ -280,7 +280,7 @@ impl LogStore for DiskLog {
         found.try_into().map(u64::from_le_bytes).map_err(|_| damaged())
     }
 
-    fn note(&self, note: Note) -> Result<Option<Vec<u8>>, Error> {
+    fn note(&self, note: StoreNote) -> Result<Option<Vec<u8>>, Error> {
         Ok(self.engine.get(STORE_GROUP, key_of(note)))
     }
 
@@ -310,7 +310,7 @@ impl LogStore for DiskLog {
         }
         let pinned = purged.map_err(|error| map_error(error, &self.path)).and_then(|pinned| {
             let newest = self.engine.file_span(LogQueue::Rewrite).1;
-            *rewritten = Rewritten::advance(&self.path, newest, *rewritten)?;
+            *rewritten = RewriteProgress::advance(&self.path, newest, *rewritten)?;
             Ok(pinned)
         });
         let pinned = self.unless_poisoned(|| pinned)?;
@@ -319,7 +319,7 @@ impl LogStore for DiskLog {
 
     fn needs_purge(&self) -> bool {
         let (first, last) = self.engine.file_span(LogQueue::Append);
-        last - first + 1 > self.most_files || !self.orphans.lock().is_empty()
+        last - first + 1 > self.max_files || !self.orphans.lock().is_empty()
     }
 }
 
@@ -329,11 +329,11 @@ impl std::fmt::Debug for DiskLog {
     }
 }
 
-fn key_of(note: Note) -> &'static [u8] {
+fn key_of(note: StoreNote) -> &'static [u8] {
     match note {
-        Note::Life => b"life",
-        Note::EarlierLives => b"lives",
-        Note::Peers => b"marks",
+        StoreNote::Boot => b"life",
+        StoreNote::EarlierBoots => b"lives",
+        StoreNote::Peers => b"marks",
     }
 }
 
@@ -387,7 +387,7 @@ fn prepare(path: &Path) -> Result<(), Error> {
 
 /// The purged files that a crash has left behind. raft-engine keeps the oldest of them for reuse, deletes those that follow,
 /// and renames the kept ones only when it is closed. At opening it skips all files before such a gap, and never deletes them.
-fn orphans(engine: &Engine<Zeroed>, path: &Path) -> Result<Vec<PathBuf>, Error> {
+fn orphans(engine: &Engine<ZeroedFileSystem>, path: &Path) -> Result<Vec<PathBuf>, Error> {
     let (first, _) = engine.file_span(LogQueue::Append);
     let files = torn::files(path, torn::APPEND)?.into_iter();
     Ok(files.filter_map(|(number, file)| (number < first).then_some(file)).collect())

@@ -56,18 +56,18 @@ impl Handle for LogFile {
 }
 
 /// A position in a file, independent of all others.
-pub(super) struct Cursor {
+pub(super) struct FileCursor {
     pub(super) file: Arc<LogFile>,
     offset: u64,
 }
 
-impl Cursor {
-    pub(super) fn new(file: Arc<LogFile>) -> Cursor {
-        Cursor { file, offset: 0 }
+impl FileCursor {
+    pub(super) fn new(file: Arc<LogFile>) -> FileCursor {
+        FileCursor { file, offset: 0 }
     }
 }
 
-impl Read for Cursor {
+impl Read for FileCursor {
     /// Fills the buffer unless the file ends: raft-engine takes a short read for the end.
     fn read(&mut self, buffer: &mut [u8]) -> Result<usize> {
         let mut filled = 0;
@@ -84,7 +84,7 @@ impl Read for Cursor {
     }
 }
 
-impl Write for Cursor {
+impl Write for FileCursor {
     fn write(&mut self, bytes: &[u8]) -> Result<usize> {
         self.file.0.write_all_at(bytes, self.offset).map_err(|error| match error.kind() {
             // raft-engine recognizes a full disk by this word, and then continues in a recycled file.
@@ -100,7 +100,7 @@ impl Write for Cursor {
     }
 }
 
-impl Seek for Cursor {
+impl Seek for FileCursor {
     fn seek(&mut self, to: SeekFrom) -> Result<u64> {
         let offset = match to {
             SeekFrom::Start(offset) => Some(offset),

@@ -6,7 +6,7 @@
 //! Invariant: what [`LogStore`] readers see does not depend on whether a truncation has been written.
 
 use super::check::{check_append, entry_bytes, only_truncates, select};
-use super::{GroupAppend, LogBatch, LogStore, Note};
+use super::{GroupAppend, LogBatch, LogStore, StoreNote};
 use crate::{Error, RangeId, invariant};
 use parking_lot::RwLock;
 use raft::eraftpb::{Entry, HardState};
@@ -71,7 +71,7 @@ pub struct MemoryLog {
     groups: RwLock<BTreeMap<RangeId, Group>>,
     granted: AtomicU64,
     /// Locked inside `groups`, or alone.
-    notes: RwLock<BTreeMap<Note, Vec<u8>>>,
+    notes: RwLock<BTreeMap<StoreNote, Vec<u8>>>,
 }
 
 impl MemoryLog {
@@ -143,7 +143,7 @@ impl LogStore for MemoryLog {
         Ok(self.granted.load(Ordering::SeqCst))
     }
 
-    fn note(&self, note: Note) -> Result<Option<Vec<u8>>, Error> {
+    fn note(&self, note: StoreNote) -> Result<Option<Vec<u8>>, Error> {
         Ok(self.notes.read().get(&note).cloned())
     }
 

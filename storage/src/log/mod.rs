@@ -30,17 +30,17 @@ pub struct LogBatch {
     /// The new [`LogStore::granted`], if it changed.
     pub granted: Option<u64>,
     /// New values of the store's notes.
-    pub notes: Vec<(Note, Vec<u8>)>,
+    pub notes: Vec<(StoreNote, Vec<u8>)>,
 }
 
 /// A value that belongs to the whole store, and that only the store decodes.
 #[derive(Clone, Copy, Debug, PartialEq, Eq, PartialOrd, Ord)]
-pub enum Note {
-    /// The store's current life, with its count of batches.
-    Life,
-    /// The store's earlier lives.
-    EarlierLives,
-    /// The marks of other nodes.
+pub enum StoreNote {
+    /// The store's current boot, with its count of batches.
+    Boot,
+    /// The store's earlier boots.
+    EarlierBoots,
+    /// The log positions of other nodes.
     Peers,
 }
 
@@ -53,9 +53,9 @@ pub struct GroupAppend {
     pub entries: Vec<Entry>,
     /// The new hard state, if it changed.
     pub hard_state: Option<HardState>,
-    /// Entries with an index below this are dropped (they are covered by a checkpoint or an image).
+    /// Entries with an index below this are dropped (they are covered by a checkpoint or a snapshot).
     pub truncate_to: Option<u64>,
-    /// Forget everything of this group first (an image replaced it, or the replica was removed).
+    /// Forget everything of this group first (a snapshot replaced it, or the replica was removed).
     pub reset: bool,
 }
 
@@ -86,7 +86,7 @@ pub trait LogStore: Send + Sync + std::fmt::Debug + 'static {
     fn granted(&self) -> Result<u64, Error>;
 
     /// The value last appended for a note.
-    fn note(&self, note: Note) -> Result<Option<Vec<u8>>, Error>;
+    fn note(&self, note: StoreNote) -> Result<Option<Vec<u8>>, Error>;
 
     /// Bytes of the entries that are held in memory.
     fn memory(&self) -> u64 {

@@ -17,7 +17,7 @@ use std::collections::{BTreeMap, VecDeque};
 
 /// Recent entries of all groups, bounded in bytes.
 #[derive(Debug)]
-pub struct Tail {
+pub struct EntryCache {
     groups: BTreeMap<RangeId, VecDeque<Entry>>,
     order: VecDeque<(RangeId, u64, u64)>,
     bytes: u64,
@@ -26,10 +26,10 @@ pub struct Tail {
     reserved: u64,
 }
 
-impl Tail {
+impl EntryCache {
     /// An empty tail that holds at most `limit` bytes.
-    pub fn new(limit: u64) -> Tail {
-        Tail { groups: BTreeMap::new(), order: VecDeque::new(), bytes: 0, limit, reserved: 0 }
+    pub fn new(limit: u64) -> EntryCache {
+        EntryCache { groups: BTreeMap::new(), order: VecDeque::new(), bytes: 0, limit, reserved: 0 }
     }
 
     /// The bytes that are counted against the limit.
@@ -108,13 +108,13 @@ mod tests {
         GroupAppend { entries: (first..first + count).map(entry).collect(), ..GroupAppend::new(RangeId(range)) }
     }
 
-    fn stored(tail: &Tail, range: u64) -> Vec<u64> {
+    fn stored(tail: &EntryCache, range: u64) -> Vec<u64> {
         tail.entries(RangeId(range)).into_iter().flatten().map(|entry| entry.index).collect()
     }
 
     #[test]
     fn the_oldest_appends_leave_first_across_groups() {
-        let mut tail = Tail::new(400);
+        let mut tail = EntryCache::new(400);
         tail.append(append(1, 1, 2));
         tail.append(append(2, 9, 1));
         tail.append(append(1, 3, 1));
@@ -127,7 +127,7 @@ mod tests {
 
     #[test]
     fn overwritten_and_truncated_entries_leave_at_once() {
-        let mut tail = Tail::new(10_000);
+        let mut tail = EntryCache::new(10_000);
         tail.append(append(1, 1, 5));
         tail.append(append(1, 4, 1));
         assert_eq!(stored(&tail, 1), [1, 2, 3, 4]);

@@ -14,9 +14,9 @@
 //!
 //! The rewrite queue (old entries that purging moved out of the way) is fsynced only when a purge ends, however much it
 //! moved, and until then the entries also remain in their original files. So there an intact batch after a broken one
-//! proves nothing; the file `rewritten` says how far the queue was durable after the last purge ([`Rewritten`]).
+//! proves nothing; the file `rewritten` says how far the queue was durable after the last purge ([`RewriteProgress`]).
 
-use super::checksums::Checksums;
+use super::checksums::LogChecksums;
 use crate::Error;
 use crate::directory::{read_checked, write_checked};
 use std::fs::File;
@@ -30,30 +30,30 @@ const CHECKSUM: usize = 4;
 const NUMBER_DIGITS: usize = 16;
 pub const APPEND: &str = "raftlog";
 const REWRITE: &str = "rewrite";
-/// Where [`Rewritten`] is kept, beside the files.
+/// Where [`RewriteProgress`] is kept, beside the files.
 const REWRITTEN: &str = "rewritten";
 
 /// How far the rewrite queue is durable: a file number, and the bytes of whole batches in that file.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
-pub struct Rewritten {
+pub struct RewriteProgress {
     number: u64,
     length: u64,
 }
 
-impl Rewritten {
+impl RewriteProgress {
     /// The position that the last purge recorded; `None` if no purge has moved anything yet.
-    pub fn read(dir: &Path) -> Result<Option<Rewritten>, Error> {
+    pub fn read(dir: &Path) -> Result<Option<RewriteProgress>, Error> {
         let path = dir.join(REWRITTEN);
         let Some(bytes) = read_checked(&path)? else { return Ok(None) };
         let numbers = bytes.first_chunk::<8>().zip(bytes.last_chunk::<8>()).filter(|_| bytes.len() == 16);
         let damaged = || Error::Damaged(format!("{} is not 16 bytes long", path.display()));
         let (number, length) = numbers.ok_or_else(damaged)?;
-        Ok(Some(Rewritten { number: u64::from_le_bytes(*number), length: u64::from_le_bytes(*length) }))
+        Ok(Some(RewriteProgress { number: u64::from_le_bytes(*number), length: u64::from_le_bytes(*length) }))
     }
 
     /// Notes that everything written to the queue so far, the newest file being `number`, is durable. Reads only what
     /// was written since `before`.
-    pub fn advance(dir: &Path, number: u64, before: Option<Rewritten>) -> Result<Option<Rewritten>, Error> {
+    pub fn advance(dir: &Path, number: u64, before: Option<RewriteProgress>) -> Result<Option<RewriteProgress>, Error> {
         let path = file_of(dir, number, REWRITE);
         let reading = |error| Error::io(format!("reading {}", path.display()), error);
         let from = before.filter(|before| before.number == number).map_or(0, |before| before.length);
@@ -74,7 +74,7 @@ impl Rewritten {
         file.read_to_end(&mut bytes).map_err(reading)?;
         let start = if from == 0 { first_batch(&bytes).unwrap_or(0) } else { 0 };
         let length = from + whole_until(&bytes, start, number as u32) as u64;
-        let now = Rewritten { number, length };
+        let now = RewriteProgress { number, length };
         if Some(now) == before || from == 0 && start as u64 == length {
             return Ok(before);
         }
@@ -103,7 +103,7 @@ impl Rewritten {
 
 /// Refuses a log directory whose newest files are damaged before their end.
 pub fn check_tail(dir: &Path) -> Result<(), Error> {
-    if let Some(rewritten) = Rewritten::read(dir)? {
+    if let Some(rewritten) = RewriteProgress::read(dir)? {
         rewritten.check(dir)?;
     }
     let Some((number, path)) = newest(dir, APPEND)? else { return Ok(()) };
@@ -172,7 +172,7 @@ fn broken_before_end(bytes: &[u8], number: u64) -> Option<usize> {
     // With a damaged version field it is unknown which signature is right.
     let nothing_read = start == Some(whole);
     // The rows in a recycled file hold many numbers that look like the header of a long batch.
-    let checksums = Checksums::new(bytes);
+    let checksums = LogChecksums::new(bytes);
     let is_signed = |at, signature| batch_length(bytes, at, signature, |part| checksums.of(part)).is_some();
     let is_whole = |&at: &usize| is_signed(at, own) || nothing_read && is_signed(at, signature);
     let later = (start.map_or(MAGIC.len(), |_| whole + 1)..bytes.len()).find(is_whole);

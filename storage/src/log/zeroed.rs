@@ -5,7 +5,7 @@
 //! entries, as in PostgreSQL (`wal_init_zero`), two mebibytes at a time. A recycled file was written before and needs
 //! none. Nor do large batches: writing their bytes twice costs more than the journal.
 
-use super::file::{Cursor, LogFile};
+use super::file::{FileCursor, LogFile};
 use raft_engine::env::{FileSystem, Handle, Permission, WriteExt};
 use std::fs::File;
 use std::io::{Result, Seek, SeekFrom, Write};
@@ -18,16 +18,16 @@ const RECENT: usize = 4;
 
 /// The file system under raft-engine.
 #[derive(Debug)]
-pub(super) struct Zeroed;
+pub(super) struct ZeroedFileSystem;
 
 /// Writes one log file.
-pub(super) struct Writer {
-    cursor: Cursor,
+pub(super) struct ZeroedWriter {
+    cursor: FileCursor,
     /// Moving average of the bytes of a write.
     mean: usize,
 }
 
-impl Write for Writer {
+impl Write for ZeroedWriter {
     fn write(&mut self, bytes: &[u8]) -> Result<usize> {
         self.mean = (self.mean * (RECENT - 1) + bytes.len()) / RECENT;
         self.cursor.write(bytes)
@@ -38,13 +38,13 @@ impl Write for Writer {
     }
 }
 
-impl Seek for Writer {
+impl Seek for ZeroedWriter {
     fn seek(&mut self, to: SeekFrom) -> Result<u64> {
         self.cursor.seek(to)
     }
 }
 
-impl WriteExt for Writer {
+impl WriteExt for ZeroedWriter {
     fn truncate(&mut self, offset: usize) -> Result<()> {
         self.cursor.file.truncate(offset)?;
         self.cursor.seek(SeekFrom::Start(offset as u64)).map(drop)
@@ -63,10 +63,10 @@ impl WriteExt for Writer {
     }
 }
 
-impl FileSystem for Zeroed {
+impl FileSystem for ZeroedFileSystem {
     type Handle = LogFile;
-    type Reader = Cursor;
-    type Writer = Writer;
+    type Reader = FileCursor;
+    type Writer = ZeroedWriter;
 
     fn create<P: AsRef<Path>>(&self, path: P) -> Result<LogFile> {
         let created = LogFile::open(path.as_ref(), File::options().read(true).write(true).create(true).truncate(false));
@@ -86,11 +86,11 @@ impl FileSystem for Zeroed {
         std::fs::rename(from, to)
     }
 
-    fn new_reader(&self, handle: Arc<LogFile>) -> Result<Cursor> {
-        Ok(Cursor::new(handle))
+    fn new_reader(&self, handle: Arc<LogFile>) -> Result<FileCursor> {
+        Ok(FileCursor::new(handle))
     }
 
-    fn new_writer(&self, handle: Arc<LogFile>) -> Result<Writer> {
-        Ok(Writer { cursor: Cursor::new(handle), mean: 0 })
+    fn new_writer(&self, handle: Arc<LogFile>) -> Result<ZeroedWriter> {
+        Ok(ZeroedWriter { cursor: FileCursor::new(handle), mean: 0 })
     }
 }

@@ -3,16 +3,16 @@
 //! ```text
 //!  suffix        value                              written
 //!  replica       replica id                         when the replica is created, even before it has data
-//!  descriptor    RangeDescriptor                    by splits, merges, membership changes and images
+//!  descriptor    RangeDescriptor                    by splits, merges, membership changes and snapshots
 //!  applied       index (8, BE) | term (8, BE)       with every engine batch of the range
 //!  initial       index (8, BE) | term (8, BE)       the position that the replica's log begins after
-//!  image         index (8, BE) | term (8, BE)       when an image of this position begins to replace the data
-//!  floor/...     owned by the transaction layer     copied to the right side of a split, carried by images
+//!  snapshot         index (8, BE) | term (8, BE)       when a snapshot of this position begins to replace the data
+//!  floor/...     owned by the transaction layer     copied to the right side of a split, carried by snapshots
 //!  tombstone     smallest replica id allowed        when a replica of this range was removed from this store
 //!  lost          replica id                         when a replica that its group still counts on got a tombstone
 //!  unfinished    Span                               while data of the span is being deleted or replaced
 //! ```
-//! `initial` is the bootstrap position, or that of the newest image. Once the log is truncated, its first entry says
+//! `initial` is the bootstrap position, or that of the newest snapshot. Once the log is truncated, its first entry says
 //! where it begins; the engine was persisted before, so applied >= that.
 //!
 //! Invariant: `descriptor`, `applied` and `initial` exist together (an initialized replica) or not at all.
@@ -25,7 +25,7 @@ use std::collections::BTreeMap;
 
 /// The term of the fictitious entries with which a bootstrapped or split range begins.
 pub const FIRST_TERM: u64 = 5;
-/// The index of the last such entry. A replica that joins later needs an image, since these entries do not exist.
+/// The index of the last such entry. A replica that joins later needs a snapshot, since these entries do not exist.
 pub const FIRST_INDEX: u64 = 10;
 
 /// Prefix of the suffixes that the transaction layer owns.
@@ -35,23 +35,23 @@ const REPLICA: &[u8] = b"replica";
 const DESCRIPTOR: &[u8] = b"descriptor";
 const APPLIED: &[u8] = b"applied";
 const INITIAL: &[u8] = b"initial";
-const IMAGE: &[u8] = b"image";
+const SNAPSHOT: &[u8] = b"image";
 const TOMBSTONE: &[u8] = b"tombstone";
 const LOST: &[u8] = b"lost";
 const UNFINISHED: &[u8] = b"unfinished";
 
 /// A position in a log: index and term.
 #[derive(Clone, Copy, Debug, Default, PartialEq, Eq, PartialOrd, Ord)]
-pub struct Position {
+pub struct RaftPosition {
     /// Index of the entry.
     pub index: u64,
     /// The term of the entry.
     pub term: u64,
 }
 
-impl Position {
+impl RaftPosition {
     /// Where the log of a new range begins.
-    pub const FIRST: Position = Position { index: FIRST_INDEX, term: FIRST_TERM };
+    pub const FIRST: RaftPosition = RaftPosition { index: FIRST_INDEX, term: FIRST_TERM };
 
     fn bytes(self) -> Vec<u8> {
         let mut bytes = Vec::with_capacity(16);
@@ -60,12 +60,12 @@ impl Position {
         bytes
     }
 
-    fn parse(bytes: &[u8]) -> Result<Position, Error> {
+    fn parse(bytes: &[u8]) -> Result<RaftPosition, Error> {
         let (Some((index, rest)), 16) = (bytes.split_first_chunk::<8>(), bytes.len()) else {
             return Err(Error::Damaged("a log position is not 16 bytes long".into()));
         };
         let term = rest.first_chunk::<8>().copied().unwrap_or_default();
-        Ok(Position { index: u64::from_be_bytes(*index), term: u64::from_be_bytes(term) })
+        Ok(RaftPosition { index: u64::from_be_bytes(*index), term: u64::from_be_bytes(term) })
     }
 }
 
@@ -77,9 +77,9 @@ pub struct LocalState {
     /// The range, if the replica holds data.
     pub descriptor: Option<RangeDescriptor>,
     /// Newest applied entry.
-    pub applied: Position,
+    pub applied: RaftPosition,
     /// Where the log began when the replica was created.
-    pub initial: Position,
+    pub initial: RaftPosition,
     /// Smallest replica id that may be created here.
     pub tombstone: Option<ReplicaId>,
     /// A replica that was deleted here though it is a member: see `store/damage.rs`.
@@ -101,14 +101,14 @@ pub fn load(engine: &dyn Engine, range: RangeId) -> Result<LocalState, Error> {
 }
 
 /// Descriptor and applied position of a range in a view; `None` if the view holds no initialized replica of it.
-pub fn load_view(view: &dyn EngineView, range: RangeId) -> Result<Option<(RangeDescriptor, Position)>, Error> {
+pub fn load_view(view: &dyn EngineView, range: RangeId) -> Result<Option<(RangeDescriptor, RaftPosition)>, Error> {
     let Some(descriptor) = view.get(Keyspace::Local, &local_key(range, DESCRIPTOR))? else {
         return Ok(None);
     };
     let Some(applied) = view.get(Keyspace::Local, &local_key(range, APPLIED))? else {
         return Ok(None);
     };
-    Ok(Some((codec::decode(&descriptor)?, Position::parse(&applied)?)))
+    Ok(Some((codec::decode(&descriptor)?, RaftPosition::parse(&applied)?)))
 }
 
 /// Reads the states of all ranges for which this store has any.
@@ -141,8 +141,8 @@ impl LocalState {
         match suffix {
             REPLICA => self.replica = value.map(codec::decode).transpose()?,
             DESCRIPTOR => self.descriptor = value.map(codec::decode).transpose()?,
-            APPLIED => self.applied = value.map(Position::parse).transpose()?.unwrap_or_default(),
-            INITIAL => self.initial = value.map(Position::parse).transpose()?.unwrap_or_default(),
+            APPLIED => self.applied = value.map(RaftPosition::parse).transpose()?.unwrap_or_default(),
+            INITIAL => self.initial = value.map(RaftPosition::parse).transpose()?.unwrap_or_default(),
             TOMBSTONE => self.tombstone = value.map(codec::decode).transpose()?,
             LOST => self.lost = value.map(codec::decode).transpose()?,
             UNFINISHED => self.unfinished = value.map(codec::decode).transpose()?,
@@ -157,14 +157,14 @@ impl LocalState {
     }
 }
 
-/// The writes that create an initialized replica whose log begins at [`Position::FIRST`].
+/// The writes that create an initialized replica whose log begins at [`RaftPosition::FIRST`].
 pub fn put_new(descriptor: &RangeDescriptor, replica: ReplicaId) -> [Op; 4] {
     let range = descriptor.id;
     [
         put_replica(range, replica),
         put_descriptor(descriptor),
-        put_applied(range, Position::FIRST),
-        put_initial(range, Position::FIRST),
+        put_applied(range, RaftPosition::FIRST),
+        put_initial(range, RaftPosition::FIRST),
     ]
 }
 
@@ -179,12 +179,12 @@ pub fn put_descriptor(descriptor: &RangeDescriptor) -> Op {
 }
 
 /// The write that sets the applied position.
-pub fn put_applied(range: RangeId, applied: Position) -> Op {
+pub fn put_applied(range: RangeId, applied: RaftPosition) -> Op {
     put(range, APPLIED, applied.bytes())
 }
 
 /// The write that sets the position after which the log begins.
-pub fn put_initial(range: RangeId, initial: Position) -> Op {
+pub fn put_initial(range: RangeId, initial: RaftPosition) -> Op {
     put(range, INITIAL, initial.bytes())
 }
 
@@ -208,27 +208,29 @@ pub fn delete_unfinished(range: RangeId) -> Op {
     delete(range, UNFINISHED)
 }
 
-/// The first writes of an image, which replaces the data of `span`. If its `position` is given, that outlasts a crash.
-pub fn begin_image(
+/// The first writes of a snapshot, which replaces the data of `span`. If its `position` is given, that outlasts a crash.
+pub fn begin_snapshot(
     engine: &dyn Engine,
     range: RangeId,
     span: &Span,
-    position: Option<Position>,
+    position: Option<RaftPosition>,
 ) -> Result<Vec<Op>, Error> {
     let mut ops = vec![put_unfinished(range, span)];
     ops.extend(delete_state(engine, range)?);
-    ops.extend(position.map(|position| put(range, IMAGE, position.bytes())));
+    ops.extend(position.map(|position| put(range, SNAPSHOT, position.bytes())));
     Ok(ops)
 }
 
-/// The position of the newest image that the replica has begun to install; zero if there was none.
-pub fn load_image(engine: &dyn Engine, range: RangeId) -> Result<Position, Error> {
-    engine.get(Keyspace::Local, &local_key(range, IMAGE))?.map_or(Ok(Position::default()), |it| Position::parse(&it))
+/// The position of the newest snapshot that the replica has begun to install; zero if there was none.
+pub fn load_snapshot(engine: &dyn Engine, range: RangeId) -> Result<RaftPosition, Error> {
+    engine
+        .get(Keyspace::Local, &local_key(range, SNAPSHOT))?
+        .map_or(Ok(RaftPosition::default()), |it| RaftPosition::parse(&it))
 }
 
 /// The write that forgets that position.
-pub fn delete_image(range: RangeId) -> Op {
-    delete(range, IMAGE)
+pub fn delete_snapshot(range: RangeId) -> Op {
+    delete(range, SNAPSHOT)
 }
 
 /// The write that forgets the replica id.
@@ -246,10 +248,13 @@ pub fn delete_state(engine: &dyn Engine, range: RangeId) -> Result<Vec<Op>, Erro
 }
 
 /// Suffix and value of one floor.
-pub type Floor = (Vec<u8>, Vec<u8>);
+pub type FloorEntry = (Vec<u8>, Vec<u8>);
 
 /// The floors of a range, as suffix and value, from any scan of [`Keyspace::Local`].
-pub fn floors<'a>(scan: impl FnOnce(&Span) -> crate::engine::Pairs<'a>, range: RangeId) -> Result<Vec<Floor>, Error> {
+pub fn floors<'a>(
+    scan: impl FnOnce(&Span) -> crate::engine::Pairs<'a>,
+    range: RangeId,
+) -> Result<Vec<FloorEntry>, Error> {
     let prefix = local_key(range, FLOOR);
     let mut found = Vec::new();
     for pair in scan(&Span::prefix(&prefix)) {

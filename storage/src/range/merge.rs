@@ -14,7 +14,7 @@
 //! |---|---|
 //! | [`SEALED`] | the range waits to be absorbed |
 //! | `NEXT` | the only range that may be absorbed: a range that was absorbed may offer itself again after a split at its first key |
-//! | [`UNFLUSHED`] | a member may not have applied an absorption yet. The range neither splits nor is sealed, or that member could install the image of a newer range first and then overwrite it by the absorption |
+//! | [`UNFLUSHED`] | a member may not have applied an absorption yet. The range neither splits nor is sealed, or that member could install the snapshot of a newer range first and then overwrite it by the absorption |
 //!
 //! Invariant: the generation of the range that holds a key never falls.
 
@@ -34,13 +34,13 @@ const NEXT: &[u8] = b"floor/next";
 
 /// Maximum bytes of content in a range that is sealed. Half of an entry, since writes may be applied between count and
 /// seal.
-pub const MOST_CONTENT_BYTES: usize = super::MAX_COMMAND_BYTES / 2;
+pub const MAX_CONTENT_BYTES: usize = super::MAX_COMMAND_BYTES / 2;
 /// Bytes of an encoded write besides its key and value.
 const OP_OVERHEAD: usize = 24;
 
 /// A sealed range, as the entry that absorbs it names it.
 #[derive(Clone, Debug, PartialEq, Eq, Encode, Decode)]
-pub struct Sealed {
+pub struct SealedRange {
     /// The range.
     pub id: RangeId,
     /// The keys of the sealed range.
@@ -51,16 +51,16 @@ pub struct Sealed {
     pub next: RangeId,
 }
 
-impl Sealed {
+impl SealedRange {
     /// The range in `view`, if that holds a sealed replica of it.
     ///
     /// # Errors
     /// Any error of the view.
-    pub fn read(view: &dyn EngineView, range: RangeId) -> Result<Option<Sealed>, Error> {
+    pub fn read(view: &dyn EngineView, range: RangeId) -> Result<Option<SealedRange>, Error> {
         let get = |suffix| view.get(Keyspace::Local, &local_key(range, suffix));
         let (Some((descriptor, _)), Some(_)) = (local::load_view(view, range)?, get(SEALED)?) else { return Ok(None) };
         let next = next_of(get(NEXT)?.as_deref());
-        Ok(Some(Sealed { id: range, span: descriptor.span, generation: descriptor.generation, next }))
+        Ok(Some(SealedRange { id: range, span: descriptor.span, generation: descriptor.generation, next }))
     }
 
     /// Whether the replica of `left` in `view`, which holds the keys just before this range, shows that it was absorbed. An older
@@ -93,7 +93,7 @@ fn next_of(stored: Option<&[u8]>) -> RangeId {
 impl RangeDescriptor {
     /// This range after it has absorbed `right`.
     #[must_use]
-    pub fn absorb(&self, right: &Sealed) -> RangeDescriptor {
+    pub fn absorb(&self, right: &SealedRange) -> RangeDescriptor {
         let span = Span::new(self.span.start.clone(), right.span.end.clone());
         RangeDescriptor { span, generation: self.generation.max(right.generation) + 1, ..self.clone() }
     }
@@ -143,7 +143,7 @@ pub fn is_marked(engine: &dyn Engine, range: RangeId, suffix: &[u8]) -> Result<b
 }
 
 /// The floors that `range` writes when it absorbs `right`.
-pub(crate) fn absorbing(range: RangeId, right: &Sealed) -> [Op; 2] {
+pub(crate) fn absorbing(range: RangeId, right: &SealedRange) -> [Op; 2] {
     [put_next(range, right.next), local::put_floor(range, UNFLUSHED, Vec::new())]
 }
 

@@ -9,10 +9,10 @@ use crate::{Engine, Error, Keyspace, NodeId, Op, RangeId, ReplicaId, Span};
 use bincode::{Decode, Encode};
 use serde::{Deserialize, Serialize};
 
-pub mod image;
 pub mod local;
 mod membership;
 pub mod merge;
+pub mod snapshot;
 mod span_data;
 mod split;
 mod versions;
@@ -95,7 +95,7 @@ pub struct Command {
     /// The writes, applied only if all guards hold.
     pub ops: Vec<Op>,
     /// A further action, applied in the same batch.
-    pub admin: Option<Admin>,
+    pub admin: Option<AdminAction>,
 }
 
 /// One condition on the state at apply.
@@ -106,19 +106,19 @@ pub struct Guard {
     /// The engine key.
     pub key: Vec<u8>,
     /// The condition on the key's value.
-    pub expect: Expect,
+    pub expect: GuardCondition,
 }
 
 /// A guard's condition on the value of its key.
 #[derive(Clone, Debug, PartialEq, Eq, Encode, Decode)]
-pub enum Expect {
+pub enum GuardCondition {
     /// The key is absent.
     Absent,
     /// The value equals these bytes.
     Equals(Vec<u8>),
     /// The value begins with these bytes (a version's ID, say, without its whole value).
     StartsWith(Vec<u8>),
-    /// Like [`Expect::StartsWith`], and also writes the rest of the value to another key. So the version that a write
+    /// Like [`GuardCondition::StartsWith`], and also writes the rest of the value to another key. So the version that a write
     /// replaces moves to History without travelling through the log again.
     Moves {
         /// The required prefix of the value.
@@ -139,15 +139,15 @@ pub fn writes(engine: &dyn Engine, guards: Vec<Guard>, mut ops: Vec<Op>) -> Resu
     for (at, guard) in guards.into_iter().enumerate() {
         let value = engine.get(guard.keyspace, &guard.key)?;
         let holds = match (guard.expect, value) {
-            (Expect::Absent, value) => value.is_none(),
-            (Expect::Equals(expected), Some(value)) => value == expected,
-            (Expect::StartsWith(prefix), Some(value)) => value.starts_with(&prefix),
-            (Expect::Moves { prefix, keyspace, key }, Some(value)) => {
+            (GuardCondition::Absent, value) => value.is_none(),
+            (GuardCondition::Equals(expected), Some(value)) => value == expected,
+            (GuardCondition::StartsWith(prefix), Some(value)) => value.starts_with(&prefix),
+            (GuardCondition::Moves { prefix, keyspace, key }, Some(value)) => {
                 let rest = value.get(prefix.len()..).unwrap_or_default();
                 ops.push(Op::Put { keyspace, key, value: rest.to_vec() });
                 value.starts_with(&prefix)
             }
-            (Expect::Equals(_) | Expect::StartsWith(_) | Expect::Moves { .. }, None) => false,
+            (GuardCondition::Equals(_) | GuardCondition::StartsWith(_) | GuardCondition::Moves { .. }, None) => false,
         };
         if !holds && !planted("guards-unchecked") {
             return Ok(Err(at));
@@ -158,7 +158,7 @@ pub fn writes(engine: &dyn Engine, guards: Vec<Guard>, mut ops: Vec<Op>) -> Resu
 
 /// An action of a command besides its ops.
 #[derive(Clone, Debug, PartialEq, Eq, Encode, Decode)]
-pub enum Admin {
+pub enum AdminAction {
     /// Splits the range at `key`: this range keeps `[start, key)`, the new range `right` gets `[key, end)` on the same
     /// nodes. Records addressed by user key stay with their key.
     Split {
@@ -180,12 +180,12 @@ pub enum Admin {
     Seal,
     /// Extends the range over its sealed neighbour, whose [content](merge::content) is in the command's ops. The command has no
     /// guards. Known since [`Feature::Merges`](crate::Feature::Merges).
-    Absorb(merge::Sealed),
+    Absorb(merge::SealedRange),
 }
 
 /// The outcome of a proposal.
 #[derive(Clone, Debug, PartialEq, Eq)]
-pub enum Outcome {
+pub enum ProposalOutcome {
     /// Raft-committed and applied, at this log index.
     Applied {
         /// The entry's index.
@@ -222,8 +222,13 @@ mod tests {
     fn a_command_has_the_documented_bytes() {
         let (u32, u64) = (|number: u32| number.to_le_bytes().to_vec(), |number: u64| number.to_le_bytes().to_vec());
         let text = |bytes: &[u8]| [u64(bytes.len() as u64), bytes.to_vec()].concat();
-        let moves = Expect::Moves { prefix: b"p".into(), keyspace: Keyspace::History, key: b"h".into() };
-        let expects = [Expect::Absent, Expect::Equals(b"e".into()), Expect::StartsWith(b"s".into()), moves];
+        let moves = GuardCondition::Moves { prefix: b"p".into(), keyspace: Keyspace::History, key: b"h".into() };
+        let expects = [
+            GuardCondition::Absent,
+            GuardCondition::Equals(b"e".into()),
+            GuardCondition::StartsWith(b"s".into()),
+            moves,
+        ];
         let guards = expects.map(|expect| Guard { keyspace: Keyspace::Data, key: b"g".into(), expect }).to_vec();
         let ops = vec![
             Op::Put { keyspace: Keyspace::Record, key: b"k".into(), value: b"v".into() },
@@ -239,13 +244,16 @@ mod tests {
         ];
         let mut rows = BlockBuilder::default();
         rows.push(b"r", &[b"w"]);
-        let sealed = merge::Sealed { id: RangeId(5), span: Span::new("m", "z"), generation: 3, next: RangeId(8) };
-        let versions = Admin::Versions(NewVersions { id: 6, rows: rows.finish().unwrap() });
+        let sealed = merge::SealedRange { id: RangeId(5), span: Span::new("m", "z"), generation: 3, next: RangeId(8) };
+        let versions = AdminAction::Versions(NewVersions { id: 6, rows: rows.finish().unwrap() });
         for (admin, end) in [
             (None, vec![vec![0]]),
-            (Some(Admin::Split { key: b"m".into(), right: RangeId(5) }), vec![vec![1], u32(0), text(b"m"), u64(5)]),
-            (Some(Admin::Seal), vec![vec![1], u32(4)]),
-            (Some(Admin::Absorb(sealed)), vec![vec![1], u32(5), u64(5), text(b"m"), text(b"z"), u64(3), u64(8)]),
+            (
+                Some(AdminAction::Split { key: b"m".into(), right: RangeId(5) }),
+                vec![vec![1], u32(0), text(b"m"), u64(5)],
+            ),
+            (Some(AdminAction::Seal), vec![vec![1], u32(4)]),
+            (Some(AdminAction::Absorb(sealed)), vec![vec![1], u32(5), u64(5), text(b"m"), text(b"z"), u64(3), u64(8)]),
             (Some(versions), vec![vec![1], u32(1), u64(6), u64(14), b"rw".into(), u32(1), u32(2), u32(1)]),
         ] {
             let command = Command { generation: 7, term: 9, guards: guards.clone(), ops: ops.clone(), admin };

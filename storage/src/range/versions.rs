@@ -11,9 +11,9 @@
 //! The layout of Data and History is that of [`crate::keys`].
 
 use crate::engine::SortedLookup;
-use crate::large_value::{DATA_HEADER_BYTES, Envelope};
+use crate::large_value::{DATA_HEADER_BYTES, LargeRow};
 use crate::mutation::planted;
-use crate::sorted::{Block, BlockBuilder, KeyBounds};
+use crate::sorted::{BlockBuilder, KeyBounds, SortedBlock};
 use crate::{Engine, Error, Keyspace, keys};
 use bincode::{Decode, Encode};
 
@@ -21,7 +21,7 @@ use bincode::{Decode, Encode};
 const DELETED: &[u8] = &[0];
 /// Maximum bytes that one entry moves to History, unless a single version is larger. It affects an entry's result, so
 /// it is part of the format.
-const MOST_MOVED: usize = 16 << 20;
+const MAX_MOVED: usize = 16 << 20;
 /// The bytes preallocated for each key with its version.
 const TYPICAL_BYTES: usize = 128;
 
@@ -31,20 +31,20 @@ pub struct NewVersions {
     /// The ID of all these versions.
     pub id: u64,
     /// For each key: the greatest ID that it may replace (8, BE), then what follows the ID in Data.
-    pub rows: Block,
+    pub rows: SortedBlock,
 }
 
 impl NewVersions {
     /// The blocks to write. Otherwise the index of the first row that may not replace the stored version, or the number
     /// of rows if they replace too much for one entry.
-    pub(crate) fn writes(&self, engine: &dyn Engine) -> Result<Result<Vec<(Keyspace, Block)>, usize>, Error> {
+    pub(crate) fn writes(&self, engine: &dyn Engine) -> Result<Result<Vec<(Keyspace, SortedBlock)>, usize>, Error> {
         let view = engine.view();
         let mut stored = SortedLookup::new(view.as_ref(), Keyspace::Data, self.rows.span());
         let builder = || BlockBuilder::with_capacity(self.rows.count(), self.rows.count() * TYPICAL_BYTES);
         let (mut data, mut history, mut history_key) = (builder(), builder(), Vec::new());
         let mut values = BlockBuilder::default();
         for (place, (key, row)) in self.rows.pairs().enumerate() {
-            if history.size() > MOST_MOVED {
+            if history.size() > MAX_MOVED {
                 return Ok(Err(self.rows.count()));
             }
             let (limit, new) = split_id(row)?;
@@ -58,7 +58,7 @@ impl NewVersions {
                     history.push(&history_key, &[old]);
                 }
             }
-            match row.get(DATA_HEADER_BYTES..).and_then(Envelope::parse) {
+            match row.get(DATA_HEADER_BYTES..).and_then(LargeRow::parse) {
                 None => data.push(key, &[&self.id.to_be_bytes(), new]),
                 Some(envelope) => {
                     data.push(key, &[&self.id.to_be_bytes(), &new[..1], envelope.head]);

@@ -8,7 +8,7 @@
 //! The space of a dropped segment is used again, so a file does not grow with the number of merges.
 
 use super::filter::{self, KeyHash, LINE_BYTES};
-use crate::sorted::{Block, BlockBuilder, Blocks, KeyBounds, directed};
+use crate::sorted::{BlockBuilder, BlockIter, KeyBounds, SortedBlock, directed};
 use crate::spill::{DISK_RESERVE, free_bytes};
 use crate::{Error, Span};
 use bytes::Bytes;
@@ -77,7 +77,7 @@ impl SegmentFile {
     ///
     /// # Errors
     /// [`Error::DiskFull`], also where only the log's reserve is left; [`Error::Io`].
-    pub fn write(&self, blocks: &[Block]) -> Result<Option<Segment>, Error> {
+    pub fn write(&self, blocks: &[SortedBlock]) -> Result<Option<Segment>, Error> {
         let size: usize = blocks.iter().map(|block| block.bytes().len()).sum();
         let mut bytes = Vec::with_capacity(size + size / 8);
         let mut index = BlockBuilder::default();
@@ -87,7 +87,9 @@ impl SegmentFile {
         }
         let Some(index) = index.finish() else { return Ok(None) };
         let index = append(&mut bytes, index.bytes());
-        for line in filter::lines(blocks.iter().flat_map(Block::keys), blocks.iter().map(Block::count).sum()) {
+        for line in
+            filter::lines(blocks.iter().flat_map(SortedBlock::keys), blocks.iter().map(SortedBlock::count).sum())
+        {
             append(&mut bytes, &line);
         }
         let offset = self.0.space.lock().allocate(bytes.len() as u64);
@@ -153,7 +155,7 @@ impl Segment {
     }
 
     /// The blocks that may have keys of `span`.
-    pub fn blocks<'a>(&'a self, span: &Span, reverse: bool) -> Blocks<'a> {
+    pub fn blocks<'a>(&'a self, span: &Span, reverse: bool) -> BlockIter<'a> {
         let index = match self.read_block(self.index.clone()) {
             Ok(index) => index,
             Err(error) => return Box::new(std::iter::once(Err(error))),
@@ -162,16 +164,16 @@ impl Segment {
         Box::new(directed(places, reverse).map(move |place| self.block(&index, place)))
     }
 
-    fn block(&self, index: &Block, place: usize) -> Result<Block, Error> {
+    fn block(&self, index: &SortedBlock, place: usize) -> Result<SortedBlock, Error> {
         let ([start, end], []) = index.value(place).as_chunks::<8>() else { return Err(damaged()) };
         self.read_block(u64::from_le_bytes(*start) as usize..u64::from_le_bytes(*end) as usize)
     }
 
-    fn read_block(&self, part: Range<usize>) -> Result<Block, Error> {
+    fn read_block(&self, part: Range<usize>) -> Result<SortedBlock, Error> {
         let mut bytes = vec![0; part.len().min(self.length)];
         let length = self.read(part.start, &mut bytes)?.len();
         bytes.truncate(length);
-        Block::from_bytes(bytes.into())
+        SortedBlock::from_bytes(bytes.into())
     }
 
     /// Fills `buffer` with a part and its checksum, and returns the part.

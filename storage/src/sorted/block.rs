@@ -15,28 +15,28 @@ use bytes::Bytes;
 use std::ops::Range;
 
 /// Bytes of an offset, and of the count.
-const WORD: usize = size_of::<u32>();
+const WORD_BYTES: usize = size_of::<u32>();
 
 /// Ascending pairs. Clones share the bytes.
 #[derive(Clone, PartialEq, Eq)]
-pub struct Block {
+pub struct SortedBlock {
     bytes: Bytes,
     count: usize,
     /// Where the offsets begin.
     offsets: usize,
 }
 
-impl Block {
-    /// The block that [`Block::bytes`] came from.
+impl SortedBlock {
+    /// The block that [`SortedBlock::bytes`] came from.
     ///
     /// # Errors
     /// [`Error::Damaged`] if the bytes are not a valid block.
-    pub fn from_bytes(bytes: Bytes) -> Result<Block, Error> {
+    pub fn from_bytes(bytes: Bytes) -> Result<SortedBlock, Error> {
         let checked = || {
-            let (rest, count) = bytes.split_last_chunk::<WORD>()?;
+            let (rest, count) = bytes.split_last_chunk::<WORD_BYTES>()?;
             let count = u32::from_le_bytes(*count) as usize;
-            let offsets = rest.len().checked_sub(count.checked_mul(2 * WORD)?)?;
-            let block = Block { bytes, count, offsets };
+            let offsets = rest.len().checked_sub(count.checked_mul(2 * WORD_BYTES)?)?;
+            let block = SortedBlock { bytes, count, offsets };
             let is_inside = (0..=2 * count).map(|field| block.start(field)).chain([offsets]).is_sorted();
             (count > 0 && is_inside && block.keys().is_sorted_by(|key, next| key < next)).then_some(block)
         };
@@ -55,7 +55,8 @@ impl Block {
     /// Where a field begins: keys have the even numbers, values the odd ones.
     #[inline]
     fn start(&self, field: usize) -> usize {
-        let end = field.checked_sub(1).and_then(|before| self.bytes[self.offsets + before * WORD..].first_chunk());
+        let end =
+            field.checked_sub(1).and_then(|before| self.bytes[self.offsets + before * WORD_BYTES..].first_chunk());
         end.map_or(0, |end| u32::from_le_bytes(*end) as usize)
     }
 
@@ -74,7 +75,7 @@ impl Block {
         &self.bytes[self.field(2 * place + 1)]
     }
 
-    /// Where a value lies in [`Block::bytes`].
+    /// Where a value lies in [`SortedBlock::bytes`].
     #[inline]
     pub fn value_range(&self, place: usize) -> Range<usize> {
         self.field(2 * place + 1)
@@ -125,14 +126,14 @@ impl Block {
     }
 
     /// A copy of the pairs at these indexes; `None` if there are none.
-    pub fn part(&self, places: Range<usize>) -> Option<Block> {
+    pub fn part(&self, places: Range<usize>) -> Option<SortedBlock> {
         let mut part = BlockBuilder::default();
         places.for_each(|place| part.push(self.key(place), &[self.value(place)]));
         part.finish()
     }
 }
 
-impl KeyBounds for Block {
+impl KeyBounds for SortedBlock {
     fn first_key(&self) -> &[u8] {
         self.key(0)
     }
@@ -142,31 +143,31 @@ impl KeyBounds for Block {
     }
 }
 
-impl std::fmt::Debug for Block {
+impl std::fmt::Debug for SortedBlock {
     fn fmt(&self, f: &mut std::fmt::Formatter<'_>) -> std::fmt::Result {
         write!(f, "{} pairs from {} to {}", self.count, self.first_key().escape_ascii(), self.last_key().escape_ascii())
     }
 }
 
-impl Encode for Block {
+impl Encode for SortedBlock {
     fn encode<E: Encoder>(&self, encoder: &mut E) -> Result<(), EncodeError> {
         self.bytes.as_ref().encode(encoder)
     }
 }
 
-impl<Context> Decode<Context> for Block {
-    fn decode<D: Decoder<Context = Context>>(decoder: &mut D) -> Result<Block, DecodeError> {
-        Block::from_bytes(Vec::<u8>::decode(decoder)?.into()).map_err(|_| DecodeError::Other("a malformed block"))
+impl<Context> Decode<Context> for SortedBlock {
+    fn decode<D: Decoder<Context = Context>>(decoder: &mut D) -> Result<SortedBlock, DecodeError> {
+        SortedBlock::from_bytes(Vec::<u8>::decode(decoder)?.into()).map_err(|_| DecodeError::Other("a malformed block"))
     }
 }
 
-bincode::impl_borrow_decode!(Block);
+bincode::impl_borrow_decode!(SortedBlock);
 
 /// Builds blocks, one after the other.
 #[derive(Debug, Default)]
 pub struct BlockBuilder {
     fields: Vec<u8>,
-    ends: Vec<[u8; WORD]>,
+    ends: Vec<[u8; WORD_BYTES]>,
 }
 
 impl BlockBuilder {
@@ -191,17 +192,17 @@ impl BlockBuilder {
 
     /// The bytes of the pairs so far.
     pub fn size(&self) -> usize {
-        self.fields.len() + self.ends.len() * WORD
+        self.fields.len() + self.ends.len() * WORD_BYTES
     }
 
     /// Returns the pairs added since the last call as a block; `None` if there are none.
-    pub fn finish(&mut self) -> Option<Block> {
+    pub fn finish(&mut self) -> Option<SortedBlock> {
         let (count, offsets) = (Some(self.count()).filter(|count| *count > 0)?, self.fields.len());
         assert!(u32::try_from(self.size()).is_ok(), "blocks are finished after megabytes");
         let bytes = [&self.fields, self.ends.as_flattened(), &(count as u32).to_le_bytes()].concat();
         self.fields.clear();
         self.ends.clear();
-        let block = Block { bytes: bytes.into(), count, offsets };
+        let block = SortedBlock { bytes: bytes.into(), count, offsets };
         invariant!(block.keys().is_sorted_by(|key, next| key < next), "the keys of a block do not ascend");
         Some(block)
     }
@@ -231,13 +232,13 @@ mod tests {
         ) {
             let mut builder = BlockBuilder::default();
             pairs.iter().for_each(|(key, value)| builder.push(key, &[value]));
-            let block = Block::from_bytes(builder.finish().unwrap().bytes().clone()).unwrap();
+            let block = SortedBlock::from_bytes(builder.finish().unwrap().bytes().clone()).unwrap();
             prop_assert_eq!(block.find(&start).map(|place| block.value(place)), pairs.get(&start).map(Vec::as_slice));
             let span = Span::new(start, end);
             prop_assert!(block.within(&span).map(|place| block.key(place)).eq(pairs.keys().filter(|key| span.contains(key))));
             let mut bytes = block.bytes().to_vec();
             bytes[damaged % block.bytes().len()] = byte;
-            if let Ok(other) = Block::from_bytes(bytes.into()) {
+            if let Ok(other) = SortedBlock::from_bytes(bytes.into()) {
                 prop_assert!(other.pairs().is_sorted());
             }
         }

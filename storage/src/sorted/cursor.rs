@@ -1,18 +1,18 @@
 //! Merges several runs of blocks, without a copy or a reference count for each pair.
 //!
-//! [`super::Merge`] hands out owned pairs, from sources of any kind. A commit walks millions of writes and only needs to borrow them.
+//! [`super::MergeIter`] hands out owned pairs, from sources of any kind. A commit walks millions of writes and only needs to borrow them.
 //!
 //! Invariant: at most one block of each run is held between two steps, so runs on disk may be larger than memory.
 
-use super::Block;
+use super::SortedBlock;
 use crate::{Error, Span};
 use std::ops::Range;
 
 /// Disjoint blocks in scan order, read lazily.
-pub type Blocks<'a> = Box<dyn Iterator<Item = Result<Block, Error>> + Send + Sync + 'a>;
+pub type BlockIter<'a> = Box<dyn Iterator<Item = Result<SortedBlock, Error>> + Send + Sync + 'a>;
 
 /// A cursor over the keys of a span. It starts before the first key.
-pub struct Cursor<'a> {
+pub struct BlockCursor<'a> {
     runs: Vec<Run<'a>>,
     /// The runs that have the current key.
     current: Vec<usize>,
@@ -23,17 +23,17 @@ pub struct Cursor<'a> {
 }
 
 struct Run<'a> {
-    blocks: Blocks<'a>,
-    block: Option<Block>,
+    blocks: BlockIter<'a>,
+    block: Option<SortedBlock>,
     /// The current index in the block, and the remaining ones.
     place: usize,
     rest: Range<usize>,
 }
 
-impl<'a> Cursor<'a> {
-    pub fn new(runs: impl Iterator<Item = Blocks<'a>>, span: Span, reverse: bool) -> Self {
+impl<'a> BlockCursor<'a> {
+    pub fn new(runs: impl Iterator<Item = BlockIter<'a>>, span: Span, reverse: bool) -> Self {
         let runs: Vec<_> = runs.map(|blocks| Run { blocks, block: None, place: 0, rest: 0..0 }).collect();
-        Cursor { current: (0..runs.len()).collect(), waiting: Vec::new(), runs, span, reverse }
+        BlockCursor { current: (0..runs.len()).collect(), waiting: Vec::new(), runs, span, reverse }
     }
 
     /// Advances to the next key; `false` if there is none.
@@ -111,7 +111,7 @@ mod tests {
     use proptest::collection::{btree_set, vec};
     use proptest::prelude::*;
 
-    fn block(keys: &[u8], value: u8) -> Block {
+    fn block(keys: &[u8], value: u8) -> SortedBlock {
         let mut builder = BlockBuilder::default();
         keys.iter().for_each(|key| builder.push(&[*key], &[&[value]]));
         builder.finish().unwrap()
@@ -124,10 +124,10 @@ mod tests {
             (start, end) in (0u8..17, 0u8..17),
             reverse: bool,
         ) {
-            let blocks = runs.iter().zip(0..).map(|(keys, run)| -> Blocks<'_> {
+            let blocks = runs.iter().zip(0..).map(|(keys, run)| -> BlockIter<'_> {
                 Box::new(directed(keys.chunks(3), reverse).map(move |keys| Ok(block(keys, run))))
             });
-            let mut cursor = Cursor::new(blocks, Span::new([start], [end]), reverse);
+            let mut cursor = BlockCursor::new(blocks, Span::new([start], [end]), reverse);
             for key in directed(start..end, reverse).filter(|key| runs.concat().contains(key)) {
                 prop_assert!(cursor.advance().unwrap());
                 prop_assert_eq!(cursor.key(), [key]);

@@ -25,15 +25,15 @@ impl<T: KeyBounds> KeyBounds for std::sync::Arc<T> {
 
 /// Ascending blocks; reads as a slice of them.
 #[derive(Clone, Debug)]
-pub struct Disjoint<T>(Vec<T>);
+pub struct DisjointBlocks<T>(Vec<T>);
 
-impl<T> Default for Disjoint<T> {
+impl<T> Default for DisjointBlocks<T> {
     fn default() -> Self {
-        Disjoint(Vec::new())
+        DisjointBlocks(Vec::new())
     }
 }
 
-impl<T> std::ops::Deref for Disjoint<T> {
+impl<T> std::ops::Deref for DisjointBlocks<T> {
     type Target = [T];
 
     fn deref(&self) -> &[T] {
@@ -41,7 +41,7 @@ impl<T> std::ops::Deref for Disjoint<T> {
     }
 }
 
-impl<T: KeyBounds> Disjoint<T> {
+impl<T: KeyBounds> DisjointBlocks<T> {
     /// Whether `block` overlaps none of these.
     pub fn has_room_for(&self, block: &T) -> bool {
         self.get(self.reaching(block.first_key())).is_none_or(|next| block.last_key() < next.first_key())

@@ -3,24 +3,24 @@
 //! A binary search over the block itself reads an offset and a key in each step, and both miss the CPU cache when lookups are
 //! scattered. The heads of a whole block fill a few cache lines, and mostly leave one key to compare.
 
-use super::{Block, KeyBounds};
+use super::{KeyBounds, SortedBlock};
 
 /// For each key of a block, the first bytes after the prefix that all of them share.
 #[derive(Debug)]
-pub struct Heads {
+pub struct KeyHeads {
     prefix_bytes: usize,
     heads: Box<[u32]>,
 }
 
-impl Heads {
-    pub fn of(block: &Block) -> Heads {
+impl KeyHeads {
+    pub fn of(block: &SortedBlock) -> KeyHeads {
         let prefix_bytes =
             block.first_key().iter().zip(block.last_key()).take_while(|(one, other)| one == other).count();
-        Heads { prefix_bytes, heads: block.keys().map(|key| head(key, prefix_bytes)).collect() }
+        KeyHeads { prefix_bytes, heads: block.keys().map(|key| head(key, prefix_bytes)).collect() }
     }
 
-    /// As [`Block::find`], for the block that these heads were made of.
-    pub fn find(&self, block: &Block, key: &[u8]) -> Option<usize> {
+    /// As [`SortedBlock::find`], for the block that these heads were made of.
+    pub fn find(&self, block: &SortedBlock, key: &[u8]) -> Option<usize> {
         let wanted = head(key, self.prefix_bytes);
         let first = self.heads.partition_point(|head| *head < wanted);
         let equal = self.heads[first..].partition_point(|head| *head == wanted);
@@ -52,7 +52,7 @@ mod tests {
             let mut builder = BlockBuilder::default();
             rests.iter().for_each(|rest| builder.push(&[&prefix[..], rest].concat(), &[]));
             let block = builder.finish().unwrap();
-            let heads = Heads::of(&block);
+            let heads = KeyHeads::of(&block);
             for key in block.keys().chain(others.iter().map(Vec::as_slice)) {
                 prop_assert_eq!(heads.find(&block, key), block.keys().position(|own| own == key));
             }

@@ -4,7 +4,7 @@ use crate::Error;
 use bytes::Bytes;
 
 /// Distinct keys in scan order, each with a value.
-pub type Source<'a, V> = Box<dyn Iterator<Item = Result<(Bytes, V), Error>> + Send + 'a>;
+pub type MergeSource<'a, V> = Box<dyn Iterator<Item = Result<(Bytes, V), Error>> + Send + 'a>;
 
 /// `items` from the front, or from the back.
 pub fn directed<I: DoubleEndedIterator>(mut items: I, reverse: bool) -> impl Iterator<Item = I::Item> {
@@ -12,28 +12,28 @@ pub fn directed<I: DoubleEndedIterator>(mut items: I, reverse: bool) -> impl Ite
 }
 
 /// The merge of sources. It ends after the first error.
-pub struct Merge<'a, V> {
+pub struct MergeIter<'a, V> {
     /// The source that gave the last key. It is likely to give the next one, which then costs one comparison.
-    current: Option<Source<'a, V>>,
+    current: Option<MergeSource<'a, V>>,
     /// Sources whose next entry has not been read.
-    unread: Vec<Source<'a, V>>,
+    unread: Vec<MergeSource<'a, V>>,
     /// The other sources with their next entries; the one with the next key comes last.
-    waiting: Vec<((Bytes, V), Source<'a, V>)>,
+    waiting: Vec<((Bytes, V), MergeSource<'a, V>)>,
     reverse: bool,
     combine: fn(&mut V, V),
 }
 
-impl<'a, V> Merge<'a, V> {
+impl<'a, V> MergeIter<'a, V> {
     /// `combine` merges the values that two sources have for one key; they come in any order.
-    pub fn new(sources: Vec<Source<'a, V>>, reverse: bool, combine: fn(&mut V, V)) -> Self {
-        Merge { current: None, waiting: Vec::with_capacity(sources.len()), unread: sources, reverse, combine }
+    pub fn new(sources: Vec<MergeSource<'a, V>>, reverse: bool, combine: fn(&mut V, V)) -> Self {
+        MergeIter { current: None, waiting: Vec::with_capacity(sources.len()), unread: sources, reverse, combine }
     }
 
     fn precedes(&self, key: &[u8], other: &[u8]) -> bool {
         if self.reverse { key > other } else { key < other }
     }
 
-    fn enqueue(&mut self, entry: (Bytes, V), source: Source<'a, V>) {
+    fn enqueue(&mut self, entry: (Bytes, V), source: MergeSource<'a, V>) {
         let place = self.waiting.partition_point(|((other, _), _)| !self.precedes(other, &entry.0));
         self.waiting.insert(place, (entry, source));
     }
@@ -66,14 +66,14 @@ impl<'a, V> Merge<'a, V> {
     }
 }
 
-impl<V> Iterator for Merge<'_, V> {
+impl<V> Iterator for MergeIter<'_, V> {
     type Item = Result<(Bytes, V), Error>;
 
     #[inline]
     fn next(&mut self) -> Option<Self::Item> {
         let next = self.step();
         if next.is_err() {
-            *self = Merge::new(Vec::new(), self.reverse, self.combine);
+            *self = MergeIter::new(Vec::new(), self.reverse, self.combine);
         }
         next.transpose()
     }

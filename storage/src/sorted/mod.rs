@@ -14,8 +14,8 @@ mod disjoint;
 mod heads;
 mod merge;
 
-pub use block::{Block, BlockBuilder};
-pub use cursor::{Blocks, Cursor};
-pub use disjoint::{Disjoint, KeyBounds};
-pub(crate) use heads::Heads;
-pub use merge::{Merge, Source, directed};
+pub use block::{BlockBuilder, SortedBlock};
+pub use cursor::{BlockCursor, BlockIter};
+pub use disjoint::{DisjointBlocks, KeyBounds};
+pub(crate) use heads::KeyHeads;
+pub use merge::{MergeIter, MergeSource, directed};

@@ -14,18 +14,18 @@
 //! Invariant: an entry's ops and the applied position that covers it are in one engine batch.
 //! Invariant: applying never fails for a logical reason; an entry that does not decode means damage.
 
-use super::Views;
-use super::background::Job;
+use super::ReplicaViews;
+use super::background::BackgroundJob;
 use super::batch::ApplyBatch;
-use super::event::{ApplyEntry, ApplyResult, ApplyTask, ChangeOutcome, RangeChange, Waiting, answer};
+use super::event::{ApplyEntry, ApplyResult, ApplyTask, ChangeOutcome, RangeChange, WaitingProposer, answer};
 use crate::log::{GroupAppend, LogBatch};
 use crate::mutation::planted;
-use crate::range::local::{self, Position};
-use crate::range::merge::{self, Sealed};
-use crate::range::{self, Admin, MemberChange, create_right, raft_change};
+use crate::range::local::{self, RaftPosition};
+use crate::range::merge::{self, SealedRange};
+use crate::range::{self, AdminAction, MemberChange, create_right, raft_change};
 use crate::{
-    Command, Engine, Error, LogStore, NodeId, Op, Outcome, RangeDescriptor, RangeId, ReplicaDescriptor, ReplicaId,
-    codec, invariant,
+    Command, Engine, Error, LogStore, NodeId, Op, ProposalOutcome, RangeDescriptor, RangeId, ReplicaDescriptor,
+    ReplicaId, codec, invariant,
 };
 use raft::eraftpb::ConfChangeV2;
 use std::collections::BTreeMap;
@@ -40,7 +40,7 @@ const BATCH_BYTES: usize = 16 << 20;
 #[derive(Debug)]
 pub(super) struct RangeState {
     pub(super) descriptor: Arc<RangeDescriptor>,
-    pub(super) applied: Position,
+    pub(super) applied: RaftPosition,
     is_sealed: bool,
 }
 
@@ -56,9 +56,9 @@ pub struct Applier {
     pub(super) node: NodeId,
     pub(super) engine: Arc<dyn Engine>,
     pub(super) log: Arc<dyn LogStore>,
-    pub(super) views: Arc<Views>,
+    pub(super) views: Arc<ReplicaViews>,
     pub(super) ranges: BTreeMap<RangeId, RangeState>,
-    pub(super) jobs: Vec<Job>,
+    pub(super) jobs: Vec<BackgroundJob>,
     /// Ranges whose next entry needs an unreadable block, each with the replicas that are lost because of it
     /// (`damage.rs`).
     pub(super) stalled: BTreeMap<RangeId, Vec<(RangeId, ReplicaId)>>,
@@ -73,7 +73,12 @@ impl std::fmt::Debug for Applier {
 }
 
 impl Applier {
-    pub(super) fn new(node: NodeId, engine: Arc<dyn Engine>, log: Arc<dyn LogStore>, views: Arc<Views>) -> Applier {
+    pub(super) fn new(
+        node: NodeId,
+        engine: Arc<dyn Engine>,
+        log: Arc<dyn LogStore>,
+        views: Arc<ReplicaViews>,
+    ) -> Applier {
         let (ranges, jobs, stalled, batch, parked) = Default::default();
         Applier { node, engine, log, views, ranges, jobs, stalled, batch, parked }
     }
@@ -101,8 +106,8 @@ impl Applier {
                     results.push(ApplyResult::Entries { range, serial, applied, changes, awaited: true });
                 }
                 ApplyTask::Create { range, replica } => results.extend(self.create(range, replica)?),
-                ApplyTask::Install { range, serial, image, stores_position } => {
-                    self.install(range, serial, image, stores_position)?
+                ApplyTask::Install { range, serial, snapshot, stores_position } => {
+                    self.install(range, serial, snapshot, stores_position)?
                 }
                 ApplyTask::Destroy { range, smallest } => self.destroy(range, smallest)?,
                 ApplyTask::Checkpoint => results.push(self.checkpoint()?),
@@ -155,7 +160,7 @@ impl Applier {
     pub(super) fn forget(&mut self, range: RangeId) {
         self.ranges.remove(&range);
         let entries = self.parked.remove(&range).into_iter().flat_map(|parked| parked.entries);
-        entries.filter_map(|entry| entry.waiting).for_each(Waiting::ambiguous);
+        entries.filter_map(|entry| entry.waiting).for_each(WaitingProposer::ambiguous);
     }
 
     /// Applies entries of one range. `has_room` means that the store has made room for the keys that the first entry
@@ -166,13 +171,13 @@ impl Applier {
         serial: u64,
         entries: Vec<ApplyEntry>,
         mut has_room: bool,
-    ) -> Result<(Position, Vec<RangeChange>), Error> {
+    ) -> Result<(RaftPosition, Vec<RangeChange>), Error> {
         let mut changes = Vec::new();
         let mut applied = self.state(range)?.applied;
         let mut entries = entries.into_iter();
         while let Some(mut entry) = entries.next() {
             if self.stalled.contains_key(&range) {
-                entry.waiting.into_iter().for_each(Waiting::ambiguous);
+                entry.waiting.into_iter().for_each(WaitingProposer::ambiguous);
                 continue;
             }
             if entry.position.index != applied.index + 1 {
@@ -185,7 +190,7 @@ impl Applier {
             } else if !entry.data.is_empty() {
                 let (command, reply) = decode(&mut entry)?;
                 if !has_room && let Some(absorbing) = self.absorbing(range, position, &command)? {
-                    entry.waiting = reply.map(|reply| Waiting::Command(command, reply));
+                    entry.waiting = reply.map(|reply| WaitingProposer::Command(command, reply));
                     self.parked.insert(range, Parked { serial, entries: [entry].into_iter().chain(entries).collect() });
                     changes.push(absorbing);
                     break;
@@ -193,7 +198,7 @@ impl Applier {
                 let (outcome, change) = match self.evaluate(range, position, command) {
                     Err(error @ Error::DamagedTable(_)) => {
                         self.stall(range, error)?;
-                        self.batch.replies.extend(reply.map(|reply| (reply, Outcome::Ambiguous)));
+                        self.batch.replies.extend(reply.map(|reply| (reply, ProposalOutcome::Ambiguous)));
                         continue;
                     }
                     evaluated => evaluated?,
@@ -217,10 +222,10 @@ impl Applier {
     fn absorbing(
         &mut self,
         range: RangeId,
-        position: Position,
+        position: RaftPosition,
         command: &Command,
     ) -> Result<Option<RangeChange>, Error> {
-        let Some(Admin::Absorb(right)) = &command.admin else { return Ok(None) };
+        let Some(AdminAction::Absorb(right)) = &command.admin else { return Ok(None) };
         if self.refusal(range, position, command)?.is_some() {
             return Ok(None);
         }
@@ -229,21 +234,26 @@ impl Applier {
     }
 
     /// The reason why a command has no effect, apart from its guards.
-    fn refusal(&mut self, range: RangeId, position: Position, command: &Command) -> Result<Option<Outcome>, Error> {
+    fn refusal(
+        &mut self,
+        range: RangeId,
+        position: RaftPosition,
+        command: &Command,
+    ) -> Result<Option<ProposalOutcome>, Error> {
         if command.term != position.term {
-            return Ok(Some(Outcome::Ambiguous));
+            return Ok(Some(ProposalOutcome::Ambiguous));
         }
         let state = self.state(range)?;
         let is_outdated = command.generation != state.descriptor.generation && !planted("generation-unchecked");
         if is_outdated || state.is_sealed {
-            return Ok(Some(Outcome::GenerationMismatch(Box::new(state.descriptor.as_ref().clone()))));
+            return Ok(Some(ProposalOutcome::GenerationMismatch(Box::new(state.descriptor.as_ref().clone()))));
         }
         let is_allowed = match &command.admin {
-            Some(Admin::Split { .. } | Admin::Seal) => {
+            Some(AdminAction::Split { .. } | AdminAction::Seal) => {
                 self.flush()?;
                 !merge::is_marked(self.engine.as_ref(), range, merge::UNFLUSHED)? || planted("split-before-flush")
             }
-            Some(Admin::Absorb(right)) => {
+            Some(AdminAction::Absorb(right)) => {
                 let left = state.descriptor.clone();
                 self.flush()?;
                 // A guard could fail after the store has destroyed the replicas of the sealed range.
@@ -251,57 +261,57 @@ impl Applier {
             }
             _ => true,
         };
-        Ok((!is_allowed).then_some(Outcome::GuardFailed { guard: command.guards.len() }))
+        Ok((!is_allowed).then_some(ProposalOutcome::GuardFailed { guard: command.guards.len() }))
     }
 
     fn evaluate(
         &mut self,
         range: RangeId,
-        position: Position,
+        position: RaftPosition,
         command: Command,
-    ) -> Result<(Outcome, Option<RangeChange>), Error> {
+    ) -> Result<(ProposalOutcome, Option<RangeChange>), Error> {
         if let Some(refusal) = self.refusal(range, position, &command)? {
             return Ok((refusal, None));
         }
         let descriptor = self.state(range)?.descriptor.clone();
-        if self.batch.has_touched(&command.guards) || matches!(command.admin, Some(Admin::Versions(_))) {
+        if self.batch.has_touched(&command.guards) || matches!(command.admin, Some(AdminAction::Versions(_))) {
             self.flush()?;
         }
         let guards = command.guards.len();
         let ops = match range::writes(self.engine.as_ref(), command.guards, command.ops)? {
             Ok(ops) => ops,
-            Err(guard) => return Ok((Outcome::GuardFailed { guard }, None)),
+            Err(guard) => return Ok((ProposalOutcome::GuardFailed { guard }, None)),
         };
-        if let Some(Admin::Versions(versions)) = &command.admin {
+        if let Some(AdminAction::Versions(versions)) = &command.admin {
             match versions.writes(self.engine.as_ref())? {
                 Ok(blocks) => self.batch.blocks = blocks,
-                Err(row) => return Ok((Outcome::GuardFailed { guard: guards + row }, None)),
+                Err(row) => return Ok((ProposalOutcome::GuardFailed { guard: guards + row }, None)),
             }
         }
-        if let Some(Admin::Discard(span)) = &command.admin {
+        if let Some(AdminAction::Discard(span)) = &command.admin {
             // Not atomic, but the applied position follows it: after a crash the entry is applied again.
             self.flush()?;
             range::discard_versions(self.engine.as_ref(), span)?;
         }
-        if let Some(Admin::Checksum(token)) = &command.admin {
+        if let Some(AdminAction::Checksum(token)) = &command.admin {
             self.flush()?;
             self.views.captures.reach(*token, position.index, &descriptor.span, self.engine.as_ref());
         }
         let change = match command.admin {
-            Some(Admin::Split { key, right }) => {
+            Some(AdminAction::Split { key, right }) => {
                 let Some((left, right)) = descriptor.split(&key, right) else {
-                    return Ok((Outcome::GenerationMismatch(Box::new(descriptor.as_ref().clone())), None));
+                    return Ok((ProposalOutcome::GenerationMismatch(Box::new(descriptor.as_ref().clone())), None));
                 };
                 Some(self.split(ops, left, right)?)
             }
-            Some(Admin::Seal) => Some(self.seal(ops, &descriptor)?),
-            Some(Admin::Absorb(right)) => Some(self.absorb(ops, &descriptor, &right)?),
+            Some(AdminAction::Seal) => Some(self.seal(ops, &descriptor)?),
+            Some(AdminAction::Absorb(right)) => Some(self.absorb(ops, &descriptor, &right)?),
             _ => {
                 self.batch.extend(ops);
                 None
             }
         };
-        Ok((Outcome::Applied { index: position.index }, change))
+        Ok((ProposalOutcome::Applied { index: position.index }, change))
     }
 
     fn seal(&mut self, mut ops: Vec<Op>, before: &RangeDescriptor) -> Result<RangeChange, Error> {
@@ -312,7 +322,12 @@ impl Applier {
         self.describe(sealed).map(RangeChange::Reshaped)
     }
 
-    fn absorb(&mut self, mut ops: Vec<Op>, before: &RangeDescriptor, right: &Sealed) -> Result<RangeChange, Error> {
+    fn absorb(
+        &mut self,
+        mut ops: Vec<Op>,
+        before: &RangeDescriptor,
+        right: &SealedRange,
+    ) -> Result<RangeChange, Error> {
         ops.extend(merge::absorbing(before.id, right));
         self.batch.extend(ops);
         self.describe(before.absorb(right)).map(RangeChange::Reshaped)
@@ -329,25 +344,25 @@ impl Applier {
     }
 
     /// Writes the command's own ops and both sides of the split in one batch. The right side is skipped, and its data
-    /// deleted, if this store has already removed a replica of it, knows a newer one, or has begun an image of it. That
-    /// replica cannot have data: a store accepts no image of keys that another of its replicas holds.
+    /// deleted, if this store has already removed a replica of it, knows a newer one, or has begun a snapshot of it. That
+    /// replica cannot have data: a store accepts no snapshot of keys that another of its replicas holds.
     fn split(&mut self, ops: Vec<Op>, left: RangeDescriptor, right: RangeDescriptor) -> Result<RangeChange, Error> {
         let known = local::load(self.engine.as_ref(), right.id)?;
         let here = right.replica_on(self.node).map(|member| member.replica);
         if known.descriptor.is_some() {
             return Err(Error::Damaged(format!("{} has data here before it is split off {}", right.id, left.id)));
         }
-        // After an interrupted image, a replica that began anew would vote without the entries that it has acknowledged.
-        let is_new = local::load_image(self.engine.as_ref(), right.id)? == Position::default();
+        // After an interrupted snapshot, a replica that began anew would vote without the entries that it has acknowledged.
+        let is_new = local::load_snapshot(self.engine.as_ref(), right.id)? == RaftPosition::default();
         let allowed = here.filter(|id| is_new && known.allows(*id) && known.replica.is_none_or(|found| found <= *id));
         let (left, right) = (self.describe(left)?, Arc::new(right));
         self.batch.extend(merge::splitting(self.engine.as_ref(), left.id, right.id)?.into_iter().collect());
         let change = if let Some(replica) = allowed {
             self.batch.extend(create_right(self.engine.as_ref(), &ops, left.id, &right, replica)?);
-            let state = RangeState { descriptor: right.clone(), applied: Position::FIRST, is_sealed: false };
+            let state = RangeState { descriptor: right.clone(), applied: RaftPosition::FIRST, is_sealed: false };
             self.ranges.insert(right.id, state);
             self.batch.descriptors.push(right.clone());
-            self.batch.ranges.insert(right.id, Position::FIRST);
+            self.batch.ranges.insert(right.id, RaftPosition::FIRST);
 
             RangeChange::Split { left, right: Some(right) }
         } else {
@@ -376,7 +391,7 @@ impl Applier {
             }
         };
         match entry.waiting {
-            Some(Waiting::Change(reply)) => self.batch.changes.push((reply, outcome)),
+            Some(WaitingProposer::Change(reply)) => self.batch.changes.push((reply, outcome)),
             Some(waiting) => waiting.ambiguous(),
             None => {}
         }
@@ -422,9 +437,9 @@ fn succeeds(after: &RangeDescriptor, before: &RangeDescriptor) -> bool {
 }
 
 /// The command of an ordinary entry, and its proposer if that waits here.
-fn decode(entry: &mut ApplyEntry) -> Result<(Command, Option<Sender<Outcome>>), Error> {
+fn decode(entry: &mut ApplyEntry) -> Result<(Command, Option<Sender<ProposalOutcome>>), Error> {
     match entry.waiting.take() {
-        Some(Waiting::Command(command, reply)) => return Ok((command, Some(reply))),
+        Some(WaitingProposer::Command(command, reply)) => return Ok((command, Some(reply))),
         Some(other) => other.ambiguous(),
         None => {}
     }

@@ -10,15 +10,15 @@
 //! Invariant: the raft loop applies only while no task is queued, so entries are applied in their order.
 //! Invariant: an applier that has failed is not used again, not even to persist the engine.
 
-use super::event::{ApplyEntry, ApplyResult, ApplyTask, Waiting};
-use super::{Applier, Job};
+use super::event::{ApplyEntry, ApplyResult, ApplyTask, WaitingProposer};
+use super::{Applier, BackgroundJob};
 use crate::{Error, invariant};
 use parking_lot::Mutex;
 use std::sync::atomic::{AtomicUsize, Ordering};
 use std::sync::{Arc, mpsc};
 
 /// Maximum bytes of entries that the raft loop applies itself: a fraction of a millisecond of work.
-const MOST_INLINE_BYTES: usize = 32 << 10;
+const MAX_INLINE_BYTES: usize = 32 << 10;
 
 #[derive(Debug)]
 struct Shared {
@@ -63,7 +63,7 @@ impl Shared {
 impl ApplySender {
     /// Whether `tasks` are next in order, and quickly applied: they neither wait for the engine nor leave jobs.
     pub(super) fn may_apply(&self, tasks: &[ApplyTask]) -> bool {
-        let is_plain = |entry: &ApplyEntry| matches!(&entry.waiting, Some(Waiting::Command(command, _)) if command.admin.is_none());
+        let is_plain = |entry: &ApplyEntry| matches!(&entry.waiting, Some(WaitingProposer::Command(command, _)) if command.admin.is_none());
         let bytes = |task: &ApplyTask| match task {
             ApplyTask::Entries { entries, awaited: false, .. } if entries.iter().all(is_plain) => {
                 Some(entries.iter().map(|entry| entry.data.len()).sum::<usize>())
@@ -71,7 +71,7 @@ impl ApplySender {
             _ => None,
         };
         self.shared.queued.load(Ordering::Acquire) == 0
-            && tasks.iter().map(bytes).sum::<Option<usize>>().is_some_and(|bytes| bytes <= MOST_INLINE_BYTES)
+            && tasks.iter().map(bytes).sum::<Option<usize>>().is_some_and(|bytes| bytes <= MAX_INLINE_BYTES)
             && self.shared.applier.lock().as_ref().is_some_and(|applier| !applier.engine.is_behind())
     }
 
@@ -92,7 +92,7 @@ impl ApplyReceiver {
     /// Applies tasks until the sender is dropped, then [closes](Applier::close) the applier.
     pub(super) fn serve(
         &self,
-        mut hand_in: impl FnMut(Vec<ApplyResult>, Vec<Job>) -> Result<(), Error>,
+        mut hand_in: impl FnMut(Vec<ApplyResult>, Vec<BackgroundJob>) -> Result<(), Error>,
     ) -> Result<(), Error> {
         while let Ok(mut tasks) = self.tasks.recv() {
             let lists = 1 + self.tasks.try_iter().map(|more| tasks.extend(more)).count();

@@ -8,10 +8,10 @@ use super::event::{Proposal, answer};
 use super::peer::Peer;
 use crate::mutation::planted;
 use crate::range::MAX_COMMAND_BYTES;
-use crate::{Error, Outcome, codec};
+use crate::{Error, ProposalOutcome, codec};
 
 impl Store {
-    /// Appends all proposals, each to a different range, or answers all with [`Outcome::NotLeader`].
+    /// Appends all proposals, each to a different range, or answers all with [`ProposalOutcome::NotLeader`].
     pub(super) fn propose_atomically(&mut self, proposals: Vec<Proposal>) {
         let room = self.settings.max_uncommitted_bytes;
         let is_decided_here = |Proposal { range, command, .. }: &Proposal| {
@@ -21,7 +21,7 @@ impl Store {
         if !proposals.iter().all(is_decided_here) {
             return proposals
                 .into_iter()
-                .for_each(|proposal| answer(proposal.reply, Outcome::NotLeader { leader: None }));
+                .for_each(|proposal| answer(proposal.reply, ProposalOutcome::NotLeader { leader: None }));
         }
         for Proposal { range, command, reply, .. } in proposals {
             if !self.touch(range).is_some_and(|peer| peer.propose(command, None, reply)) {

@@ -9,42 +9,42 @@
 //! Invariant: until a job's result arrives, the store gives the applier no work on the job's span.
 
 use super::event::{ApplyResult, idle_view};
-use super::{ReplicaView, Views};
-use crate::range::image::Image;
+use super::{ReplicaView, ReplicaViews};
+use crate::range::snapshot::RaftSnapshot;
 use crate::range::{delete_data, local};
 use crate::{Engine, Error, RangeId, ReplicaId, Span, invariant};
 use std::sync::Arc;
 
-/// An image below this size is written as ordinary batches, which needs no tables of its own.
-const SMALL_IMAGE: usize = 1 << 20;
+/// A snapshot below this size is written as ordinary batches, which needs no tables of its own.
+const SMALL_SNAPSHOT: usize = 1 << 20;
 
 /// Work that the applier has begun and left to the background.
 #[derive(Debug)]
-pub struct Job(pub(super) Work);
+pub struct BackgroundJob(pub(super) BackgroundWork);
 
 #[derive(Debug)]
-pub(super) enum Work {
+pub(super) enum BackgroundWork {
     /// The replica's id is written, and must be durable before the replica votes.
     Create { range: RangeId, replica: ReplicaId },
-    /// The image replaces the data of `span`.
-    Install { serial: u64, span: Span, image: Box<Image> },
+    /// The snapshot replaces the data of `span`.
+    Install { serial: u64, span: Span, snapshot: Box<RaftSnapshot> },
     /// The data of `span` is deleted; a replica without data has no span.
     Destroy { range: RangeId, span: Option<Span> },
 }
 
-/// Runs [`Job`]s.
+/// Runs [`BackgroundJob`]s.
 #[derive(Debug)]
-pub struct Background {
+pub struct BackgroundWorker {
     pub(super) engine: Arc<dyn Engine>,
-    pub(super) views: Arc<Views>,
+    pub(super) views: Arc<ReplicaViews>,
 }
 
-impl Background {
+impl BackgroundWorker {
     /// Runs `jobs` in order; their effects are durable when it returns.
     ///
     /// # Errors
     /// Any error of the engine: the store must stop.
-    pub fn run(&self, jobs: Vec<Job>) -> Result<Vec<ApplyResult>, Error> {
+    pub fn run(&self, jobs: Vec<BackgroundJob>) -> Result<Vec<ApplyResult>, Error> {
         let (results, installed) = self.write(jobs)?;
         if !results.is_empty() {
             self.engine.persist()?;
@@ -52,24 +52,24 @@ impl Background {
         for view in installed {
             let range = view.descriptor.id;
             self.views.insert(view);
-            invariant!(self.views.is_disjoint(range), "the image of {range} holds keys of another replica");
+            invariant!(self.views.is_disjoint(range), "the snapshot of {range} holds keys of another replica");
         }
         Ok(results)
     }
 
     /// Writes the batches of `jobs`. Returns the results and the installed replicas, which count only after a flush.
-    pub(super) fn write(&self, jobs: Vec<Job>) -> Result<(Vec<ApplyResult>, Vec<ReplicaView>), Error> {
+    pub(super) fn write(&self, jobs: Vec<BackgroundJob>) -> Result<(Vec<ApplyResult>, Vec<ReplicaView>), Error> {
         let (mut results, mut installed) = (Vec::new(), Vec::new());
-        for Job(work) in jobs {
+        for BackgroundJob(work) in jobs {
             results.push(match work {
-                Work::Create { range, replica } => ApplyResult::Created { range, replica: Some(replica) },
-                Work::Install { serial, span, image } => {
-                    let range = image.header.descriptor.id;
-                    installed.push(idle_view(Arc::new(image.header.descriptor.clone()), image.header.index));
-                    self.install(&span, *image)?;
+                BackgroundWork::Create { range, replica } => ApplyResult::Created { range, replica: Some(replica) },
+                BackgroundWork::Install { serial, span, snapshot } => {
+                    let range = snapshot.header.descriptor.id;
+                    installed.push(idle_view(Arc::new(snapshot.header.descriptor.clone()), snapshot.header.index));
+                    self.install(&span, *snapshot)?;
                     ApplyResult::Installed { range, serial }
                 }
-                Work::Destroy { range, span } => {
+                BackgroundWork::Destroy { range, span } => {
                     if let Some(span) = span {
                         self.discard(range, &span)?;
                     }
@@ -80,14 +80,14 @@ impl Background {
         Ok((results, installed))
     }
 
-    fn install(&self, span: &Span, mut image: Image) -> Result<(), Error> {
+    fn install(&self, span: &Span, mut snapshot: RaftSnapshot) -> Result<(), Error> {
         delete_data(self.engine.as_ref(), span)?;
-        if image.bytes < SMALL_IMAGE {
-            image.batches().try_for_each(|batch| self.engine.write(batch?))?;
+        if snapshot.bytes < SMALL_SNAPSHOT {
+            snapshot.batches().try_for_each(|batch| self.engine.write(batch?))?;
         } else {
-            self.engine.ingest(&mut image.batches())?;
+            self.engine.ingest(&mut snapshot.batches())?;
         }
-        let header = image.header;
+        let header = snapshot.header;
         let (range, position) = (header.descriptor.id, header.position());
         let mut ops = vec![
             local::put_replica(range, header.to),

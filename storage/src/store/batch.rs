@@ -1,9 +1,9 @@
 //! Writes that go to the engine together, and the actions that follow them.
 
 use super::event::ChangeOutcome;
-use crate::range::local::{self, Position};
-use crate::sorted::Block;
-use crate::{Guard, Keyspace, Op, Outcome, RangeDescriptor, RangeId, Span};
+use crate::range::local::{self, RaftPosition};
+use crate::sorted::SortedBlock;
+use crate::{Guard, Keyspace, Op, ProposalOutcome, RangeDescriptor, RangeId, Span};
 use ahash::RandomState;
 use std::collections::{BTreeMap, HashSet};
 use std::sync::Arc;
@@ -14,7 +14,7 @@ use tokio::sync::oneshot::Sender;
 pub(super) struct ApplyBatch {
     pub(super) ops: Vec<Op>,
     /// The blocks of one entry, which has the batch to itself.
-    pub(super) blocks: Vec<(Keyspace, Block)>,
+    pub(super) blocks: Vec<(Keyspace, SortedBlock)>,
     /// Bytes of the values in `ops`.
     pub(super) bytes: usize,
     /// Whether an entry writes to [`Keyspace::Local`].
@@ -23,9 +23,9 @@ pub(super) struct ApplyBatch {
     touched: HashSet<u64, RandomState>,
     hasher: RandomState,
     /// Newest applied position of each range in the batch.
-    pub(super) ranges: BTreeMap<RangeId, Position>,
+    pub(super) ranges: BTreeMap<RangeId, RaftPosition>,
     pub(super) descriptors: Vec<Arc<RangeDescriptor>>,
-    pub(super) replies: Vec<(Sender<Outcome>, Outcome)>,
+    pub(super) replies: Vec<(Sender<ProposalOutcome>, ProposalOutcome)>,
     pub(super) changes: Vec<(Sender<ChangeOutcome>, ChangeOutcome)>,
     /// Spans to delete once the batch is written.
     pub(super) discards: Vec<(RangeId, Span)>,

@@ -3,7 +3,7 @@
 //!
 //! ```text
 //!   begin ........ durable applied ........ applied ........ last
-//!          ^ truncated up to: min(durable applied, what live followers and images in flight still need)
+//!          ^ truncated up to: min(durable applied, what live followers and snapshots in flight still need)
 //! ```
 //! The entry at the new beginning stays in the log, so that its term is known after a restart.
 //!
@@ -18,13 +18,13 @@ use super::Store;
 use super::event::ApplyTask;
 use super::peer::{Peer, raft_last};
 use crate::log::{GroupAppend, LogBatch};
-use crate::range::local::Position;
+use crate::range::local::RaftPosition;
 use crate::{Error, RangeId, invariant};
 
 /// A truncation that gains fewer entries is not worth its write, unless the range is idle or pins old files.
 const MIN_GAIN: u64 = 64;
 /// A store is quiet if it has logged fewer than so many bytes in so many ticks.
-const QUIET: (u64, u64) = (16 << 10, 30);
+const QUIET_THRESHOLD: (u64, u64) = (16 << 10, 30);
 /// Bytes logged since a store was last tidied that make it worth another flush.
 const WORTH_TIDYING: u64 = 4 << 20;
 /// The number of checkpoints that tidy a store: they note the memtable, flush it, truncate the log, and remove its
@@ -33,7 +33,7 @@ const TIDYING: u8 = 4;
 
 /// Decides when checkpoints are due.
 #[derive(Default)]
-pub(super) struct Schedule {
+pub(super) struct CheckpointSchedule {
     /// Bytes appended to the log since the store was opened.
     pub(super) logged: u64,
     /// The value of `logged` at the last checkpoint, at the last check for quiet, and when tidying last began.
@@ -45,15 +45,16 @@ pub(super) struct Schedule {
     is_running: bool,
 }
 
-impl Schedule {
+impl CheckpointSchedule {
     /// For a store that is opened with so many bytes of state.
-    pub(super) fn new(state: u64, has_long_log: bool) -> Schedule {
+    pub(super) fn new(state: u64, has_long_log: bool) -> CheckpointSchedule {
         let tidying_left = if state >= WORTH_TIDYING || has_long_log { TIDYING } else { 0 };
-        Schedule { tidying_left, is_wanted: has_long_log, ..Schedule::default() }
+        CheckpointSchedule { tidying_left, is_wanted: has_long_log, ..CheckpointSchedule::default() }
     }
 
     pub(super) fn tick(&mut self, ticks: u64, has_garbage: impl FnOnce() -> bool) {
-        if !ticks.is_multiple_of(QUIET.1) || self.logged - std::mem::replace(&mut self.at_check, self.logged) >= QUIET.0
+        if !ticks.is_multiple_of(QUIET_THRESHOLD.1)
+            || self.logged - std::mem::replace(&mut self.at_check, self.logged) >= QUIET_THRESHOLD.0
         {
             return;
         }
@@ -104,7 +105,7 @@ impl Store {
 }
 
 /// Where a group's log may begin now; `None` if not much would be gained.
-fn truncate_at(peer: &Peer, durable: u64, keep: u64, budget: u64) -> Option<Position> {
+fn truncate_at(peer: &Peer, durable: u64, keep: u64, budget: u64) -> Option<RaftPosition> {
     let raft = &peer.node.raft;
     let mut index = durable.min(raft.raft_log.applied);
     if peer.lead.is_some() {
@@ -117,7 +118,7 @@ fn truncate_at(peer: &Peer, durable: u64, keep: u64, budget: u64) -> Option<Posi
                 index = index.min(progress.matched);
             }
         }
-        index = peer.images.values().fold(index, |index, pin| index.min(pin.index));
+        index = peer.snapshots.values().fold(index, |index, pin| index.min(pin.index));
     } else if !peer.votes_alone() {
         index = index.saturating_sub(keep);
     }
@@ -127,7 +128,7 @@ fn truncate_at(peer: &Peer, durable: u64, keep: u64, budget: u64) -> Option<Posi
     if index < window.begin().index + gain || index > window.last() {
         return None;
     }
-    Some(Position { index, term: window.term_at(index)? })
+    Some(RaftPosition { index, term: window.term_at(index)? })
 }
 
 #[cfg(test)]
@@ -138,7 +139,7 @@ mod tests {
     const GARBAGE_AT: u64 = 2700;
 
     /// The checkpoints in each period, given the bytes that it logs for each tick.
-    fn checkpoints<const N: usize>(mut schedule: Schedule, periods: [u64; N]) -> [u8; N] {
+    fn checkpoints<const N: usize>(mut schedule: CheckpointSchedule, periods: [u64; N]) -> [u8; N] {
         let mut ticks = 1..;
         periods.map(|bytes_per_tick| {
             let begins = |tick: &u64| {
@@ -154,18 +155,18 @@ mod tests {
     #[test]
     fn a_quiet_store_is_tidied_after_large_writes_and_for_garbage() {
         assert_eq!(
-            checkpoints(Schedule::new(0, false), [100, 0, 200 << 10, 100, 0, 0]),
+            checkpoints(CheckpointSchedule::new(0, false), [100, 0, 200 << 10, 100, 0, 0]),
             [0, 0, 1, TIDYING, 0, TIDYING]
         );
     }
 
     #[test]
     fn a_large_store_is_tidied_once_after_its_start() {
-        assert_eq!(checkpoints(Schedule::new(80 << 20, false), [100, 0, 0]), [TIDYING, 0, 0]);
+        assert_eq!(checkpoints(CheckpointSchedule::new(80 << 20, false), [100, 0, 0]), [TIDYING, 0, 0]);
     }
 
     #[test]
     fn a_long_log_gets_a_checkpoint_at_the_start_and_is_tidied_when_the_store_is_quiet() {
-        assert_eq!(checkpoints(Schedule::new(0, true), [1 << 10, 0, 0]), [1, TIDYING, 0]);
+        assert_eq!(checkpoints(CheckpointSchedule::new(0, true), [1 << 10, 0, 0]), [1, TIDYING, 0]);
     }
 }

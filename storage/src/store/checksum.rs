@@ -1,6 +1,6 @@
 //! Checksums of replicas at one log index, for comparing the replicas.
 //!
-//! Each store is told to expect a token. The leader then proposes [`Admin::Checksum`](crate::range::Admin::Checksum)
+//! Each store is told to expect a token. The leader then proposes [`AdminAction::Checksum`](crate::range::AdminAction::Checksum)
 //! with it, and the applier of each store keeps a view of the engine at that entry. The view is hashed on another
 //! thread, so applying continues.
 //!
@@ -13,7 +13,7 @@ use parking_lot::Mutex;
 use std::collections::BTreeMap;
 
 /// A replica as it was at the entry of a token.
-pub struct Captured {
+pub struct CapturedReplica {
     /// The index of that entry. A proposal may be repeated, so replicas may keep their views at different ones.
     pub index: u64,
     /// The keys of its range at that entry.
@@ -21,7 +21,7 @@ pub struct Captured {
     view: Box<dyn EngineView>,
 }
 
-impl Captured {
+impl CapturedReplica {
     /// Passes all pairs of one keyspace to `visit`, in order.
     ///
     /// # Errors
@@ -43,19 +43,19 @@ impl Captured {
 
 /// The expected tokens. The lock is held for one look-up.
 #[derive(Default)]
-pub(super) struct Captures(Mutex<BTreeMap<u64, Option<Captured>>>);
+pub(super) struct PendingChecksums(Mutex<BTreeMap<u64, Option<CapturedReplica>>>);
 
-impl std::fmt::Debug for Captures {
+impl std::fmt::Debug for PendingChecksums {
     fn fmt(&self, f: &mut std::fmt::Formatter<'_>) -> std::fmt::Result {
         f.debug_struct("Captures").finish_non_exhaustive()
     }
 }
 
-impl Captures {
+impl PendingChecksums {
     /// Keeps a view if the token is expected and has none.
     pub(super) fn reach(&self, token: u64, index: u64, span: &Span, engine: &dyn Engine) {
         if let Some(capture) = self.0.lock().get_mut(&token) {
-            capture.get_or_insert_with(|| Captured { index, span: span.clone(), view: engine.view() });
+            capture.get_or_insert_with(|| CapturedReplica { index, span: span.clone(), view: engine.view() });
         }
     }
 }
@@ -67,7 +67,7 @@ impl StoreHandle {
     }
 
     /// Takes the view of a token, if its entry has been applied.
-    pub fn captured(&self, token: u64) -> Option<Captured> {
+    pub fn captured(&self, token: u64) -> Option<CapturedReplica> {
         self.views.captures.0.lock().get_mut(&token)?.take()
     }
 

@@ -3,20 +3,22 @@
 //! Events only change memory; [`Store::process`] then makes the changes durable and emits the effects. A group that an
 //! event touched is in `dirty`; a tick visits the groups that are awake.
 
-use super::checkpoint::Schedule;
-use super::event::{ApplyResult, ApplyTask, EffectSink, Event, Notice, Proposal, RangeChange, Results, RoleChange};
-use super::lease::Said;
+use super::checkpoint::CheckpointSchedule;
+use super::event::{
+    ApplyResult, ApplyResults, ApplyTask, EffectSink, Proposal, RangeChange, RoleChange, StoreEvent, StoreNotice,
+};
+use super::lease::LeaseInfo;
 use super::message::{RaftBody, RaftMessage, from_wire};
-use super::neighbours::Neighbours;
+use super::neighbours::HeartbeatPeers;
 use super::outbox::Outbox;
 use super::peer::Peer;
-use super::process::Pass;
-use super::siblings::Gathering;
-use super::sleep::{Alarms, Rest, Signal};
-use super::validate::{MAX_NUMBER, Verdict, judge};
-use super::{ChangeOutcome, StoreSettings, Views};
-use crate::range::local::Position;
-use crate::{Engine, Error, LogStore, NodeId, Outcome, RangeDescriptor, RangeId, ReplicaId};
+use super::process::ReadyPass;
+use super::siblings::SiblingTracker;
+use super::sleep::{SleepSignal, SleepState, WakeQueue};
+use super::validate::{MAX_NUMBER, MessageVerdict, judge};
+use super::{ChangeOutcome, ReplicaViews, StoreSettings};
+use crate::range::local::RaftPosition;
+use crate::{Engine, Error, LogStore, NodeId, ProposalOutcome, RangeDescriptor, RangeId, ReplicaId};
 use std::collections::{BTreeMap, BTreeSet};
 use std::sync::Arc;
 
@@ -32,8 +34,8 @@ pub struct Store {
     pub(super) engine: Arc<dyn Engine>,
     pub(super) log: Arc<dyn LogStore>,
     pub(super) settings: StoreSettings,
-    pub(super) views: Arc<Views>,
-    results: Arc<Results>,
+    pub(super) views: Arc<ReplicaViews>,
+    results: Arc<ApplyResults>,
     pub(super) peers: BTreeMap<RangeId, Peer>,
     /// Groups that something happened to since the last pass.
     pub(super) dirty: BTreeSet<RangeId>,
@@ -42,30 +44,30 @@ pub struct Store {
     /// Replicas that the applier will delete once it has applied their earlier entries.
     pub(super) removing: BTreeMap<RangeId, Peer>,
     /// Replicas that are parked before an absorption.
-    pub(super) claims: BTreeMap<RangeId, super::merges::Claim>,
+    pub(super) claims: BTreeMap<RangeId, super::merges::MergeClaim>,
     pub(super) tasks: Vec<ApplyTask>,
     /// Handed out after the entries of the same pass: a split among those may create the replica at less cost.
     pub(super) creations: Vec<ApplyTask>,
     /// Raft-committed entries of ranges that are led elsewhere, held back while more arrive, until the next tick at the
     /// latest. They are older than the entries of the same ranges in `tasks`.
-    pub(super) patient: Vec<ApplyTask>,
+    pub(super) delayed: Vec<ApplyTask>,
     /// A pass whose append is due, while its committed entries are being handed to the applier.
-    pub(super) gathered: Option<Pass>,
+    pub(super) gathered: Option<ReadyPass>,
     /// Tracks the entries that are proposed to several ranges at once.
-    pub(super) gathering: Gathering,
+    pub(super) gathering: SiblingTracker,
     /// The log has appended since this flag was last read.
     pub(super) appended: bool,
     pub(super) outbox: Outbox,
-    pub(super) notices: Vec<Notice>,
+    pub(super) notices: Vec<StoreNotice>,
     /// A log was reset outside of any pass; the next pass tells the sink that there was an append.
     pub(super) reset: bool,
     /// Whether the store has stopped.
     stopped: bool,
     serial: u64,
     pub(super) ticks: u64,
-    pub(super) neighbours: Neighbours,
-    pub(super) alarms: Alarms,
-    pub(super) checkpoints: Schedule,
+    pub(super) neighbours: HeartbeatPeers,
+    pub(super) alarms: WakeQueue,
+    pub(super) checkpoints: CheckpointSchedule,
     /// G (see `lease.rs`): no lease bound above it is acknowledged.
     pub(super) granted: u64,
     /// The bound that any replica may have granted before the store was opened.
@@ -84,10 +86,10 @@ impl Store {
         engine: Arc<dyn Engine>,
         log: Arc<dyn LogStore>,
         settings: StoreSettings,
-        views: Arc<Views>,
-        results: Arc<Results>,
+        views: Arc<ReplicaViews>,
+        results: Arc<ApplyResults>,
     ) -> Store {
-        let checkpoints = Schedule::new(engine.size(), log.needs_purge());
+        let checkpoints = CheckpointSchedule::new(engine.size(), log.needs_purge());
         Store {
             outbox: Outbox::new(settings.version.clone()),
             node,
@@ -103,17 +105,17 @@ impl Store {
             claims: BTreeMap::new(),
             tasks: Vec::new(),
             creations: Vec::new(),
-            patient: Vec::new(),
+            delayed: Vec::new(),
             gathered: None,
-            gathering: Gathering::default(),
+            gathering: SiblingTracker::default(),
             appended: false,
             notices: Vec::new(),
             reset: false,
             stopped: false,
             serial: 0,
             ticks: 0,
-            neighbours: Neighbours::default(),
-            alarms: Alarms::default(),
+            neighbours: HeartbeatPeers::default(),
+            alarms: WakeQueue::default(),
             checkpoints,
             granted: 0,
             restored: 0,
@@ -131,76 +133,76 @@ impl Store {
     }
 
     /// Handles one event. After a failure everything is answered with "stopped".
-    pub fn handle(&mut self, event: Event) {
+    pub fn handle(&mut self, event: StoreEvent) {
         let results = self.results.take();
         self.on_results(results);
         if self.stopped {
             return;
         }
         match event {
-            Event::Propose(proposals) => proposals.into_iter().for_each(|proposal| self.propose(proposal)),
-            Event::ProposeAtomically(proposals) => self.propose_atomically(proposals),
-            Event::Confirm { range, term, reply } => match self.touch(range) {
+            StoreEvent::Propose(proposals) => proposals.into_iter().for_each(|proposal| self.propose(proposal)),
+            StoreEvent::ProposeAtomically(proposals) => self.propose_atomically(proposals),
+            StoreEvent::Confirm { range, term, reply } => match self.touch(range) {
                 Some(peer) => peer.confirm(term, reply),
                 None => super::event::answer(reply, false),
             },
-            Event::Messages { from, messages } => {
+            StoreEvent::Messages { from, messages } => {
                 messages.into_iter().for_each(|message| self.on_message(from, message));
             }
-            Event::Committed { range, position } => self.on_committed(range, position),
-            Event::Tick => {
+            StoreEvent::Committed { range, position } => self.on_committed(range, position),
+            StoreEvent::Tick => {
                 self.on_tick();
                 self.tend_damage();
             }
-            Event::ChangeReplicas { range, change, reply } => match self.touch(range) {
+            StoreEvent::ChangeReplicas { range, change, reply } => match self.touch(range) {
                 Some(peer) => peer.change_replicas(&change, reply),
                 None => super::event::answer(reply, ChangeOutcome::NotLeader { leader: None }),
             },
-            Event::TransferLeader { range, to } => {
+            StoreEvent::TransferLeader { range, to } => {
                 if let Some(peer) = self.touch(range) {
                     peer.transfer_leader(to);
                 }
             }
-            Event::Successors { range, reply } => {
+            StoreEvent::Successors { range, reply } => {
                 super::event::answer(reply, self.peers.get(&range).map(Peer::successors).unwrap_or_default());
             }
-            Event::Lags { reply } => {
+            StoreEvent::Lags { reply } => {
                 let mut lags = BTreeMap::new();
                 for (node, entries) in self.peers.values().flat_map(Peer::lags) {
                     *lags.entry(node).or_default() += entries;
                 }
                 super::event::answer(reply, lags);
             }
-            Event::LaggingVoters { reply } => {
+            StoreEvent::LaggingVoters { reply } => {
                 super::event::answer(reply, self.peers.values().flat_map(Peer::lagging_voters).collect());
             }
-            Event::Campaign { range } => {
+            StoreEvent::Campaign { range } => {
                 if let Some(peer) = self.touch(range) {
                     peer.campaign();
                 }
             }
-            Event::Depose { range, term } => {
+            StoreEvent::Depose { range, term } => {
                 if let Some(peer) = self.touch(range).filter(|peer| peer.term() == term) {
                     peer.depose_leader();
                 }
             }
-            Event::Sought { range } => self.on_sought(range),
-            Event::ImageOffered { header, reply } => self.on_image_offered(&header, reply),
-            Event::ImageArrived { image, reply } => self.on_image(image, reply),
-            Event::ImageSent { range, to, ok } => self.on_image_sent(range, to, ok),
+            StoreEvent::Sought { range } => self.on_sought(range),
+            StoreEvent::SnapshotOffered { header, reply } => self.on_snapshot_offered(&header, reply),
+            StoreEvent::SnapshotArrived { snapshot, reply } => self.on_snapshot(snapshot, reply),
+            StoreEvent::SnapshotSent { range, to, ok } => self.on_snapshot_sent(range, to, ok),
             // The results have already been processed.
-            Event::Applied => {}
-            Event::Unreachable { node } => self.on_unreachable(node),
-            Event::Removed { descriptor } => self.ask_members(&descriptor),
-            Event::Absorbed { range } => self.destroy_absorbed(range),
-            Event::Failed(cause) => self.poison(&cause),
-            Event::Shutdown => self.stop(),
+            StoreEvent::Applied => {}
+            StoreEvent::Unreachable { node } => self.on_unreachable(node),
+            StoreEvent::Removed { descriptor } => self.ask_members(&descriptor),
+            StoreEvent::Absorbed { range } => self.destroy_absorbed(range),
+            StoreEvent::Failed(cause) => self.poison(&cause),
+            StoreEvent::Shutdown => self.stop(),
         }
     }
 
     fn propose(&mut self, Proposal { range, command, siblings, reply }: Proposal) {
         let Some(peer) = self.touch(range) else {
-            return super::event::answer(reply, Outcome::NotLeader { leader: None });
+            return super::event::answer(reply, ProposalOutcome::NotLeader { leader: None });
         };
         if peer.propose(command, siblings, reply)
             && let Some(siblings) = siblings
@@ -211,7 +213,7 @@ impl Store {
 
     /// Commits up to a position if the log matches it there. Leaders leave that news to their next message. A candidate
     /// does not take it: the members must not change during its election.
-    fn on_committed(&mut self, range: RangeId, Position { index, term }: Position) {
+    fn on_committed(&mut self, range: RangeId, RaftPosition { index, term }: RaftPosition) {
         let follows = |peer: &&mut Peer| {
             peer.node.raft.state == raft::StateRole::Follower && peer.term() == term && !peer.is_installing()
         };
@@ -223,11 +225,11 @@ impl Store {
         self.catch_up();
     }
 
-    /// The peer of a range, woken and marked as dirty; `None` if there is none, or while it installs an image.
+    /// The peer of a range, woken and marked as dirty; `None` if there is none, or while it installs a snapshot.
     pub(super) fn touch(&mut self, range: RangeId) -> Option<&mut Peer> {
         self.wake(range, None);
         let peer = self.peers.get_mut(&range).filter(|peer| !peer.is_installing())?;
-        peer.rest = Rest::BUSY;
+        peer.rest = SleepState::BUSY;
         self.dirty.insert(range);
         Some(peer)
     }
@@ -239,7 +241,7 @@ impl Store {
         self.creating.clear();
         self.tasks.clear();
         self.creations.clear();
-        self.patient.clear();
+        self.delayed.clear();
         self.gathered = None;
         self.outbox.clear();
     }
@@ -277,7 +279,7 @@ impl Store {
             if peer.hears_no_peer() {
                 ask_membership(&mut self.outbox, peer, self.node);
             }
-            if !peer.images.is_empty() {
+            if !peer.snapshots.is_empty() {
                 peer.end_pins(ticks, budget);
             }
         }
@@ -297,10 +299,10 @@ impl Store {
     }
 
     pub(super) fn on_message(&mut self, from: NodeId, mut message: RaftMessage) {
-        if let RaftBody::Pulse { incarnation } = message.body {
-            return self.on_pulse(from, incarnation);
+        if let RaftBody::NodeHeartbeat { incarnation } = message.body {
+            return self.on_node_heartbeat(from, incarnation);
         }
-        let (range, signal) = (message.range, Signal::take(&mut message.body));
+        let (range, signal) = (message.range, SleepSignal::take(&mut message.body));
         if self.removing.contains_key(&range) {
             return;
         }
@@ -322,14 +324,14 @@ impl Store {
             return;
         }
         match judge(peer, from, &message) {
-            Verdict::Drop(reason) => tracing::debug!(%range, %from, reason, "message dropped"),
-            Verdict::Stop(proof) => self.on_proof(range, from, proof),
-            Verdict::SenderGone => self.tell_gone(from, &message),
-            Verdict::Step => self.step(from, message, signal),
+            MessageVerdict::Drop(reason) => tracing::debug!(%range, %from, reason, "message dropped"),
+            MessageVerdict::Stop(proof) => self.on_proof(range, from, proof),
+            MessageVerdict::SenderGone => self.tell_gone(from, &message),
+            MessageVerdict::Step => self.step(from, message, signal),
         }
     }
 
-    fn step(&mut self, from: NodeId, mut message: RaftMessage, signal: Signal) {
+    fn step(&mut self, from: NodeId, mut message: RaftMessage, signal: SleepSignal) {
         if let RaftBody::Append { entries, .. } = &message.body {
             entries.iter().filter_map(|entry| entry.siblings).for_each(|siblings| self.gathering.came(siblings));
         }
@@ -339,13 +341,13 @@ impl Store {
             peer.addresses.entry(message.from).or_insert(from);
         }
         if peer.descriptor.is_none() {
-            // The leader may remember entries that this replica held before an image was interrupted.
+            // The leader may remember entries that this replica held before a snapshot was interrupted.
             if let RaftBody::Heartbeat { commit, .. } = &mut message.body {
                 *commit = 0;
             }
         }
         peer.note_refusal(&message);
-        let (term, said) = (message.term, Said::by(message.from, &message.body));
+        let (term, said) = (message.term, LeaseInfo::by(message.from, &message.body));
         let (range, sender) = (message.range, message.from);
         let Some(raft) = from_wire(message) else { return };
         peer.before_step(term, &said);
@@ -418,7 +420,7 @@ impl Store {
         };
         if let (Some(replica), false) = (replica, self.peers.contains_key(&range)) {
             let serial = self.next_serial();
-            let (applied, begin) = (Position::default(), Position::default());
+            let (applied, begin) = (RaftPosition::default(), RaftPosition::default());
             self.insert_peer(super::peer::PeerStart { range, replica, serial, descriptor: None, applied, begin })?;
         }
         if self.peers.contains_key(&range) {
@@ -430,7 +432,7 @@ impl Store {
     /// Processes the results of applying on this thread, after those that the apply thread has reported.
     pub(super) fn applied_here(&mut self, results: Vec<ApplyResult>) {
         if self.results.add(results) {
-            self.handle(Event::Applied);
+            self.handle(StoreEvent::Applied);
         }
     }
 
@@ -462,10 +464,10 @@ impl Store {
         &mut self,
         range: RangeId,
         serial: u64,
-        applied: Position,
+        applied: RaftPosition,
         changes: Vec<RangeChange>,
     ) -> Result<(), Error> {
-        // The replica may be gone or installing an image, but the ranges that it has split off stay.
+        // The replica may be gone or installing a snapshot, but the ranges that it has split off stay.
         let current = self.peers.get(&range).is_some_and(|peer| peer.serial == serial && !peer.is_installing());
         for change in changes {
             match change {
@@ -535,7 +537,7 @@ impl Store {
         self.removing.remove(&range);
         self.claims.remove(&range);
         self.pursue_claims();
-        self.notices.push(Notice::Removed(range));
+        self.notices.push(StoreNotice::Removed(range));
         Ok(())
     }
 
@@ -550,7 +552,7 @@ impl Store {
         let lease = peer.lead.map(|_| peer.grants.lease.clone());
         let (term, role) = now;
         self.views.set_role(range, term, role.clone(), lease);
-        self.notices.push(Notice::Role(RoleChange { range, term, role, descriptor }));
+        self.notices.push(StoreNotice::Role(RoleChange { range, term, role, descriptor }));
     }
 
     /// Emits the messages and notices that passes have gathered.

@@ -15,7 +15,7 @@
 //! A crash may undo a split in the engine after its right side has acknowledged entries (`splits.rs`). If the left side
 //! then stalls before the split, the right side has a log but never gets its state. That replica is *lost*: it is
 //! silent, and counts as damaged. Its log is useless without a state, so it gets a tombstone when the left side is
-//! deleted or installs an image, regardless of the state of its own group. It still counts as damaged as long as that
+//! deleted or installs a snapshot, regardless of the state of its own group. It still counts as damaged as long as that
 //! group sends it messages.
 //!
 //! Invariant: a replica never restarts empty under its old id, which would let it vote without the entries that it has
@@ -26,9 +26,9 @@ use super::core::ask_membership;
 use super::event::ApplyTask;
 use super::peer::Peer;
 use super::{Applier, Store, StoreHandle};
-use crate::engine::{Damage, without};
+use crate::engine::{TableDamage, without};
 use crate::mutation::planted;
-use crate::range::Admin;
+use crate::range::AdminAction;
 use crate::range::local::{self, LocalState};
 use crate::{Command, Error, Feature, Keyspace, RangeId, ReplicaId, ReplicaRole, Span, codec};
 use parking_lot::Mutex;
@@ -139,7 +139,7 @@ impl Peer {
 }
 
 impl Applier {
-    /// Applies no more entries of `range`, until the replica gets an image or is deleted.
+    /// Applies no more entries of `range`, until the replica gets a snapshot or is deleted.
     pub(super) fn stall(&mut self, range: RangeId, error: Error) -> Result<(), Error> {
         tracing::warn!(%range, %error, "a damaged replica applies no more entries");
         self.flush()?;
@@ -227,7 +227,9 @@ impl Applier {
             for entry in
                 entries.iter().filter(|it| it.get_entry_type() == EntryType::EntryNormal && !it.data.is_empty())
             {
-                let Some(Admin::Split { key, right }) = codec::decode::<Command>(&entry.data)?.admin else { continue };
+                let Some(AdminAction::Split { key, right }) = codec::decode::<Command>(&entry.data)?.admin else {
+                    continue;
+                };
                 let state = local::load(self.engine.as_ref(), right)?;
                 let has_state = state.descriptor.is_some() || state.unfinished.is_some();
                 if span.contains(&key) && !has_state && !lost.contains(&right) && self.log.bounds(right)?.is_some() {
@@ -240,7 +242,7 @@ impl Applier {
 }
 
 /// The parts of a table that belong to no replica, and that no background job works on.
-fn gaps(table: &Damage, states: &BTreeMap<RangeId, LocalState>) -> Vec<Span> {
+fn gaps(table: &TableDamage, states: &BTreeMap<RangeId, LocalState>) -> Vec<Span> {
     let held = states.values().filter(|_| !planted("table-dropped"));
     let held = held.flat_map(|state| state.descriptor.iter().map(|it| &it.span).chain(&state.unfinished));
     held.fold(table.spans.clone(), |gaps, span| without(gaps, &span.in_keyspace(table.keyspace)))

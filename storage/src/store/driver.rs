@@ -16,10 +16,10 @@
 //! few times and so takes CPU time from other threads.
 
 use super::apply_queue::ApplyReceiver;
-use super::event::{ApplyTask, EffectSink, Effects, Event, Notice};
+use super::event::{ApplyTask, EffectSink, StoreEffects, StoreEvent, StoreNotice};
 use super::message::RaftMessage;
 use super::outbox::Urgency;
-use super::{Applier, Background, Job, Store, StoreHandle};
+use super::{Applier, BackgroundJob, BackgroundWorker, Store, StoreHandle};
 use crate::{Error, NodeId};
 use async_trait::async_trait;
 use std::panic::AssertUnwindSafe;
@@ -31,28 +31,28 @@ pub use super::apply_queue::apply_queue;
 pub use super::raft_loop::{RaftLoop, lend_thread};
 
 /// Maximum number of events that are handled before they are processed together.
-pub(super) const BATCH: usize = 4096;
+pub(super) const MAX_EVENTS_PER_PASS: usize = 4096;
 
 /// The receiving end of a store's events.
 #[derive(Debug)]
-pub struct Inbox {
-    receiver: mpsc::Receiver<Event>,
+pub struct StoreInbox {
+    receiver: mpsc::Receiver<StoreEvent>,
     /// An event that was received while waiting.
-    first: Option<Event>,
+    first: Option<StoreEvent>,
     pub(super) wake: Arc<Notify>,
 }
 
-impl Inbox {
-    pub(super) fn new(receiver: mpsc::Receiver<Event>, wake: Arc<Notify>) -> Inbox {
-        Inbox { receiver, first: None, wake }
+impl StoreInbox {
+    pub(super) fn new(receiver: mpsc::Receiver<StoreEvent>, wake: Arc<Notify>) -> StoreInbox {
+        StoreInbox { receiver, first: None, wake }
     }
 
     /// Everything that is queued, without waiting.
-    pub fn drain(&mut self) -> Vec<Event> {
-        self.queued().take(BATCH).collect()
+    pub fn drain(&mut self) -> Vec<StoreEvent> {
+        self.queued().take(MAX_EVENTS_PER_PASS).collect()
     }
 
-    pub(super) fn queued(&mut self) -> impl Iterator<Item = Event> {
+    pub(super) fn queued(&mut self) -> impl Iterator<Item = StoreEvent> {
         self.first.take().into_iter().chain(self.receiver.try_iter())
     }
 
@@ -71,22 +71,22 @@ impl Inbox {
     }
 }
 
-/// Handles events until no sibling is missing, for `patience` at most.
+/// Handles events until no sibling is missing, for `timeout` at most.
 pub(super) fn gather(
     store: &mut Store,
-    inbox: &Inbox,
+    inbox: &StoreInbox,
     sink: &mut dyn EffectSink,
     clock: &impl Fn() -> Instant,
-    patience: Duration,
+    timeout: Duration,
 ) {
-    let until = clock() + patience;
+    let until = clock() + timeout;
     while store.awaits_siblings() {
         store.send_ahead(sink);
         // Check the deadline, or a queue that is never empty would be drained for ever.
         let Some(left) = until.checked_duration_since(clock()).filter(|left| !left.is_zero()) else { return };
         let Ok(next) = inbox.receiver.recv_timeout(left) else { return };
         store.handle(next);
-        inbox.receiver.try_iter().take(BATCH).for_each(|event| store.handle(event));
+        inbox.receiver.try_iter().take(MAX_EVENTS_PER_PASS).for_each(|event| store.handle(event));
     }
 }
 
@@ -95,7 +95,11 @@ pub(super) fn gather(
 ///
 /// # Errors
 /// Any error of the engine.
-pub fn apply_loop(tasks: &ApplyReceiver, jobs: &mpsc::Sender<Job>, to_raft: &StoreHandle) -> Result<(), Error> {
+pub fn apply_loop(
+    tasks: &ApplyReceiver,
+    jobs: &mpsc::Sender<BackgroundJob>,
+    to_raft: &StoreHandle,
+) -> Result<(), Error> {
     let ended = guarded(|| {
         tasks.serve(|results, left| {
             to_raft.applied(results);
@@ -114,8 +118,8 @@ pub fn apply_loop(tasks: &ApplyReceiver, jobs: &mpsc::Sender<Job>, to_raft: &Sto
 /// # Errors
 /// Any error of the engine.
 pub fn background_loop(
-    background: &Background,
-    jobs: &mpsc::Receiver<Job>,
+    background: &BackgroundWorker,
+    jobs: &mpsc::Receiver<BackgroundJob>,
     to_raft: &StoreHandle,
 ) -> Result<(), Error> {
     while let Ok(first) = jobs.recv() {
@@ -124,7 +128,7 @@ pub fn background_loop(
     Ok(())
 }
 
-fn run_jobs(background: &Background, jobs: Vec<Job>, to_raft: &StoreHandle) -> Result<(), Error> {
+fn run_jobs(background: &BackgroundWorker, jobs: Vec<BackgroundJob>, to_raft: &StoreHandle) -> Result<(), Error> {
     let results = guarded(|| background.run(jobs)).inspect_err(|error| to_raft.fail(error.clone()))?;
     to_raft.applied(results);
     Ok(())
@@ -136,10 +140,10 @@ fn background_ended() -> Error {
 
 /// The delays of a simulated disk.
 #[async_trait]
-pub trait Pace: Send {
+pub trait DiskDelays: Send {
     /// Returns when what was appended to the log is durable.
     async fn appended(&mut self);
-    /// Returns when the wait for [siblings](super::Siblings) is over.
+    /// Returns when the wait for [siblings](super::SiblingTag) is over.
     async fn gathered(&mut self);
     /// Returns when the next work may be applied to the engine.
     async fn apply(&mut self);
@@ -156,7 +160,7 @@ struct Deferred {
 
 enum DeferredEffect {
     Send(NodeId, Urgency, Vec<RaftMessage>),
-    Notice(Notice),
+    Notice(StoreNotice),
 }
 
 /// Passes effects on until the log appends, and defers those after it.
@@ -174,7 +178,7 @@ impl EffectSink for DeferringSink<'_> {
         }
     }
 
-    fn notice(&mut self, notice: Notice) {
+    fn notice(&mut self, notice: StoreNotice) {
         if self.deferred.waits {
             self.deferred.effects.push(DeferredEffect::Notice(notice));
         } else {
@@ -193,10 +197,10 @@ impl EffectSink for DeferringSink<'_> {
 /// The error that stopped the store.
 pub async fn raft_task(
     mut store: Store,
-    mut inbox: Inbox,
+    mut inbox: StoreInbox,
     tasks: tokio::sync::mpsc::UnboundedSender<Vec<ApplyTask>>,
     sink: &mut dyn EffectSink,
-    pace: &mut dyn Pace,
+    pace: &mut dyn DiskDelays,
     clock: impl Fn() -> Instant,
 ) -> Result<(), Error> {
     let views = store.views.clone();
@@ -245,9 +249,9 @@ pub async fn raft_task(
 pub async fn apply_task(
     mut applier: Applier,
     mut tasks: tokio::sync::mpsc::UnboundedReceiver<Vec<ApplyTask>>,
-    jobs: tokio::sync::mpsc::UnboundedSender<Job>,
+    jobs: tokio::sync::mpsc::UnboundedSender<BackgroundJob>,
     to_raft: StoreHandle,
-    pace: &mut dyn Pace,
+    pace: &mut dyn DiskDelays,
 ) -> Result<(), Error> {
     while let Some(work) = tasks.recv().await {
         pace.apply().await;
@@ -268,13 +272,13 @@ pub async fn apply_task(
 /// # Errors
 /// Any error of the engine.
 pub async fn background_task(
-    background: Background,
-    mut jobs: tokio::sync::mpsc::UnboundedReceiver<Job>,
+    background: BackgroundWorker,
+    mut jobs: tokio::sync::mpsc::UnboundedReceiver<BackgroundJob>,
     to_raft: StoreHandle,
-    pace: &mut dyn Pace,
+    pace: &mut dyn DiskDelays,
 ) -> Result<(), Error> {
     let mut waiting = Vec::new();
-    while jobs.recv_many(&mut waiting, BATCH).await > 0 {
+    while jobs.recv_many(&mut waiting, MAX_EVENTS_PER_PASS).await > 0 {
         pace.background().await;
         run_jobs(&background, std::mem::take(&mut waiting), &to_raft)?;
     }
@@ -294,8 +298,8 @@ pub(super) fn guarded<T>(run: impl FnOnce() -> Result<T, Error>) -> Result<T, Er
 ///
 /// # Errors
 /// Any error of the log or the engine; it stops the store.
-pub fn step(store: &mut Store, applier: &mut Applier, events: Vec<Event>) -> Result<Effects, Error> {
-    let mut effects = Effects::default();
+pub fn step(store: &mut Store, applier: &mut Applier, events: Vec<StoreEvent>) -> Result<StoreEffects, Error> {
+    let mut effects = StoreEffects::default();
     events.into_iter().for_each(|event| store.handle(event));
     loop {
         let mut results = Vec::new();

@@ -2,11 +2,11 @@
 
 use super::message::RaftMessage;
 use super::outbox::Urgency;
-use super::{ReplicaView, Role, Siblings};
-use crate::range::image::{Image, ImageHeader};
-use crate::range::local::Position;
+use super::{ReplicaView, Role, SiblingTag};
+use crate::range::local::RaftPosition;
+use crate::range::snapshot::{RaftSnapshot, SnapshotHeader};
 use crate::range::{ChangeRefusal, MemberChange};
-use crate::{Command, Error, NodeId, Outcome, RangeDescriptor, RangeId, ReplicaId};
+use crate::{Command, Error, NodeId, ProposalOutcome, RangeDescriptor, RangeId, ReplicaId};
 use bytes::Bytes;
 use parking_lot::Mutex;
 use raft::eraftpb::ConfChangeV2;
@@ -15,7 +15,7 @@ use tokio::sync::oneshot::Sender;
 
 /// An input of a store.
 #[derive(Debug)]
-pub enum Event {
+pub enum StoreEvent {
     /// Append each of these commands if this store leads its range in the command's term: with one fsync.
     Propose(Vec<Proposal>),
     /// Append all of these commands, if this store is the only voter of their ranges, or none.
@@ -37,7 +37,7 @@ pub enum Event {
         messages: Vec<RaftMessage>,
     },
     /// The range's leader has applied the entry at this position, and a reader waits for this replica to do the same.
-    Committed { range: RangeId, position: Position },
+    Committed { range: RangeId, position: RaftPosition },
     /// One unit of time passed.
     Tick,
     /// Change the replicas of the range.
@@ -71,7 +71,7 @@ pub enum Event {
     /// Ask which voters lack raft-committed entries, over all ranges that this store leads.
     LaggingVoters {
         /// One element for each such replica.
-        reply: Sender<Vec<super::Lag>>,
+        reply: Sender<Vec<super::LaggingVoter>>,
     },
     /// Try to lead the range.
     Campaign {
@@ -90,22 +90,22 @@ pub enum Event {
         /// The range.
         range: RangeId,
     },
-    /// The first chunk of an image was received.
-    ImageOffered {
-        /// The image's header.
-        header: Box<ImageHeader>,
+    /// The first chunk of a snapshot was received.
+    SnapshotOffered {
+        /// The snapshot's header.
+        header: Box<SnapshotHeader>,
         /// Receives whether the rest is wanted.
         reply: Sender<bool>,
     },
-    /// A complete image was received.
-    ImageArrived {
-        /// The image.
-        image: Box<Image>,
-        /// Receives whether the image is accepted.
+    /// A complete snapshot was received.
+    SnapshotArrived {
+        /// The snapshot.
+        snapshot: Box<RaftSnapshot>,
+        /// Receives whether the snapshot is accepted.
         reply: Sender<bool>,
     },
-    /// A requested image has been sent, or sending it failed.
-    ImageSent {
+    /// A requested snapshot has been sent, or sending it failed.
+    SnapshotSent {
         /// The range.
         range: RangeId,
         /// The receiving replica.
@@ -146,9 +146,9 @@ pub struct Proposal {
     /// The command to apply.
     pub command: Command,
     /// The set of entries that are proposed to other ranges at the same time.
-    pub siblings: Option<Siblings>,
+    pub siblings: Option<SiblingTag>,
     /// Answered after apply.
-    pub reply: Sender<Outcome>,
+    pub reply: Sender<ProposalOutcome>,
 }
 
 /// The outcome of a membership change.
@@ -174,22 +174,22 @@ pub trait EffectSink: Send {
     /// Send these messages to `to`, as one envelope.
     fn send(&mut self, to: NodeId, urgency: Urgency, messages: Vec<RaftMessage>);
     /// Reports an event to the node.
-    fn notice(&mut self, notice: Notice);
+    fn notice(&mut self, notice: StoreNotice);
     /// Marks an append to the log: the effects that follow depend on its durability.
     fn appended(&mut self) {}
 }
 
 /// An event that a store reports to its node.
 #[derive(Clone, Debug, PartialEq, Eq)]
-pub enum Notice {
+pub enum StoreNotice {
     /// A replica's role has changed.
     Role(RoleChange),
-    /// Send an image to a replica that cannot catch up from the log, then answer with [`Event::ImageSent`].
-    ImageWanted(ImageRequest),
+    /// Send a snapshot to a replica that cannot catch up from the log, then answer with [`StoreEvent::SnapshotSent`].
+    SnapshotWanted(SnapshotRequest),
     /// A replica of this range is gone from this store, its data too.
     Removed(RangeId),
-    /// The log is durable up to this mark: [`super::Marks::publish`] it before the next message leaves.
-    Marked(super::Mark),
+    /// The log is durable up to this position: [`super::LogPositions::publish`] it before the next message leaves.
+    LogDurable(super::LogPosition),
 }
 
 /// A replica's new role in a term.
@@ -205,12 +205,12 @@ pub struct RoleChange {
     pub descriptor: Arc<RangeDescriptor>,
 }
 
-/// Arguments of [`crate::range::image::ImageReader::open`], and where to send what it reads.
+/// Arguments of [`crate::range::snapshot::SnapshotReader::open`], and where to send what it reads.
 #[derive(Clone, Debug, PartialEq, Eq)]
-pub struct ImageRequest {
+pub struct SnapshotRequest {
     /// The range.
     pub range: RangeId,
-    /// The node that needs the image.
+    /// The node that needs the snapshot.
     pub node: NodeId,
     /// The replica on that node.
     pub to: ReplicaId,
@@ -222,47 +222,47 @@ pub struct ImageRequest {
 
 /// Effects collected in memory, for tests and simulation.
 #[derive(Debug, Default, PartialEq, Eq)]
-pub struct Effects {
+pub struct StoreEffects {
     /// Envelopes, in sending order.
     pub messages: Vec<(NodeId, Vec<RaftMessage>)>,
     /// Role changes, oldest first.
     pub roles: Vec<RoleChange>,
-    /// Images to send.
-    pub images_wanted: Vec<ImageRequest>,
+    /// Snapshots to send.
+    pub snapshots_wanted: Vec<SnapshotRequest>,
     /// Ranges gone from this store.
     pub removed: Vec<RangeId>,
 }
 
-impl EffectSink for Effects {
+impl EffectSink for StoreEffects {
     fn send(&mut self, to: NodeId, _: Urgency, messages: Vec<RaftMessage>) {
         self.messages.push((to, messages));
     }
 
-    fn notice(&mut self, notice: Notice) {
+    fn notice(&mut self, notice: StoreNotice) {
         match notice {
-            Notice::Role(change) => self.roles.push(change),
-            Notice::ImageWanted(request) => self.images_wanted.push(request),
-            Notice::Removed(range) => self.removed.push(range),
-            Notice::Marked(_) => {}
+            StoreNotice::Role(change) => self.roles.push(change),
+            StoreNotice::SnapshotWanted(request) => self.snapshots_wanted.push(request),
+            StoreNotice::Removed(range) => self.removed.push(range),
+            StoreNotice::LogDurable(_) => {}
         }
     }
 }
 
 /// A proposer that waits for its entry to be applied.
 #[derive(Debug)]
-pub enum Waiting {
+pub enum WaitingProposer {
     /// A command, kept decoded so that its proposer's store does not decode it again.
-    Command(Command, Sender<Outcome>),
+    Command(Command, Sender<ProposalOutcome>),
     /// A membership change.
     Change(Sender<ChangeOutcome>),
 }
 
-impl Waiting {
+impl WaitingProposer {
     /// Answers that the entry may or may not take effect.
     pub(super) fn ambiguous(self) {
         match self {
-            Waiting::Command(_, reply) => answer(reply, Outcome::Ambiguous),
-            Waiting::Change(reply) => answer(reply, ChangeOutcome::Ambiguous),
+            WaitingProposer::Command(_, reply) => answer(reply, ProposalOutcome::Ambiguous),
+            WaitingProposer::Change(reply) => answer(reply, ChangeOutcome::Ambiguous),
         }
     }
 }
@@ -276,13 +276,13 @@ pub(super) fn answer<T>(reply: Sender<T>, value: T) {
 #[derive(Debug)]
 pub struct ApplyEntry {
     /// The entry's position in the log.
-    pub position: Position,
+    pub position: RaftPosition,
     /// Whether it changes the membership.
     pub change: bool,
     /// Its bytes; empty for a new leader's first entry and for leaving a joint configuration.
     pub data: Bytes,
     /// Its proposer, if that waits on this store.
-    pub waiting: Option<Waiting>,
+    pub waiting: Option<WaitingProposer>,
 }
 
 /// A task of the [`super::Applier`]; tasks run in order. `serial` identifies one instance of a replica on this store.
@@ -311,15 +311,15 @@ pub enum ApplyTask {
         /// The replica.
         replica: ReplicaId,
     },
-    /// Replace the replica's data by an image.
+    /// Replace the replica's data by a snapshot.
     Install {
         /// The range.
         range: RangeId,
         /// The instance of the replica.
         serial: u64,
-        /// The image.
-        image: Box<Image>,
-        /// Whether the cluster has [`Feature::ImagePosition`](crate::Feature::ImagePosition).
+        /// The snapshot.
+        snapshot: Box<RaftSnapshot>,
+        /// Whether the cluster has [`Feature::SnapshotPosition`](crate::Feature::SnapshotPosition).
         stores_position: bool,
     },
     /// Delete the replica and leave a tombstone.
@@ -354,7 +354,7 @@ pub enum ApplyResult {
         /// The instance of the replica.
         serial: u64,
         /// Newest entry applied.
-        applied: Position,
+        applied: RaftPosition,
         /// The changes that the entries made to the range itself, oldest first.
         changes: Vec<RangeChange>,
         /// Whether the replica waits for them.
@@ -367,7 +367,7 @@ pub enum ApplyResult {
         /// The replica; `None` if a tombstone forbids it or another replica exists.
         replica: Option<ReplicaId>,
     },
-    /// The image is in the engine, durably.
+    /// The snapshot is in the engine, durably.
     Installed {
         /// The range.
         range: RangeId,
@@ -401,12 +401,12 @@ impl ApplyResult {
 /// The applier's results, oldest first, until the store collects them: at its next event, or the next tick at the
 /// latest. So the thread that writes the log is not woken for every batch.
 #[derive(Debug, Default)]
-pub struct Results {
+pub struct ApplyResults {
     /// Held for a push or a take.
     results: Mutex<Vec<ApplyResult>>,
 }
 
-impl Results {
+impl ApplyResults {
     /// Adds results. Returns whether the store has to be woken for them.
     pub(super) fn add(&self, results: Vec<ApplyResult>) -> bool {
         let urgent = results.iter().any(ApplyResult::is_urgent);
@@ -461,10 +461,10 @@ mod tests {
     #[test]
     fn the_store_is_woken_only_for_what_it_waits_for() {
         let entries = |index, awaited, changes| {
-            let applied = Position { index, term: 1 };
+            let applied = RaftPosition { index, term: 1 };
             ApplyResult::Entries { range: RangeId(7), serial: 1, applied, changes, awaited }
         };
-        let results = Results::default();
+        let results = ApplyResults::default();
         assert!(!results.add(vec![entries(1, false, vec![])]), "only how far it has come");
         assert!(results.add(vec![entries(2, true, vec![])]), "a leader begins to serve");
         let left_out = RangeChange::Split { left: Arc::new(descriptor()), right: None };

@@ -1,10 +1,10 @@
 //! The interface of a store: a cheap handle that sends events to the loop which owns it.
 
-use super::event::{ApplyResult, ChangeOutcome, Results};
-use super::{Event, Lease, Proposal, Views};
-use crate::range::image::{Image, ImageHeader};
+use super::event::{ApplyResult, ApplyResults, ChangeOutcome};
+use super::{Lease, Proposal, ReplicaViews, StoreEvent};
+use crate::range::snapshot::{RaftSnapshot, SnapshotHeader};
 use crate::range::{MAX_COMMAND_BYTES, MemberChange};
-use crate::{ClusterVersion, Command, Error, NodeId, Outcome, RangeDescriptor, RangeId};
+use crate::{ClusterVersion, Command, Error, NodeId, ProposalOutcome, RangeDescriptor, RangeId};
 use std::collections::BTreeMap;
 use std::ops::Bound;
 use std::sync::Arc;
@@ -37,18 +37,18 @@ pub struct ReplicaView {
 /// Sends events to the store loop. Clones share one bounded channel.
 #[derive(Clone, Debug)]
 pub struct StoreHandle {
-    pub(super) sender: std::sync::mpsc::SyncSender<Event>,
+    pub(super) sender: std::sync::mpsc::SyncSender<StoreEvent>,
     /// Wakes the loop, which waits for this and not for the channel.
     pub(super) wake: Arc<Notify>,
-    pub(super) views: Arc<Views>,
-    pub(super) results: Arc<Results>,
+    pub(super) views: Arc<ReplicaViews>,
+    pub(super) results: Arc<ApplyResults>,
     pub(super) version: ClusterVersion,
 }
 
 impl StoreHandle {
     /// Sends an event; `false` if the store stopped. Blocks while the channel is full.
-    pub fn send(&self, event: Event) -> bool {
-        let proposes = matches!(event, Event::Propose(_) | Event::ProposeAtomically(_));
+    pub fn send(&self, event: StoreEvent) -> bool {
+        let proposes = matches!(event, StoreEvent::Propose(_) | StoreEvent::ProposeAtomically(_));
         let sent = self.sender.send(event).is_ok();
         if !proposes || !super::raft_loop::owe_turn(&self.views) {
             self.wake.notify_one();
@@ -58,8 +58,8 @@ impl StoreHandle {
 
     /// Sends an event if the channel has room, without blocking. For events that the sender repeats anyway (Raft
     /// messages).
-    pub fn try_send(&self, event: Event) -> bool {
-        let is_shed = self.views.passes.is_shedding() && !matches!(event, Event::Shutdown);
+    pub fn try_send(&self, event: StoreEvent) -> bool {
+        let is_shed = self.views.passes.is_shedding() && !matches!(event, StoreEvent::Shutdown);
         let sent = !is_shed && self.sender.try_send(event).is_ok();
         self.wake.notify_one();
         sent
@@ -68,29 +68,29 @@ impl StoreHandle {
     /// Reports the applier's results.
     pub(super) fn applied(&self, results: Vec<ApplyResult>) {
         if self.results.add(results) {
-            self.send(Event::Applied);
+            self.send(StoreEvent::Applied);
         }
     }
 
     /// Proposes `command` to the range's group if this store leads it in `command.term`; answers after apply.
     /// Never proposes twice, never forwards.
-    pub async fn propose(&self, range: RangeId, command: Command) -> Outcome {
+    pub async fn propose(&self, range: RangeId, command: Command) -> ProposalOutcome {
         let (reply, answer) = tokio::sync::oneshot::channel();
         self.propose_all(vec![Proposal { range, command, siblings: None, reply }]);
-        answer.await.unwrap_or(Outcome::Stopped)
+        answer.await.unwrap_or(ProposalOutcome::Stopped)
     }
 
     /// As [`StoreHandle::propose`], for several ranges at once: written with one fsync. A reply that is dropped means
-    /// [`Outcome::Stopped`].
+    /// [`ProposalOutcome::Stopped`].
     pub fn propose_all(&self, proposals: Vec<Proposal>) {
-        self.send(Event::Propose(proposals));
+        self.send(StoreEvent::Propose(proposals));
     }
 
     /// Confirms that this store still leads `range` in `term`, with a quorum round that starts after the call
     /// (coalesced with other callers'). `true`: at some moment after the call no later leader existed.
     pub async fn confirm_leadership(&self, range: RangeId, term: u64) -> bool {
         let (reply, answer) = tokio::sync::oneshot::channel();
-        if !self.send(Event::Confirm { range, term, reply }) {
+        if !self.send(StoreEvent::Confirm { range, term, reply }) {
             return false;
         }
         answer.await.unwrap_or(false)
@@ -99,7 +99,7 @@ impl StoreHandle {
     /// Proposes a membership change; answers when it was entered (a joint configuration is left by itself later).
     pub async fn change_replicas(&self, range: RangeId, change: MemberChange) -> ChangeOutcome {
         let (reply, answer) = tokio::sync::oneshot::channel();
-        if !self.send(Event::ChangeReplicas { range, change, reply }) {
+        if !self.send(StoreEvent::ChangeReplicas { range, change, reply }) {
             return ChangeOutcome::Stopped;
         }
         answer.await.unwrap_or(ChangeOutcome::Stopped)
@@ -108,7 +108,7 @@ impl StoreHandle {
     /// The nodes that could take the leadership of `range` over now: voters that keep up.
     pub async fn successors(&self, range: RangeId) -> Vec<NodeId> {
         let (reply, answer) = tokio::sync::oneshot::channel();
-        self.send(Event::Successors { range, reply });
+        self.send(StoreEvent::Successors { range, reply });
         answer.await.unwrap_or_default()
     }
 
@@ -116,21 +116,21 @@ impl StoreHandle {
     /// overloaded.
     pub async fn lags(&self) -> BTreeMap<NodeId, u64> {
         let (reply, answer) = tokio::sync::oneshot::channel();
-        self.try_send(Event::Lags { reply });
+        self.try_send(StoreEvent::Lags { reply });
         answer.await.unwrap_or_default()
     }
 
     /// The voters that lack raft-committed entries of ranges that this store leads; empty while the store is
     /// overloaded.
-    pub async fn lagging_voters(&self) -> Vec<super::Lag> {
+    pub async fn lagging_voters(&self) -> Vec<super::LaggingVoter> {
         let (reply, answer) = tokio::sync::oneshot::channel();
-        self.try_send(Event::LaggingVoters { reply });
+        self.try_send(StoreEvent::LaggingVoters { reply });
         answer.await.unwrap_or_default()
     }
 
     /// The history of this store's log, and of those of its peers.
-    pub fn marks(&self) -> &Arc<super::Marks> {
-        &self.views.marks
+    pub fn positions(&self) -> &Arc<super::LogPositions> {
+        &self.views.positions
     }
 
     /// The number of Raft entries that this store has appended to its log, as leader and as follower.
@@ -138,16 +138,16 @@ impl StoreHandle {
         self.views.entries.load(std::sync::atomic::Ordering::Relaxed)
     }
 
-    /// Whether the image that this header announces is wanted; asked before the rest of it is received.
-    pub async fn offer_image(&self, header: ImageHeader) -> bool {
+    /// Whether the snapshot that this header announces is wanted; asked before the rest of it is received.
+    pub async fn offer_snapshot(&self, header: SnapshotHeader) -> bool {
         let (reply, answer) = tokio::sync::oneshot::channel();
-        self.send(Event::ImageOffered { header: Box::new(header), reply }) && answer.await.unwrap_or(false)
+        self.send(StoreEvent::SnapshotOffered { header: Box::new(header), reply }) && answer.await.unwrap_or(false)
     }
 
-    /// Submits a complete image, and returns whether it is accepted. It is installed some time later.
-    pub async fn install_image(&self, image: Image) -> bool {
+    /// Submits a complete snapshot, and returns whether it is accepted. It is installed some time later.
+    pub async fn install_snapshot(&self, snapshot: RaftSnapshot) -> bool {
         let (reply, answer) = tokio::sync::oneshot::channel();
-        self.send(Event::ImageArrived { image: Box::new(image), reply }) && answer.await.unwrap_or(false)
+        self.send(StoreEvent::SnapshotArrived { snapshot: Box::new(snapshot), reply }) && answer.await.unwrap_or(false)
     }
 
     /// The cluster version, which says what all nodes understand.
@@ -205,7 +205,7 @@ impl StoreHandle {
     pub fn seek_leader(&self, range: RangeId) {
         let is_lost = |view: ReplicaView| matches!(view.role, Role::Follower(Some(leader)) if self.is_silent(leader));
         if self.view(range).is_some_and(is_lost) && self.is_asleep(range) {
-            self.try_send(Event::Sought { range });
+            self.try_send(StoreEvent::Sought { range });
         }
     }
 
@@ -227,7 +227,7 @@ impl StoreHandle {
     /// Stops the store because its disk could not be read or is corrupt.
     pub fn fail(&self, error: Error) {
         self.views.fail(&error);
-        self.send(Event::Failed(error));
+        self.send(StoreEvent::Failed(error));
     }
 
     /// Largest encoded command that [`StoreHandle::propose`] takes.

@@ -1,4 +1,4 @@
-//! Leases measured in IDs: a bound up to which a leader may promise reads without contacting its followers.
+//! Leases measured in IDs: a bound up to which a leader may serve reads without contacting its followers.
 //!
 //! ```text
 //!   leader      E, ahead of the IDs in use ──Heartbeat{grant: E}──►  voter      g := max(g, E), durable below G
@@ -15,7 +15,7 @@
 //! the model calls a grant over a change is a quorum that was counted before the change, and does not exist here.
 //!
 //! From the proposal of a split or of a change of members until this leader has applied it, there is no bound: others
-//! may have applied it earlier, and be elected by voters that granted nothing. A promise made before the proposal is
+//! may have applied it earlier, and be elected by voters that granted nothing. A read served before the proposal is
 //! safe: its ID was handed out before, and every leader begins with a fresh one. For the same reason a leader changes
 //! no members before `voted` is in its log.
 //!
@@ -35,7 +35,7 @@ use super::StoreSettings;
 use super::handle::Role;
 use super::message::RaftBody;
 use super::peer::{Peer, raft_last};
-use super::sleep::Rest;
+use super::sleep::SleepState;
 use super::validate::MAX_NUMBER;
 use crate::mutation::planted;
 use crate::{DIRECTORY_RANGE, ORACLE_RANGE, RangeId, ReplicaId, invariant};
@@ -45,15 +45,15 @@ use std::sync::Arc;
 use std::sync::atomic::{AtomicBool, AtomicU64, Ordering};
 
 /// The minimum distance of a bound ahead of the greatest ID read.
-const LEAST_AHEAD: u64 = 64;
+const MIN_AHEAD: u64 = 64;
 /// The maximum distance of a bound ahead of the greatest ID read.
-const MOST_AHEAD: u64 = 1 << 20;
+const MAX_AHEAD: u64 = 1 << 20;
 /// A range is read rarely if more IDs than the first number pass between its reads. Its bound then covers the second number of such gaps.
-const RARELY: (u64, u64) = (256, 32);
+const RARE_READ_GAP: (u64, u64) = (256, 32);
 /// After so many heartbeats with reads at new IDs, and no entry, the bound is as far ahead as it may be.
 const ONLY_READ: u64 = 10;
 /// How far G is raised beyond what is granted.
-const RAISE: u64 = 1 << 20;
+const BOUND_HEADROOM: u64 = 1 << 20;
 
 /// The state that the store and a range's participant share during one term of leadership.
 #[derive(Debug, Default)]
@@ -76,7 +76,7 @@ impl Lease {
         self.voted
     }
 
-    /// Reads at IDs up to here may be promised now; 0 if there is no bound. The caller must have obtained the ID before
+    /// Reads at IDs up to here may be served now; 0 if there is no bound. The caller must have obtained the ID before
     /// this call.
     pub fn bound(&self) -> u64 {
         self.bound.load(Ordering::SeqCst)
@@ -101,7 +101,7 @@ impl Lease {
 }
 
 /// The bounds that a replica has granted, and those granted to it as a leader.
-pub(super) struct Grants {
+pub(super) struct LeaseGrants {
     /// The greatest bound that this replica has granted to any leader.
     granted: u64,
     /// A term, and the greatest bound that was reported with its votes.
@@ -120,8 +120,8 @@ pub(super) struct Grants {
     heartbeat_ticks: usize,
     /// Whether bounds are asked for.
     asks: bool,
-    /// Whether reads of this range make promises.
-    promises: bool,
+    /// Whether reads of this range are recorded in the timestamp cache.
+    records_reads: bool,
 }
 
 /// How fast the IDs grow at which the range is read.
@@ -153,18 +153,18 @@ impl Pace {
     /// smaller of the last steps counts, because the oracle skips IDs now and then.
     fn ahead(&self) -> u64 {
         let [step, gap] = [self.steps, self.gaps].map(|[last, before]| last.min(before));
-        let rare = if gap > RARELY.0 { gap.saturating_mul(RARELY.1) } else { 0 };
-        step.saturating_mul(2).max(rare).clamp(LEAST_AHEAD, MOST_AHEAD)
+        let rare = if gap > RARE_READ_GAP.0 { gap.saturating_mul(RARE_READ_GAP.1) } else { 0 };
+        step.saturating_mul(2).max(rare).clamp(MIN_AHEAD, MAX_AHEAD)
     }
 }
 
-impl Grants {
+impl LeaseGrants {
     /// The state of a replica that may have granted up to `granted` before a restart.
-    pub(super) fn new(range: RangeId, granted: u64, settings: &StoreSettings) -> Grants {
+    pub(super) fn new(range: RangeId, granted: u64, settings: &StoreSettings) -> LeaseGrants {
         // Directory and oracle keep their state by raw commands, without a floor; their leaders confirm every round.
-        let promises = range != DIRECTORY_RANGE && range != ORACLE_RANGE;
-        Grants {
-            granted: if promises { granted } else { 0 },
+        let records_reads = range != DIRECTORY_RANGE && range != ORACLE_RANGE;
+        LeaseGrants {
+            granted: if records_reads { granted } else { 0 },
             voted: (0, 0),
             lease: Arc::default(),
             ask: 0,
@@ -174,7 +174,7 @@ impl Grants {
             only_read: (0, 0),
             heartbeat_ticks: settings.heartbeat_ticks,
             asks: settings.leases,
-            promises,
+            records_reads,
         }
     }
 
@@ -206,28 +206,28 @@ impl Grants {
 }
 
 /// The lease information of a message, kept while raft-rs steps it.
-pub(super) enum Said {
+pub(super) enum LeaseInfo {
     Nothing,
     Grant(u64),
     Granted(ReplicaId, u64),
     Voted(u64),
 }
 
-impl Said {
-    pub(super) fn by(from: ReplicaId, body: &RaftBody) -> Said {
+impl LeaseInfo {
+    pub(super) fn by(from: ReplicaId, body: &RaftBody) -> LeaseInfo {
         match body {
-            RaftBody::Heartbeat { grant, .. } => Said::Grant(*grant),
-            RaftBody::HeartbeatReply { granted, .. } => Said::Granted(from, *granted),
-            RaftBody::VoteReply { pre: false, granted, .. } => Said::Voted(*granted),
-            _ => Said::Nothing,
+            RaftBody::Heartbeat { grant, .. } => LeaseInfo::Grant(*grant),
+            RaftBody::HeartbeatReply { granted, .. } => LeaseInfo::Granted(from, *granted),
+            RaftBody::VoteReply { pre: false, granted, .. } => LeaseInfo::Voted(*granted),
+            _ => LeaseInfo::Nothing,
         }
     }
 }
 
 impl Peer {
     /// Records a vote's bound before raft-rs steps the message, since that vote may win the election.
-    pub(super) fn before_step(&mut self, term: u64, said: &Said) {
-        let Said::Voted(granted) = *said else { return };
+    pub(super) fn before_step(&mut self, term: u64, said: &LeaseInfo) {
+        let LeaseInfo::Voted(granted) = *said else { return };
         if term == self.term() {
             let (of, told) = self.grants.voted;
             self.grants.voted = (term, if of == term { told.max(granted) } else { granted });
@@ -235,17 +235,17 @@ impl Peer {
     }
 
     /// Records a grant after raft-rs has stepped the message. Messages of an earlier term are ignored.
-    pub(super) fn after_step(&mut self, term: u64, said: &Said) {
-        if term != self.term() || !self.grants.promises {
+    pub(super) fn after_step(&mut self, term: u64, said: &LeaseInfo) {
+        if term != self.term() || !self.grants.records_reads {
             return;
         }
         match *said {
-            Said::Grant(bound) => self.grants.granted = self.grants.granted.max(bound),
-            Said::Granted(from, bound) if self.grants.ask > 0 => {
+            LeaseInfo::Grant(bound) => self.grants.granted = self.grants.granted.max(bound),
+            LeaseInfo::Granted(from, bound) if self.grants.ask > 0 => {
                 let told = self.grants.said.entry(from).or_default();
                 *told = bound.max(*told);
             }
-            Said::Granted(..) | Said::Voted(_) | Said::Nothing => {}
+            LeaseInfo::Granted(..) | LeaseInfo::Voted(_) | LeaseInfo::Nothing => {}
         }
     }
 
@@ -276,7 +276,7 @@ impl Peer {
             self.grants.only_read = (last, if written == last { beats + 1 } else { 0 });
             if !self.is_only_read() {
                 // A near bound has to be advanced by heartbeats, so the range must stay awake.
-                self.rest = Rest::BUSY;
+                self.rest = SleepState::BUSY;
             }
             self.ask_for_bound();
         }
@@ -290,11 +290,11 @@ impl Peer {
     /// Makes the next heartbeats ask for a bound ahead of the reads.
     pub(super) fn ask_for_bound(&mut self) {
         let seen = self.grants.lease.seen.load(Ordering::Relaxed);
-        let wanted = self.grants.asks && self.grants.promises && seen > 0 && !self.votes_alone();
+        let wanted = self.grants.asks && self.grants.records_reads && seen > 0 && !self.votes_alone();
         if !wanted || self.role() != Role::Leader || self.is_changing() {
             return;
         }
-        let ahead = if self.is_only_read() { MOST_AHEAD } else { self.grants.pace.ahead() };
+        let ahead = if self.is_only_read() { MAX_AHEAD } else { self.grants.pace.ahead() };
         let grants = &mut self.grants;
         grants.ask = grants.ask.max(seen.saturating_add(ahead)).min(MAX_NUMBER - 1);
         grants.granted = grants.granted.max(grants.ask);
@@ -357,7 +357,7 @@ fn by_majority(mut granted: Vec<u64>) -> Option<u64> {
 impl super::Store {
     /// The value to raise G to before a bound of `granted` is acknowledged; `None` if G is high enough.
     pub(super) fn raise_granted(&self, granted: u64) -> Option<u64> {
-        (granted > self.granted).then(|| granted.saturating_add(RAISE))
+        (granted > self.granted).then(|| granted.saturating_add(BOUND_HEADROOM))
     }
 }
 
@@ -387,13 +387,13 @@ mod tests {
     #[test]
     fn the_bound_keeps_ahead_of_a_steady_pace_and_ignores_one_jump() {
         let mut pace = Pace::default();
-        assert_eq!((pace.beat(1_000_000), pace.ahead()), (true, LEAST_AHEAD), "the first ID tells no pace");
+        assert_eq!((pace.beat(1_000_000), pace.ahead()), (true, MIN_AHEAD), "the first ID tells no pace");
         let found: Vec<(bool, u64)> = [1_000_500, 1_001_100, 5_001_600, 5_002_100, 5_002_100]
             .into_iter()
             .map(|seen| (pace.beat(seen), pace.ahead()))
             .collect();
         assert_eq!(found, [(true, 64), (true, 1000), (true, 1200), (true, 1000), (false, 64)]);
         pace.steps = [u64::MAX; 2];
-        assert_eq!(pace.ahead(), MOST_AHEAD);
+        assert_eq!(pace.ahead(), MAX_AHEAD);
     }
 }

@@ -1,32 +1,32 @@
-//! The applier's side of a replica's lifecycle: create, install an image, destroy, checkpoint.
+//! The applier's side of a replica's lifecycle: create, install a snapshot, destroy, checkpoint.
 //!
 //! Replacing or deleting data takes many engine batches. The first marks the span as unfinished and forgets the
 //! descriptor; the last clears the mark. The engine keeps a prefix of the batches over a crash, so a store that finds
 //! the mark deletes the rest of the span and has an uninitialized replica, or none. The applier writes the first batch and
-//! leaves the rest to [`Background`].
+//! leaves the rest to [`BackgroundWorker`].
 //!
-//! Invariant: an image is durable in the engine before the log that it replaces is dropped.
-//! Invariant: a replica that has lost its log to an interrupted image votes as if it had installed that image, and takes
+//! Invariant: a snapshot is durable in the engine before the log that it replaces is dropped.
+//! Invariant: a replica that has lost its log to an interrupted snapshot votes as if it had installed that snapshot, and takes
 //! no older one. Otherwise it could help former members, whose logs lack committed entries, to a majority.
 //! Invariant: a tombstone is durable before the removed replica's vote is dropped.
 
 use super::Applier;
-use super::background::{Background, Job, Work};
+use super::background::{BackgroundJob, BackgroundWork, BackgroundWorker};
 use super::event::ApplyResult;
 use crate::mutation::planted;
-use crate::range::image::Image;
 use crate::range::local;
+use crate::range::snapshot::RaftSnapshot;
 use crate::{Error, RangeId, ReplicaId, Span};
 use std::collections::BTreeSet;
 
 impl Applier {
     /// The runner of this applier's background jobs.
-    pub fn background(&self) -> Background {
-        Background { engine: self.engine.clone(), views: self.views.clone() }
+    pub fn background(&self) -> BackgroundWorker {
+        BackgroundWorker { engine: self.engine.clone(), views: self.views.clone() }
     }
 
     /// The jobs that [`Applier::apply`] has left. The store must get the results of that call before theirs.
-    pub fn take_jobs(&mut self) -> Vec<Job> {
+    pub fn take_jobs(&mut self) -> Vec<BackgroundJob> {
         std::mem::take(&mut self.jobs)
     }
 
@@ -41,28 +41,28 @@ impl Applier {
             return Ok(Some(ApplyResult::Created { range, replica: None }));
         }
         self.engine.write(vec![local::put_replica(range, replica)])?;
-        self.jobs.push(Job(Work::Create { range, replica }));
+        self.jobs.push(BackgroundJob(BackgroundWork::Create { range, replica }));
         Ok(None)
     }
 
-    /// Begins to replace the replica's data by an image.
+    /// Begins to replace the replica's data by a snapshot.
     pub(super) fn install(
         &mut self,
         range: RangeId,
         serial: u64,
-        image: Box<Image>,
+        snapshot: Box<RaftSnapshot>,
         stores_position: bool,
     ) -> Result<(), Error> {
         self.flush()?;
         self.end_stall(range)?;
-        let new = &image.header.descriptor.span;
+        let new = &snapshot.header.descriptor.span;
         let old = local::load(self.engine.as_ref(), range)?.descriptor;
         let span = old.map_or_else(|| new.clone(), |old| hull(&old.span, new));
-        let position = stores_position.then(|| image.header.position());
-        let ops = local::begin_image(self.engine.as_ref(), range, &span, position)?;
+        let position = stores_position.then(|| snapshot.header.position());
+        let ops = local::begin_snapshot(self.engine.as_ref(), range, &span, position)?;
         self.views.changing_replica(|| self.engine.write(ops))?;
         self.forget(range);
-        self.jobs.push(Job(Work::Install { serial, span, image }));
+        self.jobs.push(BackgroundJob(BackgroundWork::Install { serial, span, snapshot }));
         Ok(())
     }
 
@@ -74,13 +74,13 @@ impl Applier {
         let smallest = known.tombstone.map_or(smallest, |before| before.max(smallest));
         let span = known.descriptor.map(|descriptor| descriptor.span);
         let mut ops =
-            vec![local::put_tombstone(range, smallest), local::delete_replica(range), local::delete_image(range)];
+            vec![local::put_tombstone(range, smallest), local::delete_replica(range), local::delete_snapshot(range)];
         ops.extend(local::delete_state(self.engine.as_ref(), range)?);
         ops.extend(span.as_ref().map(|span| local::put_unfinished(range, span)));
         self.views.changing_replica(|| self.engine.write(ops))?;
         self.forget(range);
         self.views.remove(range);
-        self.jobs.push(Job(Work::Destroy { range, span }));
+        self.jobs.push(BackgroundJob(BackgroundWork::Destroy { range, span }));
         Ok(())
     }
 

@@ -16,7 +16,7 @@
 //! Invariant: a removed replica deletes itself only when no majority can need its vote any more.
 
 use super::Store;
-use super::event::{ChangeOutcome, Waiting, answer};
+use super::event::{ChangeOutcome, WaitingProposer, answer};
 use super::handle::Role;
 use super::peer::{Peer, raft_last};
 use crate::mutation::planted;
@@ -32,7 +32,7 @@ const KEEPS_UP: u64 = 1000;
 
 /// A voter that lacks entries which its leader knows to be raft-committed.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
-pub struct Lag {
+pub struct LaggingVoter {
     /// The range.
     pub range: RangeId,
     /// The voter's node.
@@ -50,7 +50,7 @@ impl Peer {
             return answer(reply, ChangeOutcome::NotLeader { leader: self.leader() });
         }
         match self.propose_change(change) {
-            Ok(()) => self.wait(Waiting::Change(reply)),
+            Ok(()) => self.wait(WaitingProposer::Change(reply)),
             Err(refusal) => answer(reply, ChangeOutcome::Refused(refusal)),
         }
     }
@@ -153,12 +153,12 @@ impl Peer {
         })
     }
 
-    pub(super) fn lagging_voters(&self) -> impl Iterator<Item = Lag> {
+    pub(super) fn lagging_voters(&self) -> impl Iterator<Item = LaggingVoter> {
         let members = self.descriptor.iter().filter(|_| self.lead.is_some()).flat_map(|range| &range.replicas);
         members.filter(|member| member.role != ReplicaRole::Learner).filter_map(|member| {
             let (matched, committed) =
                 (self.node.raft.prs().get(member.replica.0)?.matched, self.node.raft.raft_log.committed);
-            (matched < committed).then_some(Lag { range: self.range, node: member.node, matched, committed })
+            (matched < committed).then_some(LaggingVoter { range: self.range, node: member.node, matched, committed })
         })
     }
 

@@ -3,7 +3,7 @@
 //! ```text
 //!   applier   meets Absorb in r4, parks r4 ─┐                                  ┌─► applies it, and what has queued behind it
 //!   store                                   └─► claims the keys ─► destroys ───┘
-//!                                               (no image of them)  their replicas   Resume
+//!                                               (no snapshot of them)  their replicas   Resume
 //! ```
 //! The replicas in the way are the sealed range and any range that it had absorbed or was split from, however old:
 //! their content is in the entry. Each is destroyed permanently, once it has replayed its own splits. Other ranges
@@ -27,7 +27,7 @@ pub(super) const FOR_GOOD: ReplicaId = ReplicaId(MAX_NUMBER);
 
 /// The keys that a parked replica is about to hold.
 #[derive(Debug)]
-pub(super) struct Claim {
+pub(super) struct MergeClaim {
     /// The range after the entry.
     pub(super) merged: Arc<RangeDescriptor>,
     /// The range that it absorbs.
@@ -40,7 +40,7 @@ impl Store {
     /// Claims the keys for a replica that the applier has parked before the entry that makes it `merged`.
     pub(super) fn on_absorbing(&mut self, merged: Arc<RangeDescriptor>, right: RangeId) {
         let range = merged.id;
-        self.claims.insert(range, Claim { merged, right, is_granted: false });
+        self.claims.insert(range, MergeClaim { merged, right, is_granted: false });
         self.make_room(range);
     }
 

@@ -3,11 +3,11 @@
 //! ```text
 //!   raft-rs Message ──to_wire──► RaftMessage ══ bincode, between authenticated nodes ══► from_wire ──► Message
 //! ```
-//! Only the message kinds that may come from outside exist here: no proposals (never forwarded), no snapshots (images
+//! Only the message kinds that may come from outside exist here: no proposals (never forwarded), no snapshots (snapshots
 //! have their own stream), no local kinds. The data of a membership entry is our own encoding of the change, so that
 //! no receiver parses protobuf.
 
-use super::siblings::Siblings;
+use super::siblings::SiblingTag;
 use crate::range::MAX_COMMAND_BYTES;
 use crate::{NodeId, RangeDescriptor, RangeId, ReplicaId};
 use bincode::{Decode, Encode};
@@ -22,7 +22,7 @@ const TRANSFER: &[u8] = b"CampaignTransfer";
 const ENVELOPE_BYTES: usize = MAX_COMMAND_BYTES;
 
 /// An upper bound of the bytes of a message or an entry besides their data.
-const OVERHEAD: usize = 64;
+const OVERHEAD_BYTES: usize = 64;
 
 /// One message between two replicas of a range.
 #[derive(Clone, Debug, PartialEq, Eq, Encode, Decode)]
@@ -125,13 +125,13 @@ pub enum RaftBody {
         /// The end of the leader's log, which is raft-committed.
         commit: u64,
     },
-    /// Answers [`RaftBody::Sleep`]: the follower relies on pulses from now on.
+    /// Answers [`RaftBody::Sleep`]: the follower relies on node heartbeats from now on.
     Asleep {
         /// The follower's commit index.
         commit: u64,
     },
     /// The sending store lives. The message is of no range: its ids and its term are 0.
-    Pulse {
+    NodeHeartbeat {
         /// Changes when the receiver has to check the ranges that both stores hold.
         incarnation: u64,
     },
@@ -147,7 +147,7 @@ pub struct RaftEntry {
     /// Whether it changes the membership.
     pub change: bool,
     /// The set of entries that are proposed to other ranges at the same time.
-    pub siblings: Option<Siblings>,
+    pub siblings: Option<SiblingTag>,
     /// An encoded [`crate::Command`], or an encoded membership change.
     pub data: Bytes,
 }
@@ -198,8 +198,8 @@ pub(super) fn in_envelopes(messages: Vec<RaftMessage>, mut send: impl FnMut(Vec<
 impl RaftMessage {
     /// The approximate size in bytes, rarely an underestimate.
     pub(super) fn bytes(&self) -> usize {
-        let RaftBody::Append { entries, .. } = &self.body else { return OVERHEAD };
-        entries.iter().map(RaftEntry::bytes).sum::<usize>() + OVERHEAD
+        let RaftBody::Append { entries, .. } = &self.body else { return OVERHEAD_BYTES };
+        entries.iter().map(RaftEntry::bytes).sum::<usize>() + OVERHEAD_BYTES
     }
 
     /// Splits the message into ones that each fit into an envelope.
@@ -230,7 +230,7 @@ impl RaftMessage {
 
 impl RaftEntry {
     fn bytes(&self) -> usize {
-        self.data.len() + OVERHEAD
+        self.data.len() + OVERHEAD_BYTES
     }
 }
 
@@ -323,7 +323,7 @@ pub(super) fn from_wire(wire: RaftMessage) -> Option<Message> {
         }
         RaftBody::TimeoutNow => message.set_msg_type(MessageType::MsgTimeoutNow),
         RaftBody::AskMembership { .. } | RaftBody::Gone { .. } => return None,
-        RaftBody::Sleep { .. } | RaftBody::Asleep { .. } | RaftBody::Pulse { .. } => return None,
+        RaftBody::Sleep { .. } | RaftBody::Asleep { .. } | RaftBody::NodeHeartbeat { .. } => return None,
     }
     Some(message)
 }
@@ -340,7 +340,7 @@ pub(super) fn round_from(context: &[u8]) -> Option<u64> {
 
 fn entry_to_wire(mut entry: Entry) -> RaftEntry {
     let change = entry.get_entry_type() != EntryType::EntryNormal;
-    let siblings = if change { None } else { Siblings::from_context(&entry.context) };
+    let siblings = if change { None } else { SiblingTag::from_context(&entry.context) };
     let data = if change { entry.take_context() } else { entry.take_data() };
     RaftEntry { index: entry.index, term: entry.term, change, siblings, data }
 }
@@ -352,7 +352,7 @@ fn entry_from_wire(wire: RaftEntry) -> Entry {
         entry.context = wire.data;
     } else {
         entry.data = wire.data;
-        entry.context = Siblings::to_context(wire.siblings).into();
+        entry.context = SiblingTag::to_context(wire.siblings).into();
     }
     entry
 }
@@ -367,7 +367,7 @@ mod tests {
     }
 
     fn every_body() -> [RaftBody; 10] {
-        let siblings = |change: bool| (!change).then_some(Siblings { id: 5, count: 2 });
+        let siblings = |change: bool| (!change).then_some(SiblingTag { id: 5, count: 2 });
         let data = Bytes::from_static(b"bytes");
         let entry = |change| RaftEntry { index: 12, term: 7, change, siblings: siblings(change), data: data.clone() };
         [

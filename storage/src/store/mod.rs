@@ -2,7 +2,7 @@
 //!
 //! ```text
 //!   StoreHandle ─┐                    ┌─► EffectSink::send      one envelope per node and urgency
-//!   network ─────┼─ Event ─► Store ───┼─► EffectSink::notice    role changes, images wanted, replicas gone
+//!   network ─────┼─ Event ─► Store ───┼─► EffectSink::notice    role changes, snapshots wanted, replicas gone
 //!   ticks ───────┤   handle  process  └─► ApplyTask ─► Applier ─► one engine batch ─► wake the proposers
 //!   Applier ─────┘                                        └──── Results: an Event signals those that are awaited
 //! ```
@@ -12,12 +12,12 @@
 //!   the loop    open.rs   driver.rs (threads or tasks)   core.rs (events)   process.rs (one pass)   siblings.rs
 //!               atomic.rs (proposals for several ranges, all or none)   apply_queue.rs (to the applier)
 //!               passes.rs (their times)   raft_loop.rs (the threads that take turns at it)
-//!   a replica   peer.rs   replica_log.rs   lease.rs   membership.rs   images.rs   splits.rs   merges.rs
+//!   a replica   peer.rs   replica_log.rs   lease.rs   membership.rs   snapshots.rs   splits.rs   merges.rs
 //!   idleness    sleep.rs (of ranges)   neighbours.rs (heartbeats of nodes)
 //!   messages    message.rs   envelope.rs   validate.rs   outbox.rs (priorities)
 //!   applying    applier.rs   batch.rs   lifecycle.rs (create, install, destroy)   checkpoint.rs (log truncation)
 //!               background.rs (the slow parts of lifecycle)   checksum.rs (views for comparing replicas)
-//!    old copies  lives.rs (the history of a log)   marks.rs (kept in the log, sent to peers)
+//!    old copies  boots.rs (the history of a log)   positions.rs (kept in the log, sent to peers)
 //!   damage      damage.rs (replicas whose tables cannot be read)
 //!   offline     salvage/ (after a lost quorum)
 //! ```
@@ -35,18 +35,18 @@
 //!    range that is led elsewhere a few at a time while more of them come, since no local proposer waits for them.
 //!
 //! The entries that one transaction proposes to several ranges share an append on every node, even if they come from
-//! several leaders ([`Siblings`]).
+//! several leaders ([`SiblingTag`]).
 //!
 //! The [`Applier`] writes entries to the engine. It runs beside the loop (its own thread, or inline in simulation) and
 //! reports back; the group counts the entries as applied only once the store has collected that report. The applier
-//! leaves installing and deleting replicas to [`Background`], so that they hold up no other range.
+//! leaves installing and deleting replicas to [`BackgroundWorker`], so that they hold up no other range.
 //!
 //! The store works around four behaviours of raft-rs: election timeouts are set from our seed after every step (it
 //! draws them from `thread_rng`); ReadIndex requests wait until the term's first entry is applied (it drops them
 //! silently); proposals are appended by a leader only (its followers would forward them); messages are checked before
 //! they are stepped (it panics on invalid ones).
 //!
-//! A leader that is read asks its voters for a bound of IDs, up to which it may promise reads without a round ([`Lease`]).
+//! A leader that is read asks its voters for a bound of IDs, up to which it may serve reads without a round ([`Lease`]).
 //!
 //! Invariant: the store opens no socket, reads no clock and starts no thread.
 //! Invariant: a proposal is answered once, after its effect is in the engine and in the views, and is never proposed
@@ -58,6 +58,7 @@ mod apply_queue;
 mod atomic;
 mod background;
 mod batch;
+mod boots;
 mod checkpoint;
 mod checksum;
 mod core;
@@ -66,11 +67,8 @@ pub mod driver;
 pub mod envelope;
 mod event;
 mod handle;
-mod images;
 mod lease;
 mod lifecycle;
-mod lives;
-mod marks;
 mod membership;
 mod merges;
 mod message;
@@ -79,6 +77,7 @@ mod open;
 mod outbox;
 mod passes;
 mod peer;
+mod positions;
 mod process;
 mod raft_loop;
 mod replica_log;
@@ -86,6 +85,7 @@ pub mod salvage;
 mod settings;
 mod siblings;
 mod sleep;
+mod snapshots;
 mod splits;
 mod validate;
 mod views;
@@ -94,21 +94,22 @@ mod views;
 mod tests;
 
 pub use applier::Applier;
-pub use background::{Background, Job};
-pub use checksum::Captured;
+pub use background::{BackgroundJob, BackgroundWorker};
+pub use boots::{BootHistory, LogPosition, PeerPositions, PositionCheck};
+pub use checksum::CapturedReplica;
 pub use core::Store;
-pub use driver::Inbox;
+pub use driver::StoreInbox;
 pub use event::{
-    ApplyResult, ApplyTask, ChangeOutcome, EffectSink, Effects, Event, ImageRequest, Notice, Proposal, RoleChange,
+    ApplyResult, ApplyTask, ChangeOutcome, EffectSink, Proposal, RoleChange, SnapshotRequest, StoreEffects, StoreEvent,
+    StoreNotice,
 };
 pub use handle::{ReplicaView, Role, StoreHandle};
 pub use lease::Lease;
-pub use lives::{Chain, Finding, Mark, Remembered};
-pub use marks::{Marks, has_lost_state};
-pub use membership::Lag;
+pub use membership::LaggingVoter;
 pub use message::{RaftBody, RaftEntry, RaftMessage};
-pub use open::Opened;
+pub use open::OpenedStore;
 pub use outbox::Urgency;
+pub use positions::{LogPositions, has_lost_state};
 pub use settings::StoreSettings;
-pub use siblings::Siblings;
-pub use views::Views;
+pub use siblings::SiblingTag;
+pub use views::ReplicaViews;

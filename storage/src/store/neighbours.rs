@@ -1,18 +1,18 @@
 //! Heartbeats between nodes, which stand in for those of sleeping ranges ([`super::sleep`]).
 //!
 //! ```text
-//!   n1 ── Pulse{incarnation: 7} ──► n2      the same number: what n2 was told of n1's ranges still holds
-//!   n1 ── Pulse{incarnation: 9} ──► n2      another number: n1 has restarted, or has missed n2 for a while
+//!   n1 ── NodeHeartbeat{incarnation: 7} ──► n2      the same number: what n2 was told of n1's ranges still holds
+//!   n1 ── NodeHeartbeat{incarnation: 9} ──► n2      another number: n1 has restarted, or has missed n2 for a while
 //!   n1 ──         nothing       ──► n2      n1 is silent
 //! ```
 //! A store that restarts leads nothing, however short its silence was. A store that has lost contact with a neighbour
 //! may have changed members without it, and a neighbour that was paused has not noticed any silence. A new incarnation
 //! signals both cases.
 //!
-//! Pulses are sent by the loop that writes the log, so a node whose disk stalls falls silent. A store sends them to the
+//! Node heartbeats are sent by the loop that writes the log, so a node whose disk stalls falls silent. A store sends them to the
 //! nodes of its idle ranges and to every node from which it gets any.
 //!
-//! Invariant: a pulse only delays or starts elections; no read or write depends on it.
+//! Invariant: a node heartbeat only delays or starts elections; no read or write depends on it.
 
 use super::Store;
 use super::message::{RaftBody, RaftMessage};
@@ -23,11 +23,11 @@ use std::collections::BTreeMap;
 
 /// Ticks beyond the election timeout after which a node is silent. By then the other voters, whose ticks are not aligned
 /// with ours, have missed it for long enough to vote.
-const MARGIN: u64 = 2;
+const MARGIN_TICKS: u64 = 2;
 
-/// The nodes with which this store exchanges pulses.
+/// The nodes with which this store exchanges node heartbeats.
 #[derive(Default)]
-pub(super) struct Neighbours {
+pub(super) struct HeartbeatPeers {
     nodes: BTreeMap<NodeId, Neighbour>,
     /// How many incarnations this process has drawn.
     drawn: u64,
@@ -37,7 +37,7 @@ struct Neighbour {
     /// The incarnation that this store sends to the neighbour.
     ours: u64,
     hearing: Hearing,
-    /// The tick of the neighbour's last pulse, or at which it was first expected.
+    /// The tick of the neighbour's last heartbeat, or at which it was first expected.
     heard: u64,
 }
 
@@ -48,7 +48,7 @@ enum Hearing {
     Silent,
 }
 
-impl Neighbours {
+impl HeartbeatPeers {
     /// The incarnation of a node, unless it is silent.
     pub(super) fn incarnation(&self, node: NodeId) -> Option<u64> {
         match self.nodes.get(&node)?.hearing {
@@ -61,19 +61,19 @@ impl Neighbours {
         self.nodes.get(&node).is_some_and(|neighbour| neighbour.hearing == Hearing::Silent)
     }
 
-    /// The tick of a node's last pulse.
+    /// The tick of a node's last heartbeat.
     pub(super) fn heard(&self, node: NodeId) -> u64 {
         self.nodes.get(&node).map_or(0, |neighbour| neighbour.heard)
     }
 }
 
 impl Store {
-    /// Begins to exchange pulses with a node.
+    /// Begins to exchange node heartbeats with a node.
     pub(super) fn meet(&mut self, node: NodeId) {
         if node != self.node && !self.neighbours.nodes.contains_key(&node) {
             self.neighbours.nodes.insert(node, Neighbour { ours: 0, hearing: Hearing::Expected, heard: self.ticks });
             self.renew_incarnation(node);
-            self.pulse(node);
+            self.send_heartbeat(node);
         }
     }
 
@@ -85,14 +85,14 @@ impl Store {
         }
     }
 
-    fn pulse(&mut self, node: NodeId) {
+    fn send_heartbeat(&mut self, node: NodeId) {
         let Some(neighbour) = self.neighbours.nodes.get(&node) else { return };
-        let body = RaftBody::Pulse { incarnation: neighbour.ours };
+        let body = RaftBody::NodeHeartbeat { incarnation: neighbour.ours };
         let message = RaftMessage { range: RangeId(0), to: ReplicaId(0), from: ReplicaId(0), term: 0, body };
         self.outbox.push(node, message);
     }
 
-    pub(super) fn on_pulse(&mut self, from: NodeId, incarnation: u64) {
+    pub(super) fn on_node_heartbeat(&mut self, from: NodeId, incarnation: u64) {
         self.meet(from);
         let Some(neighbour) = self.neighbours.nodes.get_mut(&from) else { return };
         let incarnation = if planted("incarnation-ignored") { 0 } else { incarnation };
@@ -103,14 +103,14 @@ impl Store {
         }
     }
 
-    /// Sends the pulses that are due, and finds the nodes that have fallen silent.
+    /// Sends the node heartbeats that are due, and finds the nodes that have fallen silent.
     pub(super) fn tick_neighbours(&mut self) {
         let beats = self.ticks.is_multiple_of(self.settings.heartbeat_ticks as u64);
         let nodes: Vec<NodeId> = self.neighbours.nodes.keys().copied().collect();
         for node in nodes {
             let Some(neighbour) = self.neighbours.nodes.get_mut(&node) else { continue };
             let silence = self.ticks - neighbour.heard;
-            if neighbour.hearing != Hearing::Silent && silence >= self.settings.election_ticks as u64 + MARGIN {
+            if neighbour.hearing != Hearing::Silent && silence >= self.settings.election_ticks as u64 + MARGIN_TICKS {
                 neighbour.hearing = Hearing::Silent;
                 self.views.silent.write().insert(node);
                 self.renew_incarnation(node);
@@ -123,7 +123,7 @@ impl Store {
                 self.views.silent.write().remove(&node);
             }
             if beats {
-                self.pulse(node);
+                self.send_heartbeat(node);
             }
         }
     }

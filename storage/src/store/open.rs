@@ -8,32 +8,32 @@
 //! lost nothing that was acknowledged. So `begin <= applied <= last`, or the disk lost something: refuse.
 //!
 //! The possible leftovers of a crash, and their handling:
-//! - an `unfinished` span: data half deleted or half replaced. Delete the rest; an image will come again.
-//! - a log that ends before, or contradicts, the image in the engine: its entries are covered by the image; drop them.
+//! - an `unfinished` span: data half deleted or half replaced. Delete the rest; a snapshot will come again.
+//! - a log that ends before, or contradicts, the snapshot in the engine: its entries are covered by the snapshot; drop them.
 //! - a log whose range the engine does not know: the engine has lost the split that made the range, and will apply it
 //!   again (`splits.rs`). Keep the log, and let no message create the replica before a split does.
 
-use super::driver::Inbox;
-use super::event::Results;
+use super::driver::StoreInbox;
+use super::event::ApplyResults;
 use super::peer::{Peer, PeerStart};
-use super::{Applier, Store, StoreHandle, StoreSettings, Views};
+use super::{Applier, ReplicaViews, Store, StoreHandle, StoreSettings};
 use crate::log::{GroupAppend, LogBatch};
 use crate::mutation::planted;
 use crate::range::delete_data;
-use crate::range::local::{self, FIRST_INDEX, LocalState, Position};
+use crate::range::local::{self, FIRST_INDEX, LocalState, RaftPosition};
 use crate::{Engine, Error, LogStore, NodeId, RangeDescriptor, RangeId, ReplicaId, Span};
 use raft::eraftpb::HardState;
 use std::sync::Arc;
 
 /// An opened store: the parts that the node drives, and its handle.
 #[derive(Debug)]
-pub struct Opened {
+pub struct OpenedStore {
     /// For the loop that owns the store.
     pub store: Store,
     /// For the loop that writes the engine.
     pub applier: Applier,
     /// The receiving end of the store's events.
-    pub inbox: Inbox,
+    pub inbox: StoreInbox,
     /// The handle for sending events; clone it freely.
     pub handle: StoreHandle,
 }
@@ -49,12 +49,12 @@ impl Store {
         engine: Arc<dyn Engine>,
         log: Arc<dyn LogStore>,
         settings: StoreSettings,
-    ) -> Result<Opened, Error> {
-        let views = Arc::new(Views::default());
+    ) -> Result<OpenedStore, Error> {
+        let views = Arc::new(ReplicaViews::default());
         let (sender, receiver) = std::sync::mpsc::sync_channel(settings.queue);
         let wake = Arc::new(tokio::sync::Notify::new());
-        let inbox = Inbox::new(receiver, wake.clone());
-        let results = Arc::new(Results::default());
+        let inbox = StoreInbox::new(receiver, wake.clone());
+        let results = Arc::new(ApplyResults::default());
         let version = settings.version.clone();
         let handle = StoreHandle { sender, wake, views: views.clone(), results: results.clone(), version };
         let applier = Applier::new(node, engine.clone(), log.clone(), views.clone());
@@ -64,7 +64,7 @@ impl Store {
         for (range, state) in local::load_all(store.engine.as_ref())? {
             store.open_replica(range, state)?;
         }
-        Ok(Opened { store, applier, inbox, handle })
+        Ok(OpenedStore { store, applier, inbox, handle })
     }
 
     fn open_replica(&mut self, range: RangeId, mut state: LocalState) -> Result<(), Error> {
@@ -80,20 +80,20 @@ impl Store {
         if state.descriptor.is_none() && self.awaits_split(range) {
             return Ok(());
         }
-        let begin = if state.descriptor.is_some() { self.reconcile(range, &state)? } else { Position::default() };
+        let begin = if state.descriptor.is_some() { self.reconcile(range, &state)? } else { RaftPosition::default() };
         let is_empty = state.descriptor.is_none();
         let descriptor = state.descriptor.map(Arc::new);
         let serial = self.next_serial();
         let start = PeerStart { range, replica, serial, descriptor, applied: state.applied, begin };
         self.insert_peer(start)?;
-        if let Some(peer) = self.peers.get_mut(&range).filter(|_| is_empty && !planted("interrupted-image-votes")) {
-            peer.interrupted = local::load_image(self.engine.as_ref(), range)?;
+        if let Some(peer) = self.peers.get_mut(&range).filter(|_| is_empty && !planted("interrupted-snapshot-votes")) {
+            peer.interrupted = local::load_snapshot(self.engine.as_ref(), range)?;
         }
         Ok(())
     }
 
-    /// Where the log of an initialized replica begins, after dropping entries that an image covers.
-    fn reconcile(&mut self, range: RangeId, state: &LocalState) -> Result<Position, Error> {
+    /// Where the log of an initialized replica begins, after dropping entries that a snapshot covers.
+    fn reconcile(&mut self, range: RangeId, state: &LocalState) -> Result<RaftPosition, Error> {
         let node = self.node;
         let damaged = |what: String| Err(Error::Damaged(format!("{range} on {node}: {what}")));
         let (applied, initial) = (state.applied.index, state.initial);
@@ -102,7 +102,7 @@ impl Store {
             return damaged("the log has lost its vote".into());
         }
         if applied < initial.index {
-            return damaged(format!("applied index {applied} lies before its image at {}", initial.index));
+            return damaged(format!("applied index {applied} lies before its snapshot at {}", initial.index));
         }
         let bounds = self.log.bounds(range)?;
         let begin = match bounds {
@@ -124,15 +124,15 @@ impl Store {
         Ok(begin)
     }
 
-    /// Whether the log holds another entry at the image's position.
-    fn contradicts(&self, range: RangeId, first: u64, initial: Position) -> Result<bool, Error> {
+    /// Whether the log holds another entry at the snapshot's position.
+    fn contradicts(&self, range: RangeId, first: u64, initial: RaftPosition) -> Result<bool, Error> {
         Ok(first <= initial.index && self.position(range, initial.index)?.term != initial.term)
     }
 
-    fn position(&self, range: RangeId, index: u64) -> Result<Position, Error> {
+    fn position(&self, range: RangeId, index: u64) -> Result<RaftPosition, Error> {
         let found = self.log.entries(range, index, index + 1, u64::MAX)?;
         let term = found.first().map(|entry| entry.term).unwrap_or_default();
-        Ok(Position { index, term })
+        Ok(RaftPosition { index, term })
     }
 
     /// Drops a group's entries and keeps its vote.
@@ -161,7 +161,7 @@ impl Store {
     }
 
     /// Creates the first replicas of a new cluster, those whose descriptors name this node. The ranges begin at a
-    /// fixed position that no log holds, so that a replica which joins later needs an image.
+    /// fixed position that no log holds, so that a replica which joins later needs a snapshot.
     ///
     /// # Errors
     /// [`Error::Poisoned`] if one of the ranges exists here; otherwise any error of the log or the engine.
@@ -170,7 +170,8 @@ impl Store {
         let mine = |descriptor: &RangeDescriptor| Some(descriptor.replica_on(node)?.replica);
         let found: Vec<(RangeDescriptor, ReplicaId)> =
             descriptors.iter().filter_map(|descriptor| Some((descriptor.clone(), mine(descriptor)?))).collect();
-        let vote = HardState { term: Position::FIRST.term, commit: Position::FIRST.index, ..HardState::default() };
+        let vote =
+            HardState { term: RaftPosition::FIRST.term, commit: RaftPosition::FIRST.index, ..HardState::default() };
         let groups = found.iter().map(|(descriptor, _)| GroupAppend {
             hard_state: Some(vote.clone()),
             reset: true,
@@ -188,7 +189,7 @@ impl Store {
         let serial = self.next_serial();
         let range = descriptor.id;
         let descriptor = Some(descriptor);
-        let (applied, begin) = (Position::FIRST, Position::FIRST);
+        let (applied, begin) = (RaftPosition::FIRST, RaftPosition::FIRST);
         self.insert_peer(PeerStart { range, replica, serial, descriptor, applied, begin })
     }
 

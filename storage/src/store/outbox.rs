@@ -1,7 +1,7 @@
 //! Sorts outgoing messages by node and by urgency, so that large entries on a slow link delay no heartbeat.
 //!
 //! ```text
-//!   control    heartbeats, votes, pulses and their replies; all messages of the oracle's range
+//!   control    heartbeats, votes, node heartbeats and their replies; all messages of the oracle's range
 //!   ordinary   appends and their replies
 //!   bulk       large appends, and those of the same range that follow them to the same follower
 //! ```
@@ -15,15 +15,15 @@ use super::event::EffectSink;
 use super::message::{RaftBody, RaftMessage, in_envelopes};
 use super::peer::Peer;
 use crate::mutation::planted;
-use crate::range::local::Position;
+use crate::range::local::RaftPosition;
 use crate::{ClusterVersion, Feature, NodeId, ORACLE_RANGE};
 use raft::ProgressState;
 use std::collections::BTreeMap;
 
 /// An append of this many bytes is large.
-const LARGE: usize = 64 << 10;
+const LARGE_APPEND_BYTES: usize = 64 << 10;
 /// Maximum entries that follow a large append at its priority. A busy range always has some in flight, and would never return.
-const FOLLOWING: u64 = 256;
+const MAX_FOLLOWING_ENTRIES: u64 = 256;
 
 /// How soon an envelope has to leave.
 #[derive(Clone, Copy, Debug, PartialEq, Eq, PartialOrd, Ord)]
@@ -41,7 +41,7 @@ pub(super) struct InBulk {
     /// The index before the first entry.
     after: u64,
     /// The position of the last entry.
-    end: Position,
+    end: RaftPosition,
     /// The index at which the last large append ended.
     large: u64,
 }
@@ -87,15 +87,15 @@ impl Outbox {
 impl Peer {
     /// Whether a message goes as bulk. A repetition of the append that is on its way loses its entries.
     fn sends_as_bulk(&mut self, message: &mut RaftMessage) -> bool {
-        let is_large = message.bytes() >= LARGE;
+        let is_large = message.bytes() >= LARGE_APPEND_BYTES;
         let RaftBody::Append { index, log_term, entries, .. } = &mut message.body else { return false };
         if (!is_large && self.in_bulk.is_empty()) || self.lead.is_none_or(|lead| lead.term != message.term) {
             return false;
         }
         let Some(progress) = self.node.raft.prs().get(message.to.0) else { return false };
-        let is_on_its_way = |sent: &InBulk| progress.matched < sent.end.index.min(sent.large + FOLLOWING);
+        let is_on_its_way = |sent: &InBulk| progress.matched < sent.end.index.min(sent.large + MAX_FOLLOWING_ENTRIES);
         let before = self.in_bulk.remove(&message.to).filter(is_on_its_way);
-        let end = entries.last().map(|entry| Position { index: entry.index, term: entry.term });
+        let end = entries.last().map(|entry| RaftPosition { index: entry.index, term: entry.term });
         let is_probe = progress.state == ProgressState::Probe && !planted("probe-repeated");
         let sent = match (before, end) {
             (Some(before), _) if is_probe && before.after == *index => {

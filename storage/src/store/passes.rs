@@ -8,11 +8,11 @@ use std::time::{Duration, Instant};
 
 /// After a pass has lasted this long, the store takes no more events that their senders repeat anyway. They would fill
 /// its queue, and then block the threads that send other events.
-const SHEDDING: Duration = Duration::from_secs(3);
+const SHED_THRESHOLD: Duration = Duration::from_secs(3);
 
 /// Written by the loop, and read by the node.
 #[derive(Debug, Default)]
-pub(super) struct Passes {
+pub(super) struct PassTimes {
     /// Locked for one change or copy.
     times: Mutex<Times>,
     is_shedding: AtomicBool,
@@ -27,7 +27,7 @@ struct Times {
     last_sync: Duration,
 }
 
-impl Passes {
+impl PassTimes {
     /// Notes that a pass begins at this time, or that the loop is about to wait.
     pub(super) fn begin(&self, at: Option<Instant>) {
         let mut times = self.times.lock();
@@ -62,7 +62,7 @@ impl StoreHandle {
         let passes = &self.views.passes;
         let times = passes.times.lock();
         let hang = times.began.map_or(Duration::ZERO, |began| now.saturating_duration_since(began));
-        passes.is_shedding.store(hang >= SHEDDING, Ordering::Relaxed);
+        passes.is_shedding.store(hang >= SHED_THRESHOLD, Ordering::Relaxed);
         hang
     }
 }

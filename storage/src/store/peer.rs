@@ -1,28 +1,30 @@
 //! One replica: its raft-rs node, and its pending requests.
 //!
 //! ```text
-//!   created ──► uninitialized (votes, holds nothing) ──image──► initialized ──► removed
+//!   created ──► uninitialized (votes, holds nothing) ──snapshot──► initialized ──► removed
 //!   bootstrap, split ────────────────────────────────────────────────┘
 //! ```
 //! Leadership is tracked here: `lead` is set in the step that wins a term and cleared in the step that loses it.
 //! Requests that wait in a lost term are answered at once: proposals as ambiguous, confirmations with no.
 //!
 //! Invariant: everything in `waiting` was appended in the term of `lead`, in index order.
-//! Invariant: from the moment that an image is stepped in until it is installed, the raft-rs node gets no other input.
+//! Invariant: from the moment that a snapshot is stepped in until it is installed, the raft-rs node gets no other input.
 
-use super::event::{ApplyEntry, ApplyTask, Waiting, answer};
+use super::event::{ApplyEntry, ApplyTask, WaitingProposer, answer};
 use super::handle::Role;
-use super::lease::Grants;
+use super::lease::LeaseGrants;
 use super::message::{round_from, round_to};
 use super::outbox::InBulk;
 use super::replica_log::{ReplicaLog, is_change};
 use super::settings::StoreSettings;
-use super::siblings::Siblings;
-use super::sleep::Rest;
-use crate::range::image::Image;
-use crate::range::local::Position;
-use crate::range::{Admin, MAX_COMMAND_BYTES};
-use crate::{Command, Error, LogStore, NodeId, Outcome, RangeDescriptor, RangeId, ReplicaId, Span, codec, invariant};
+use super::siblings::SiblingTag;
+use super::sleep::SleepState;
+use crate::range::local::RaftPosition;
+use crate::range::snapshot::RaftSnapshot;
+use crate::range::{AdminAction, MAX_COMMAND_BYTES};
+use crate::{
+    Command, Error, LogStore, NodeId, ProposalOutcome, RangeDescriptor, RangeId, ReplicaId, Span, codec, invariant,
+};
 use raft::eraftpb::{Entry, HardState};
 use raft::{RawNode, Ready, StateRole};
 use std::collections::{BTreeMap, VecDeque};
@@ -37,14 +39,14 @@ pub(super) struct PeerStart {
     pub(super) serial: u64,
     /// `None` for an uninitialized replica.
     pub(super) descriptor: Option<Arc<RangeDescriptor>>,
-    pub(super) applied: Position,
+    pub(super) applied: RaftPosition,
     /// The position after which the log begins.
-    pub(super) begin: Position,
+    pub(super) begin: RaftPosition,
 }
 
 /// A term in which this replica leads.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
-pub(super) struct Lead {
+pub(super) struct Leadership {
     pub(super) term: u64,
     /// Index of the term's first entry.
     pub(super) start: u64,
@@ -60,20 +62,20 @@ struct Confirms {
     next: u64,
 }
 
-/// An image that is being sent to a replica: the log after `index` is kept for it.
-pub(super) struct Pin {
+/// A snapshot that is being sent to a replica: the log after `index` is kept for it.
+pub(super) struct OutgoingSnapshot {
     pub(super) index: u64,
-    /// Once this image is accepted, the tick from which another may be requested. A follower is silent while it
+    /// Once this snapshot is accepted, the tick from which another may be requested. A follower is silent while it
     /// installs, and one that is still silent by then is sent none.
     pub(super) until: Option<u64>,
 }
 
-/// An image that this replica is receiving.
-pub(super) enum Incoming {
+/// A snapshot that this replica is receiving.
+pub(super) enum IncomingSnapshot {
     /// Stepped into raft-rs; its `Ready` comes next.
-    Stepped(Box<Image>),
+    Stepped(Box<RaftSnapshot>),
     /// The applier installs it; the `Ready` waits.
-    Installing(Box<Ready>, Arc<RangeDescriptor>, Position),
+    Installing(Box<Ready>, Arc<RangeDescriptor>, RaftPosition),
 }
 
 pub(super) struct Peer {
@@ -84,23 +86,23 @@ pub(super) struct Peer {
     pub(super) descriptor: Option<Arc<RangeDescriptor>>,
     /// Which node holds which replica: from the descriptor, and learned from senders that it does not name.
     pub(super) addresses: BTreeMap<ReplicaId, NodeId>,
-    pub(super) lead: Option<Lead>,
+    pub(super) lead: Option<Leadership>,
     pub(super) published: (u64, Role),
     /// The term in which this replica led when the last pass ended: its messages may leave before the next fsync.
     pub(super) led: Option<u64>,
-    pub(super) images: BTreeMap<ReplicaId, Pin>,
+    pub(super) snapshots: BTreeMap<ReplicaId, OutgoingSnapshot>,
     /// The followers to which large entries are on their way.
     pub(super) in_bulk: BTreeMap<ReplicaId, InBulk>,
-    pub(super) incoming: Option<Incoming>,
+    pub(super) incoming: Option<IncomingSnapshot>,
     /// Index of the newest membership change that this instance of the replica has applied.
     pub(super) conf_index: u64,
-    /// The position of the image that a crash interrupted, until the replica has data again; otherwise zero.
-    pub(super) interrupted: Position,
+    /// The position of the snapshot that a crash interrupted, until the replica has data again; otherwise zero.
+    pub(super) interrupted: RaftPosition,
     /// The commit index that this instance of the replica began with.
     pub(super) replay_to: u64,
-    pub(super) grants: Grants,
-    pub(super) rest: Rest,
-    waiting: VecDeque<(Position, Waiting)>,
+    pub(super) grants: LeaseGrants,
+    pub(super) rest: SleepState,
+    waiting: VecDeque<(RaftPosition, WaitingProposer)>,
     confirms: Confirms,
     seed: u64,
     attempts: u64,
@@ -137,14 +139,14 @@ impl Peer {
             lead: None,
             published: Peer::UNPUBLISHED,
             led: None,
-            images: BTreeMap::new(),
+            snapshots: BTreeMap::new(),
             in_bulk: BTreeMap::new(),
             incoming: None,
             conf_index: 0,
-            interrupted: Position::default(),
+            interrupted: RaftPosition::default(),
             replay_to,
-            grants: Grants::new(start.range, granted, settings),
-            rest: Rest::BUSY,
+            grants: LeaseGrants::new(start.range, granted, settings),
+            rest: SleepState::BUSY,
             waiting: VecDeque::new(),
             confirms: Confirms::default(),
             seed: settings.seed ^ start.range.0.rotate_left(32) ^ start.replica.0,
@@ -163,11 +165,11 @@ impl Peer {
         self.descriptor = Some(descriptor);
     }
 
-    /// Whether this replica holds keys of `span`, or is installing an image that does.
+    /// Whether this replica holds keys of `span`, or is installing a snapshot that does.
     pub(super) fn holds(&self, span: &Span) -> bool {
         let coming = self.incoming.as_ref().map(|incoming| match incoming {
-            Incoming::Stepped(image) => &image.header.descriptor,
-            Incoming::Installing(_, descriptor, _) => descriptor,
+            IncomingSnapshot::Stepped(snapshot) => &snapshot.header.descriptor,
+            IncomingSnapshot::Installing(_, descriptor, _) => descriptor,
         });
         self.descriptor.as_deref().into_iter().chain(coming).any(|descriptor| descriptor.span.overlaps(span))
     }
@@ -177,7 +179,7 @@ impl Peer {
         self.node.raft.prs().is_singleton() && self.node.raft.promotable()
     }
 
-    /// Whether an image is replacing raft-rs' state. Entries accepted meanwhile would be lost with the old log.
+    /// Whether a snapshot is replacing raft-rs' state. Entries accepted meanwhile would be lost with the old log.
     pub(super) fn is_installing(&self) -> bool {
         self.incoming.is_some()
     }
@@ -211,13 +213,13 @@ impl Peer {
     /// To be called after everything that may change raft-rs' state: tracks leadership, and replaces the election
     /// timeout that raft-rs has drawn from the process's generator.
     pub(super) fn observe(&mut self) {
-        invariant!(!self.is_installing(), "{} has got input while it installs an image", self.range);
+        invariant!(!self.is_installing(), "{} has got input while it installs a snapshot", self.range);
         let raft = &self.node.raft;
         let leads = (raft.state == StateRole::Leader).then_some(raft.term);
         if self.lead.map(|lead| lead.term) != leads {
             self.resign();
             let start = raft_last(&self.node);
-            self.lead = leads.map(|term| Lead { term, start });
+            self.lead = leads.map(|term| Leadership { term, start });
             leads.into_iter().for_each(|term| self.grants.begin(term));
         }
         self.watch_members();
@@ -236,7 +238,7 @@ impl Peer {
     pub(super) fn resign(&mut self) {
         self.lead = None;
         self.grants.end();
-        self.images.clear();
+        self.snapshots.clear();
         self.in_bulk.clear();
         for (_, waiting) in self.waiting.drain(..) {
             waiting.ambiguous();
@@ -297,35 +299,41 @@ impl Peer {
     }
 
     /// Appends the command if this replica leads in its term. Returns whether it did.
-    pub(super) fn propose(&mut self, command: Command, siblings: Option<Siblings>, reply: Sender<Outcome>) -> bool {
+    pub(super) fn propose(
+        &mut self,
+        command: Command,
+        siblings: Option<SiblingTag>,
+        reply: Sender<ProposalOutcome>,
+    ) -> bool {
         if self.lead.is_none_or(|lead| lead.term != command.term) || self.node.raft.lead_transferee.is_some() {
-            answer(reply, Outcome::NotLeader { leader: self.leader().filter(|_| self.lead.is_none()) });
+            answer(reply, ProposalOutcome::NotLeader { leader: self.leader().filter(|_| self.lead.is_none()) });
             return false;
         }
         let data = codec::encode(&command);
         if data.len() > MAX_COMMAND_BYTES {
-            answer(reply, Outcome::TooLarge);
+            answer(reply, ProposalOutcome::TooLarge);
             return false;
         }
-        let splits = matches!(command.admin, Some(Admin::Split { .. } | Admin::Seal | Admin::Absorb(_)));
+        let splits =
+            matches!(command.admin, Some(AdminAction::Split { .. } | AdminAction::Seal | AdminAction::Absorb(_)));
         if splits {
             self.node.skip_bcast_commit(false);
         }
-        if let Err(error) = self.node.propose(Siblings::to_context(siblings), data) {
+        if let Err(error) = self.node.propose(SiblingTag::to_context(siblings), data) {
             tracing::debug!(range = %self.range, %error, "proposal refused");
-            answer(reply, Outcome::NotLeader { leader: None });
+            answer(reply, ProposalOutcome::NotLeader { leader: None });
             return false;
         }
         if splits {
             self.splits();
         }
-        self.wait(Waiting::Command(command, reply));
+        self.wait(WaitingProposer::Command(command, reply));
         true
     }
 
     /// Remembers the proposer of the entry that was appended last.
-    pub(super) fn wait(&mut self, waiting: Waiting) {
-        let position = Position { index: raft_last(&self.node), term: self.term() };
+    pub(super) fn wait(&mut self, waiting: WaitingProposer) {
+        let position = RaftPosition { index: raft_last(&self.node), term: self.term() };
         invariant!(
             self.lead.is_some_and(|lead| lead.term == position.term)
                 && self
@@ -376,7 +384,7 @@ impl Peer {
     /// Raft-committed entries as work for the applier, each with its waiting proposer.
     pub(super) fn hand_over(&mut self, entries: Vec<Entry>) -> Option<ApplyTask> {
         let last = entries.last()?.index;
-        invariant!(!self.is_installing(), "{} applies entries while it installs an image", self.range);
+        invariant!(!self.is_installing(), "{} applies entries while it installs a snapshot", self.range);
         let entries = entries.into_iter().map(|entry| self.with_waiting(entry)).collect();
         self.node.mut_store().evict(last);
         let awaited = match self.lead {
@@ -387,7 +395,7 @@ impl Peer {
     }
 
     fn with_waiting(&mut self, entry: Entry) -> ApplyEntry {
-        let position = Position { index: entry.index, term: entry.term };
+        let position = RaftPosition { index: entry.index, term: entry.term };
         let mut found = None;
         while let Some((at, waiting)) = self.waiting.pop_front_if(|(at, _)| at.index <= position.index) {
             if at == position {
@@ -401,8 +409,8 @@ impl Peer {
 }
 
 /// A log entry as the applier takes it.
-pub(super) fn apply_entry(entry: Entry, waiting: Option<Waiting>) -> ApplyEntry {
-    let position = Position { index: entry.index, term: entry.term };
+pub(super) fn apply_entry(entry: Entry, waiting: Option<WaitingProposer>) -> ApplyEntry {
+    let position = RaftPosition { index: entry.index, term: entry.term };
     let change = is_change(&entry);
     let data = if change { entry.context } else { entry.data };
     ApplyEntry { position, change, data, waiting }
@@ -433,7 +441,12 @@ fn config(settings: &StoreSettings, replica: ReplicaId, applied: u64) -> raft::C
 
 /// The hard state to start with. The commit index is written lazily, so what is applied may be ahead of it; a replica
 /// that was just created has none.
-fn hard_state(log: &dyn LogStore, range: RangeId, applied: Position, begin: Position) -> Result<HardState, Error> {
+fn hard_state(
+    log: &dyn LogStore,
+    range: RangeId,
+    applied: RaftPosition,
+    begin: RaftPosition,
+) -> Result<HardState, Error> {
     let mut state = log.hard_state(range)?.unwrap_or_default();
     if state.term < begin.term {
         state = HardState { term: begin.term, ..HardState::default() };

@@ -4,7 +4,7 @@ use super::Store;
 use super::event::{ApplyTask, EffectSink};
 use super::message::to_wire;
 use super::outbox::Outbox;
-use super::peer::{Incoming, Peer};
+use super::peer::{IncomingSnapshot, Peer};
 use crate::log::{GroupAppend, LogBatch};
 use crate::mutation::planted;
 use crate::{Error, Feature, RangeId, ReplicaId, invariant};
@@ -12,11 +12,11 @@ use raft::Ready;
 use raft::eraftpb::{Entry, Message, MessageType};
 
 /// Maximum number of delayed tasks, since an urgent one may have to wait behind them.
-const MOST_PATIENT: usize = 16;
+const MAX_DELAYED_TASKS: usize = 16;
 
 /// The work that one pass gathers before its fsync.
 #[derive(Default)]
-pub(super) struct Pass {
+pub(super) struct ReadyPass {
     batch: LogBatch,
     /// The greatest bound that a group has granted.
     granted: u64,
@@ -26,7 +26,7 @@ pub(super) struct Pass {
     /// Work that has to wait for the fsync.
     tasks: Vec<ApplyTask>,
     /// Work that has to wait for the fsync, and may be delayed further.
-    patient: Vec<ApplyTask>,
+    delayed: Vec<ApplyTask>,
 }
 
 /// One group's work for when the pass is durable.
@@ -51,14 +51,14 @@ impl Store {
         }
         self.gathering.end();
         if std::mem::take(&mut self.reset) {
-            // Messages caused by an image, including a vote that came with it, were queued only after that was durable.
+            // Messages caused by a snapshot, including a vote that came with it, were queued only after that was durable.
             self.appended_for(sink);
         }
-        if let Err(error) = self.save_marks(sink) {
+        if let Err(error) = self.save_positions(sink) {
             self.poison(&error);
             return Err(error);
         }
-        if self.views.marks.is_held() {
+        if self.views.positions.is_held() {
             return Ok(Vec::new());
         }
         while self.gathered.is_some() || !self.dirty.is_empty() {
@@ -78,7 +78,7 @@ impl Store {
 
     /// The tasks for the applier. Those that may be delayed are held back, unless one of them has to run first.
     fn hand_out(&mut self) -> Vec<ApplyTask> {
-        if self.patient.len() >= MOST_PATIENT || self.tasks.iter().any(|task| task.follows(&self.patient)) {
+        if self.delayed.len() >= MAX_DELAYED_TASKS || self.tasks.iter().any(|task| task.follows(&self.delayed)) {
             self.catch_up();
         }
         std::mem::take(&mut self.tasks)
@@ -86,7 +86,7 @@ impl Store {
 
     /// Releases the delayed tasks, ahead of the newer ones.
     pub(super) fn catch_up(&mut self) {
-        let later = std::mem::replace(&mut self.tasks, std::mem::take(&mut self.patient));
+        let later = std::mem::replace(&mut self.tasks, std::mem::take(&mut self.delayed));
         self.tasks.extend(later);
     }
 
@@ -134,21 +134,21 @@ impl Store {
         self.flush(sink);
     }
 
-    fn gather(&mut self) -> Result<Pass, Error> {
-        let mut pass = Pass::default();
+    fn gather(&mut self) -> Result<ReadyPass, Error> {
+        let mut pass = ReadyPass::default();
         for range in std::mem::take(&mut self.dirty) {
             self.collect(range, &mut pass)?;
         }
         Ok(pass)
     }
 
-    fn append(&mut self, mut pass: Pass, sink: &mut dyn EffectSink) -> Result<(), Error> {
+    fn append(&mut self, mut pass: ReadyPass, sink: &mut dyn EffectSink) -> Result<(), Error> {
         pass.batch.granted = self.raise_granted(pass.granted);
         let granted = pass.batch.granted.unwrap_or(self.granted);
         if !pass.batch.groups.is_empty() || granted > self.granted {
             let entries: usize = pass.batch.groups.iter().map(|group| group.entries.len()).sum();
             self.views.entries.fetch_add(entries as u64, std::sync::atomic::Ordering::Relaxed);
-            self.views.marks.count(&mut pass.batch, pass.votes, self.ticks);
+            self.views.positions.count(&mut pass.batch, pass.votes, self.ticks);
             match self.log.append(pass.batch, !planted("fsync-skipped")) {
                 Err(_) if planted("fsync-failure-ignored") => {}
                 appended => appended?,
@@ -159,16 +159,16 @@ impl Store {
         invariant!(granted >= pass.granted.max(self.granted), "a bound is granted beyond what the log holds");
         self.granted = granted;
         self.tasks.extend(pass.tasks);
-        for task in pass.patient {
-            if task.follows(&self.tasks) { &mut self.tasks } else { &mut self.patient }.push(task);
+        for task in pass.delayed {
+            if task.follows(&self.tasks) { &mut self.tasks } else { &mut self.delayed }.push(task);
         }
-        let mut sequel = Pass::default();
+        let mut sequel = ReadyPass::default();
         pass.taken.into_iter().try_for_each(|taken| self.advance(taken, &mut sequel))?;
         if sequel.batch.groups.is_empty() { Ok(()) } else { self.append(sequel, sink) }
     }
 
-    fn collect(&mut self, range: RangeId, pass: &mut Pass) -> Result<(), Error> {
-        let waits = |peer: &Peer| matches!(peer.incoming, Some(Incoming::Installing(..)));
+    fn collect(&mut self, range: RangeId, pass: &mut ReadyPass) -> Result<(), Error> {
+        let waits = |peer: &Peer| matches!(peer.incoming, Some(IncomingSnapshot::Installing(..)));
         let Some(peer) = self.peers.get_mut(&range).filter(|peer| !waits(peer)) else {
             return Ok(());
         };
@@ -187,7 +187,7 @@ impl Store {
             peer.end_confirm(&state.request_ctx);
         }
         if !ready.snapshot().is_empty() {
-            let task = hold(peer, ready, self.settings.version.has(Feature::ImagePosition))?;
+            let task = hold(peer, ready, self.settings.version.has(Feature::SnapshotPosition))?;
             self.tasks.push(task);
             return Ok(());
         }
@@ -201,7 +201,7 @@ impl Store {
         let tasks = match peer.lead {
             _ if saves_commit => &mut pass.tasks,
             Some(_) if peer.led == Some(peer.term()) => &mut self.tasks,
-            None if !entries.is_empty() => &mut pass.patient,
+            None if !entries.is_empty() => &mut pass.delayed,
             _ => &mut pass.tasks,
         };
         tasks.extend(peer.hand_over(committed));
@@ -215,7 +215,7 @@ impl Store {
     }
 
     /// Completes a group's `Ready`. If the leader's own fsync commits a change of members, `sequel` has to save that.
-    fn advance(&mut self, taken: Taken, sequel: &mut Pass) -> Result<(), Error> {
+    fn advance(&mut self, taken: Taken, sequel: &mut ReadyPass) -> Result<(), Error> {
         let Taken { range, mut ready, entries, messages } = taken;
         let Some(peer) = self.peers.get_mut(&range) else {
             return Ok(());
@@ -247,7 +247,7 @@ impl Store {
         Ok(())
     }
 
-    /// Runs after every step of a group: checks for read errors, requests images for its followers, publishes its role.
+    /// Runs after every step of a group: checks for read errors, requests snapshots for its followers, publishes its role.
     pub(super) fn settle(&mut self, range: RangeId) -> Result<(), Error> {
         let Some(peer) = self.peers.get_mut(&range) else {
             return Ok(());
@@ -257,7 +257,7 @@ impl Store {
         }
         peer.led = peer.lead.map(|lead| lead.term);
         peer.count_grants(self.granted);
-        self.request_images(range);
+        self.request_snapshots(range);
         self.publish_role(range);
         Ok(())
     }
@@ -281,12 +281,12 @@ fn is_vote(message: &Message) -> bool {
         && !message.reject
 }
 
-/// The image behind a snapshot goes to the applier; the `Ready` waits until it is in the engine.
+/// The data of the snapshot goes to the applier; the `Ready` waits until it is in the engine.
 fn hold(peer: &mut Peer, ready: Ready, stores_position: bool) -> Result<ApplyTask, Error> {
-    let Some(Incoming::Stepped(image)) = peer.incoming.take() else {
-        return Err(Error::Poisoned(format!("{} restores a snapshot without an image", peer.range)));
+    let Some(IncomingSnapshot::Stepped(snapshot)) = peer.incoming.take() else {
+        return Err(Error::Poisoned(format!("{} restores a snapshot without its data", peer.range)));
     };
-    let descriptor = std::sync::Arc::new(image.header.descriptor.clone());
-    peer.incoming = Some(Incoming::Installing(Box::new(ready), descriptor, image.header.position()));
-    Ok(ApplyTask::Install { range: peer.range, serial: peer.serial, image, stores_position })
+    let descriptor = std::sync::Arc::new(snapshot.header.descriptor.clone());
+    peer.incoming = Some(IncomingSnapshot::Installing(Box::new(ready), descriptor, snapshot.header.position()));
+    Ok(ApplyTask::Install { range: peer.range, serial: peer.serial, snapshot, stores_position })
 }

@@ -10,9 +10,9 @@
 //! Invariant: each queued event is followed by a turn or a wake-up, at the latest when the poll that has queued it ends.
 
 use super::apply_queue::ApplySender;
-use super::driver::{BATCH, Inbox, gather, guarded};
+use super::driver::{MAX_EVENTS_PER_PASS, StoreInbox, gather, guarded};
 use super::event::EffectSink;
-use super::{Store, Views};
+use super::{ReplicaViews, Store};
 use crate::Error;
 use parking_lot::Mutex;
 use std::cell::Cell;
@@ -23,8 +23,8 @@ use std::thread::Thread;
 use std::time::{Duration, Instant};
 use tokio::sync::Notify;
 
-/// How long to wait for [siblings](super::Siblings), which are one message away if they come at all.
-const LONGEST_WAY: Duration = Duration::from_millis(1);
+/// How long to wait for [siblings](super::SiblingTag), which are one message away if they come at all.
+const MAX_WAY: Duration = Duration::from_millis(1);
 
 thread_local! {
     /// Whether this thread is inside [`lend_thread`].
@@ -36,7 +36,7 @@ thread_local! {
 /// A store with all that a turn needs.
 pub struct RaftLoop {
     store: Store,
-    inbox: Inbox,
+    inbox: StoreInbox,
     tasks: ApplySender,
     sink: Box<dyn EffectSink>,
     clock: Box<dyn Fn() -> Instant + Send>,
@@ -64,7 +64,7 @@ impl RaftLoop {
     /// `clock` measures how long the passes take.
     pub fn new(
         store: Store,
-        inbox: Inbox,
+        inbox: StoreInbox,
         tasks: ApplySender,
         sink: impl EffectSink + 'static,
         clock: impl Fn() -> Instant + Send + 'static,
@@ -72,7 +72,7 @@ impl RaftLoop {
         RaftLoop { store, inbox, tasks, sink: Box::new(sink), clock: Box::new(clock), fsync: Duration::ZERO }
     }
 
-    /// Takes turns until [`Event::Shutdown`](super::Event) or a failure. A panic inside (the log library panics when an fsync fails)
+    /// Takes turns until [`StoreEvent::Shutdown`](super::StoreEvent) or a failure. A panic inside (the log library panics when an fsync fails)
     /// stops the store like an error. With `uses_lent_threads`, callers of [`lend_thread`] take turns too; a disk that hangs then
     /// holds them beyond any time-out.
     ///
@@ -104,8 +104,8 @@ impl RaftLoop {
     fn turn(&mut self) -> Result<Turn, Error> {
         let RaftLoop { store, inbox, tasks, sink, clock, fsync } = self;
         store.views.passes.begin(Some(clock()));
-        inbox.queued().take(BATCH).for_each(|event| store.handle(event));
-        gather(store, inbox, sink.as_mut(), clock, LONGEST_WAY.min(*fsync));
+        inbox.queued().take(MAX_EVENTS_PER_PASS).for_each(|event| store.handle(event));
+        gather(store, inbox, sink.as_mut(), clock, MAX_WAY.min(*fsync));
         loop {
             let began = clock();
             store.views.passes.begin(Some(began));
@@ -182,7 +182,7 @@ impl Drop for Loan {
 
 /// Returns whether this thread will see to the proposal that it has just queued. It does so for one in each poll, so that it never
 /// fills the queue of a loop that sleeps.
-pub(super) fn owe_turn(views: &Views) -> bool {
+pub(super) fn owe_turn(views: &ReplicaViews) -> bool {
     if !IS_LENT.get() {
         return false;
     }

@@ -12,7 +12,7 @@
 //! Invariant: entries appear here after the log batch that holds them is durable.
 
 use crate::mutation::planted;
-use crate::range::local::Position;
+use crate::range::local::RaftPosition;
 use crate::{Error, LogStore, RangeId, ReplicaId, invariant};
 use raft::eraftpb::{ConfState, Entry, EntryType, HardState, Snapshot};
 use raft::{GetEntriesContext, RaftState, Storage, StorageError};
@@ -33,10 +33,10 @@ pub(super) struct ReplicaLog {
     hard_state: HardState,
     conf_state: ConfState,
     /// The position after which the log begins.
-    begin: Position,
+    begin: RaftPosition,
     last: u64,
     /// Runs of equal terms after `begin`: index of the first entry, term. Ascending in both.
-    runs: Vec<Position>,
+    runs: Vec<RaftPosition>,
     /// Indexes of the membership changes after `begin`, ascending.
     changes: Vec<u64>,
     cache: VecDeque<Entry>,
@@ -52,7 +52,7 @@ impl ReplicaLog {
     pub(super) fn open(
         range: RangeId,
         log: Arc<dyn LogStore>,
-        begin: Position,
+        begin: RaftPosition,
         hard_state: HardState,
         conf_state: ConfState,
     ) -> Result<ReplicaLog, Error> {
@@ -89,7 +89,7 @@ impl ReplicaLog {
     fn note(&mut self, entry: &Entry) {
         let Entry { index, term, .. } = *entry;
         if self.runs.last().is_none_or(|run| run.term != term) {
-            self.runs.push(Position { index, term });
+            self.runs.push(RaftPosition { index, term });
         }
         if is_change(entry) {
             self.changes.push(index);
@@ -103,7 +103,7 @@ impl ReplicaLog {
         self.changes.get(next).is_some_and(|index| index <= indexes.end())
     }
 
-    pub(super) fn begin(&self) -> Position {
+    pub(super) fn begin(&self) -> RaftPosition {
         self.begin
     }
 
@@ -151,8 +151,8 @@ impl ReplicaLog {
         (self.cache, self.cache_bytes) = (VecDeque::new(), 0);
     }
 
-    /// Notes that an image replaced the log.
-    pub(super) fn installed(&mut self, position: Position) {
+    /// Notes that a snapshot replaced the log.
+    pub(super) fn installed(&mut self, position: RaftPosition) {
         self.begin = position;
         self.last = position.index;
         self.runs.clear();
@@ -162,7 +162,7 @@ impl ReplicaLog {
     }
 
     /// Notes that the log now begins after `position`.
-    pub(super) fn truncated(&mut self, position: Position) {
+    pub(super) fn truncated(&mut self, position: RaftPosition) {
         self.begin = position;
         let keep = self.runs.partition_point(|run| run.index <= position.index).saturating_sub(1);
         self.runs.drain(..keep);
@@ -274,7 +274,7 @@ impl Storage for ReplicaLog {
         Ok(self.last)
     }
 
-    /// Never a snapshot: images travel beside Raft's messages, and raft-rs probes the follower meanwhile.
+    /// Never a snapshot: snapshots travel beside Raft's messages, and raft-rs probes the follower meanwhile.
     fn snapshot(&self, _request_index: u64, to: u64) -> raft::Result<Snapshot> {
         let mut wanted = self.wanted.borrow_mut();
         if !wanted.contains(&ReplicaId(to)) {
@@ -309,18 +309,18 @@ mod tests {
         let open = |begin| {
             ReplicaLog::open(RangeId(4), log.clone(), begin, HardState::default(), ConfState::default()).unwrap()
         };
-        let mut window = open(Position::FIRST);
+        let mut window = open(RaftPosition::FIRST);
         append(&mut window, vec![entry(11, 6), entry(12, 6), entry(13, 7)]);
         append(&mut window, vec![entry(13, 8), entry(14, 8)]);
         let terms: Vec<_> = (9..=15).map(|index| window.term_at(index)).collect();
         assert_eq!(terms, [None, Some(5), Some(6), Some(6), Some(8), Some(8), None]);
         assert_eq!(indexes(&window, 12, 15), [(12, 6), (13, 8), (14, 8)]);
 
-        window.truncated(Position { index: 12, term: 6 });
+        window.truncated(RaftPosition { index: 12, term: 6 });
         assert_eq!((window.term_at(11), window.term_at(12), window.term_at(13)), (None, Some(6), Some(8)));
         assert_eq!(window.entries(12, 15, None, GetEntriesContext::empty(false)).unwrap_err(), compacted());
 
-        let again = open(Position { index: 12, term: 6 });
+        let again = open(RaftPosition { index: 12, term: 6 });
         assert_eq!((again.last(), again.term_at(14)), (14, Some(8)));
         assert_eq!(indexes(&again, 13, 15), [(13, 8), (14, 8)]);
     }
@@ -329,7 +329,7 @@ mod tests {
     fn a_campaign_sees_every_change_of_members_and_no_overwritten_one() {
         let log: Arc<dyn LogStore> = Arc::new(MemoryLog::new());
         let open = || {
-            ReplicaLog::open(RangeId(4), log.clone(), Position::FIRST, HardState::default(), ConfState::default())
+            ReplicaLog::open(RangeId(4), log.clone(), RaftPosition::FIRST, HardState::default(), ConfState::default())
                 .unwrap()
         };
         let change = |index, term| {
@@ -349,7 +349,7 @@ mod tests {
         let mut again = open();
         append(&mut again, vec![change(14, 8)]);
         assert_eq!(changes(&again, 11, 15), [12, 14], "in the log and in the cache");
-        again.truncated(Position { index: 12, term: 6 });
+        again.truncated(RaftPosition { index: 12, term: 6 });
         assert_eq!(changes(&again, 13, 15), [14]);
     }
 
@@ -361,7 +361,7 @@ mod tests {
     fn the_cache_keeps_what_was_not_handed_over() {
         let log = Arc::new(MemoryLog::new());
         let mut window =
-            ReplicaLog::open(RangeId(4), log, Position::FIRST, HardState::default(), ConfState::default()).unwrap();
+            ReplicaLog::open(RangeId(4), log, RaftPosition::FIRST, HardState::default(), ConfState::default()).unwrap();
         let big = |index| Entry { data: vec![0; CACHE_BYTES].into(), ..entry(index, 6) };
         append(&mut window, vec![big(11), big(12), big(13)]);
         window.evict(11);

@@ -14,33 +14,33 @@ use bytes::Bytes;
 use std::collections::VecDeque;
 
 /// The number of sets that are remembered, so that a late entry does not wait for siblings that were written already.
-const KEPT: usize = 64;
+const KEPT_SETS: usize = 64;
 
 /// Marks an entry as one of a set that is proposed at the same time to ranges with replicas on the same nodes.
 #[derive(Clone, Copy, Debug, PartialEq, Eq, Encode, Decode)]
-pub struct Siblings {
+pub struct SiblingTag {
     /// Identifies the set.
     pub id: u64,
     /// The number of entries in the set.
     pub count: u8,
 }
 
-impl Siblings {
+impl SiblingTag {
     /// The set of the next round of requests to the same ranges.
     #[must_use]
-    pub fn next(self) -> Siblings {
-        Siblings { id: self.id.wrapping_add(1), ..self }
+    pub fn next(self) -> SiblingTag {
+        SiblingTag { id: self.id.wrapping_add(1), ..self }
     }
 
     /// Encodes the set as the context that raft-rs carries beside an entry's data.
-    pub(super) fn to_context(siblings: Option<Siblings>) -> Vec<u8> {
-        siblings.map_or_else(Vec::new, |Siblings { id, count }| [&id.to_be_bytes()[..], &[count]].concat())
+    pub(super) fn to_context(siblings: Option<SiblingTag>) -> Vec<u8> {
+        siblings.map_or_else(Vec::new, |SiblingTag { id, count }| [&id.to_be_bytes()[..], &[count]].concat())
     }
 
-    /// Reverses [`Siblings::to_context`].
-    pub(super) fn from_context(context: &Bytes) -> Option<Siblings> {
+    /// Reverses [`SiblingTag::to_context`].
+    pub(super) fn from_context(context: &Bytes) -> Option<SiblingTag> {
         let (count, id) = context.split_last()?;
-        Some(Siblings { id: u64::from_be_bytes(id.try_into().ok()?), count: *count })
+        Some(SiblingTag { id: u64::from_be_bytes(id.try_into().ok()?), count: *count })
     }
 }
 
@@ -51,24 +51,24 @@ struct Set {
 
 /// Tracks how many entries of each set have arrived.
 #[derive(Default)]
-pub(super) struct Gathering {
+pub(super) struct SiblingTracker {
     sets: VecDeque<Set>,
     /// How many of the newest sets are waited for.
     awaited: usize,
 }
 
-impl Gathering {
+impl SiblingTracker {
     /// Notes that an entry of a set has arrived.
-    pub(super) fn came(&mut self, siblings: Siblings) {
+    pub(super) fn came(&mut self, siblings: SiblingTag) {
         if let Some(set) = self.sets.iter_mut().rev().find(|set| set.id == siblings.id) {
             set.missing = set.missing.saturating_sub(1);
             return;
         }
-        if self.sets.len() == KEPT {
+        if self.sets.len() == KEPT_SETS {
             self.sets.pop_front();
         }
         self.sets.push_back(Set { id: siblings.id, missing: siblings.count.saturating_sub(1) });
-        self.awaited = (self.awaited + 1).min(KEPT);
+        self.awaited = (self.awaited + 1).min(KEPT_SETS);
     }
 
     /// Whether an entry is missing.

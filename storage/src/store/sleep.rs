@@ -4,7 +4,7 @@
 //!   leader     awake ──idle──► drowsy: heartbeats say Sleep ──every follower has answered or is silent──► asleep
 //!   follower   awake ──Sleep, with the whole log applied: the reply says Asleep─────────────────────────► asleep
 //! ```
-//! For raft-rs, Sleep is a heartbeat and Asleep is its reply. The pulses of the nodes ([`super::neighbours`]) then stand in
+//! For raft-rs, Sleep is a heartbeat and Asleep is its reply. Node heartbeats ([`super::neighbours`]) then stand in
 //! for both. A sleeping leader still leads, and serves reads up to the bound of its lease, which no clock ends.
 //!
 //! | cause | who wakes | when |
@@ -21,13 +21,13 @@
 //! A lost or late message leaves one replica awake among sleepers. A leader then goes on with heartbeats and a follower asks
 //! for votes, and either wakes the others. The directory, the oracle and the catalog never sleep.
 //!
-//! Invariant: a replica is in `Views::awake` unless it is asleep.
+//! Invariant: a replica is in `ReplicaViews::awake` unless it is asleep.
 //! Invariant: `recent_active` of a sleeping leader is set only for followers that fell asleep with it and are still heard.
 
 use super::Store;
 use super::handle::Role;
 use super::message::{RaftBody, RaftMessage};
-use super::neighbours::Neighbours;
+use super::neighbours::HeartbeatPeers;
 use super::peer::{Peer, raft_last};
 use crate::mutation::planted;
 use crate::{FIRST_USER_RANGE, Feature, NodeId, RangeId, ReplicaDescriptor, ReplicaId, ReplicaRole, invariant};
@@ -37,10 +37,10 @@ use std::collections::BTreeSet;
 /// clients wait for.
 pub(super) const WAKES_PER_TICK: usize = 50;
 /// How often, within the longest sleep, the store looks for replicas that have slept for so long.
-const SWEEPS: u64 = 10;
+const SWEEPS_PER_SLEEP: u64 = 10;
 
 /// Whether a replica sleeps.
-pub(super) enum Rest {
+pub(super) enum SleepState {
     /// Awake; a leader counts the ticks since it last had work.
     Awake { idle: u64 },
     /// A leader that is falling asleep, with the followers that already have.
@@ -49,34 +49,34 @@ pub(super) enum Rest {
     Asleep { since: u64, under: Option<u64> },
 }
 
-impl Rest {
-    pub(super) const BUSY: Rest = Rest::Awake { idle: 0 };
+impl SleepState {
+    pub(super) const BUSY: SleepState = SleepState::Awake { idle: 0 };
 }
 
 /// Replicas that wait for their turn to wake.
 #[derive(Default)]
-pub(super) struct Alarms {
+pub(super) struct WakeQueue {
     /// Leaders, and followers that campaign.
     urgent: BTreeSet<RangeId>,
     /// Followers that leave the election to another, and replicas at the end of the longest sleep, each with the tick
     /// at which it wakes.
-    patient: BTreeSet<(u64, RangeId)>,
+    delayed: BTreeSet<(u64, RangeId)>,
 }
 
-impl Alarms {
+impl WakeQueue {
     /// The replica whose turn it is, and whether it is urgent.
     fn next(&mut self, now: u64) -> Option<(RangeId, bool)> {
         if let Some(range) = self.urgent.pop_first() {
             return Some((range, true));
         }
-        self.patient.first().filter(|(due, _)| *due <= now)?;
-        self.patient.pop_first().map(|(_, range)| (range, false))
+        self.delayed.first().filter(|(due, _)| *due <= now)?;
+        self.delayed.pop_first().map(|(_, range)| (range, false))
     }
 }
 
 /// The meaning of a message for sleep.
 #[derive(Clone, Copy, PartialEq, Eq)]
-pub(super) enum Signal {
+pub(super) enum SleepSignal {
     /// The sender leads, and its log ends at this committed index.
     Sleep(u64),
     Asleep,
@@ -85,38 +85,38 @@ pub(super) enum Signal {
     Work,
 }
 
-impl Signal {
+impl SleepSignal {
     /// Extracts the signal of a message, and turns a Sleep or Asleep into a plain heartbeat or reply.
-    pub(super) fn take(body: &mut RaftBody) -> Signal {
+    pub(super) fn take(body: &mut RaftBody) -> SleepSignal {
         match *body {
             RaftBody::Sleep { commit } => {
                 *body = RaftBody::Heartbeat { commit, round: None, grant: 0 };
-                Signal::Sleep(commit)
+                SleepSignal::Sleep(commit)
             }
             RaftBody::Asleep { commit } => {
                 *body = RaftBody::HeartbeatReply { commit, round: None, granted: 0 };
-                Signal::Asleep
+                SleepSignal::Asleep
             }
-            RaftBody::HeartbeatReply { .. } => Signal::Awake,
-            _ => Signal::Work,
+            RaftBody::HeartbeatReply { .. } => SleepSignal::Awake,
+            _ => SleepSignal::Work,
         }
     }
 }
 
 impl Peer {
     pub(super) fn is_asleep(&self) -> bool {
-        matches!(self.rest, Rest::Asleep { .. })
+        matches!(self.rest, SleepState::Asleep { .. })
     }
 
     /// Turns a drowsy leader's heartbeat into Sleep, and a sleeping follower's reply into Asleep.
     pub(super) fn speak_of_sleep(&self, body: &mut RaftBody) {
         match (&self.rest, &*body) {
-            (Rest::Drowsy(_), &RaftBody::Heartbeat { commit, round: None, .. })
+            (SleepState::Drowsy(_), &RaftBody::Heartbeat { commit, round: None, .. })
                 if commit == raft_last(&self.node) || planted("sleep-before-entries") =>
             {
                 *body = RaftBody::Sleep { commit };
             }
-            (Rest::Asleep { .. }, &RaftBody::HeartbeatReply { commit, round: None, .. }) => {
+            (SleepState::Asleep { .. }, &RaftBody::HeartbeatReply { commit, round: None, .. }) => {
                 *body = RaftBody::Asleep { commit };
             }
             _ => {}
@@ -132,7 +132,7 @@ impl Peer {
         self.role() == Role::Leader
             && self.has_applied_all()
             && !self.is_confirming()
-            && self.images.is_empty()
+            && self.snapshots.is_empty()
             && self.node.raft.lead_transferee.is_none()
     }
 
@@ -158,13 +158,13 @@ impl Peer {
     }
 
     /// Whether this follower sleeps under a leader whose node has fallen silent or has another incarnation.
-    fn has_lost_leader(&self, neighbours: &Neighbours) -> bool {
-        let Rest::Asleep { under: Some(incarnation), .. } = self.rest else { return false };
+    fn has_lost_leader(&self, neighbours: &HeartbeatPeers) -> bool {
+        let SleepState::Asleep { under: Some(incarnation), .. } = self.rest else { return false };
         self.leader().and_then(|node| neighbours.incarnation(node)) != Some(incarnation)
     }
 
     /// Whether this follower is the one to campaign. All followers lose their leader together and would split the vote.
-    fn is_heir(&self, neighbours: &Neighbours) -> bool {
+    fn is_heir(&self, neighbours: &HeartbeatPeers) -> bool {
         let leader = self.leader();
         let heirs = || self.voters().filter(|voter| Some(voter.node) != leader && !neighbours.is_silent(voter.node));
         let place = self.range.0.checked_rem(heirs().count() as u64);
@@ -173,7 +173,7 @@ impl Peer {
 
     fn has_overslept(&self, now: u64, longest: u64) -> bool {
         let limit = if self.lead.is_some() { longest } else { longest.saturating_mul(2) };
-        matches!(self.rest, Rest::Asleep { since, .. } if now - since >= limit)
+        matches!(self.rest, SleepState::Asleep { since, .. } if now - since >= limit)
     }
 }
 
@@ -186,18 +186,18 @@ impl Store {
             return true;
         };
         if !may_sleep || !peer.is_idle() {
-            peer.rest = Rest::BUSY;
+            peer.rest = SleepState::BUSY;
             return false;
         }
         match &mut peer.rest {
-            Rest::Awake { idle } if *idle < self.settings.sleep_ticks => *idle += 1,
-            Rest::Awake { .. } => {
-                peer.rest = Rest::Drowsy(BTreeSet::new());
+            SleepState::Awake { idle } if *idle < self.settings.sleep_ticks => *idle += 1,
+            SleepState::Awake { .. } => {
+                peer.rest = SleepState::Drowsy(BTreeSet::new());
                 let nodes: Vec<NodeId> = peer.members().map(|member| member.node).collect();
                 nodes.into_iter().for_each(|node| self.meet(node));
             }
-            Rest::Drowsy(_) => return self.follow_followers(range),
-            Rest::Asleep { .. } => return true,
+            SleepState::Drowsy(_) => return self.follow_followers(range),
+            SleepState::Asleep { .. } => return true,
         }
         false
     }
@@ -205,7 +205,7 @@ impl Store {
     /// Lets a drowsy leader sleep, if a majority does and only silent nodes are missing.
     fn follow_followers(&mut self, range: RangeId) -> bool {
         let Some(peer) = self.peers.get_mut(&range) else { return false };
-        let Rest::Drowsy(asleep) = &peer.rest else { return false };
+        let SleepState::Drowsy(asleep) = &peer.rest else { return false };
         let is_silent = |member: &ReplicaDescriptor| self.neighbours.is_silent(member.node);
         let sleeps = |member: &ReplicaDescriptor| {
             member.replica == peer.replica || asleep.contains(&member.replica) && !is_silent(member)
@@ -223,7 +223,7 @@ impl Store {
 
     fn fall_asleep(&mut self, range: RangeId, under: Option<u64>) {
         let Some(peer) = self.peers.get_mut(&range) else { return };
-        peer.rest = Rest::Asleep { since: self.ticks, under };
+        peer.rest = SleepState::Asleep { since: self.ticks, under };
         peer.node.mut_store().release_cache();
         peer.node.raft.maybe_free_inflight_buffers();
         self.views.awake.write().remove(&range);
@@ -234,7 +234,7 @@ impl Store {
         let Some(peer) = self.peers.get_mut(&range).filter(|peer| peer.is_asleep()) else { return };
         let is_lost = peer.has_lost_leader(&self.neighbours);
         // Unless work follows, the leader only checks its followers and sleeps again.
-        peer.rest = Rest::Awake { idle: self.settings.sleep_ticks };
+        peer.rest = SleepState::Awake { idle: self.settings.sleep_ticks };
         self.views.awake.write().insert(range);
         let Some(node) = peer.leader().filter(|_| peer.lead.is_none()) else {
             peer.node.raft.election_elapsed = 0;
@@ -253,7 +253,7 @@ impl Store {
         }
     }
 
-    /// Wakes the other members before this store's replica is deleted, since its node's pulses would keep standing in
+    /// Wakes the other members before this store's replica is deleted, since its node's heartbeats would keep standing in
     /// for it.
     pub(super) fn wake_members(&mut self, range: RangeId) {
         self.wake(range, None);
@@ -266,30 +266,30 @@ impl Store {
     }
 
     /// The replica that a message is for, marked as dirty, and woken unless the message confirms its sleep.
-    pub(super) fn touch_by(&mut self, message: &RaftMessage, signal: Signal) -> Option<&mut Peer> {
+    pub(super) fn touch_by(&mut self, message: &RaftMessage, signal: SleepSignal) -> Option<&mut Peer> {
         let peer = self.peers.get_mut(&message.range).filter(|peer| !peer.is_installing())?;
-        let confirms = message.term == peer.term() && matches!(signal, Signal::Sleep(_) | Signal::Asleep);
+        let confirms = message.term == peer.term() && matches!(signal, SleepSignal::Sleep(_) | SleepSignal::Asleep);
         if peer.is_asleep() && !confirms {
             self.wake(message.range, Some(message.from));
         }
         self.dirty.insert(message.range);
         let peer = self.peers.get_mut(&message.range)?;
-        if signal == Signal::Work {
-            peer.rest = Rest::BUSY;
+        if signal == SleepSignal::Work {
+            peer.rest = SleepState::BUSY;
         }
         Some(peer)
     }
 
     /// Acts on a signal of `term`, whose message raft-rs has stepped.
-    pub(super) fn on_signal(&mut self, range: RangeId, from: ReplicaId, term: u64, signal: Signal) {
-        if signal == Signal::Work {
+    pub(super) fn on_signal(&mut self, range: RangeId, from: ReplicaId, term: u64, signal: SleepSignal) {
+        if signal == SleepSignal::Work {
             return;
         }
         let Some(peer) = self.peers.get_mut(&range).filter(|peer| peer.term() == term) else { return };
         match (signal, &mut peer.rest) {
-            (Signal::Asleep, Rest::Drowsy(asleep)) => asleep.extend([from]),
-            (Signal::Awake, Rest::Drowsy(asleep)) => asleep.retain(|follower| *follower != from),
-            (Signal::Sleep(commit), _) => {
+            (SleepSignal::Asleep, SleepState::Drowsy(asleep)) => asleep.extend([from]),
+            (SleepSignal::Awake, SleepState::Drowsy(asleep)) => asleep.retain(|follower| *follower != from),
+            (SleepSignal::Sleep(commit), _) => {
                 let agrees = peer.node.raft.leader_id == from.0 && peer.applied() == commit && peer.has_applied_all();
                 match peer.leader().and_then(|node| self.neighbours.incarnation(node)).filter(|_| agrees) {
                     Some(incarnation) => self.fall_asleep(range, Some(incarnation)),
@@ -303,12 +303,12 @@ impl Store {
     /// Finds the sleeping replicas that depend on a node that has fallen silent or has another incarnation.
     pub(super) fn on_neighbour_changed(&mut self, node: NodeId) {
         let is_silent = self.neighbours.is_silent(node);
-        let mut patient = Vec::new();
+        let mut delayed = Vec::new();
         for (range, peer) in self.peers.iter_mut().filter(|(_, peer)| peer.is_asleep()) {
             if peer.lead.is_none() {
                 match peer.has_lost_leader(&self.neighbours) {
                     true if peer.is_heir(&self.neighbours) => self.alarms.urgent.extend([*range]),
-                    true => patient.push(*range),
+                    true => delayed.push(*range),
                     false => {}
                 }
                 continue;
@@ -322,8 +322,8 @@ impl Store {
             }
         }
         // By then the followers that campaign have had their turns, and have woken these by asking for their votes.
-        let due = self.ticks + (self.settings.heartbeat_ticks + patient.len() / WAKES_PER_TICK) as u64;
-        self.alarms.patient.extend(patient.into_iter().map(|range| (due, range)));
+        let due = self.ticks + (self.settings.heartbeat_ticks + delayed.len() / WAKES_PER_TICK) as u64;
+        self.alarms.delayed.extend(delayed.into_iter().map(|range| (due, range)));
     }
 
     /// Starts the election of a range at once, because a request waits for its leader.
@@ -336,7 +336,7 @@ impl Store {
     }
 
     pub(super) fn is_sweep_due(&self) -> bool {
-        self.ticks.is_multiple_of(self.settings.longest_sleep_ticks.div_ceil(SWEEPS))
+        self.ticks.is_multiple_of(self.settings.longest_sleep_ticks.div_ceil(SWEEPS_PER_SLEEP))
     }
 
     /// Wakes the replicas whose turn it is.
@@ -348,7 +348,7 @@ impl Store {
                 "a replica is awake and gets no ticks"
             );
             let due = self.peers.iter().filter(|(_, peer)| peer.has_overslept(now, longest));
-            self.alarms.patient.extend(due.map(|(range, _)| (now, *range)));
+            self.alarms.delayed.extend(due.map(|(range, _)| (now, *range)));
         }
         let mut left = WAKES_PER_TICK;
         while left > 0

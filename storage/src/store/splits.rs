@@ -4,7 +4,7 @@
 //! split must then be applied again, or that log would have no matching state. Two rules ensure it:
 //!
 //! 1. the left side's commit index, at or above the split, is in the log ahead of the right side's first write;
-//! 2. a replica is neither replaced by an image nor deleted until it has applied what was committed when it started, unless it is
+//! 2. a replica is neither replaced by a snapshot nor deleted until it has applied what was committed when it started, unless it is
 //!    stalled and never will (`damage.rs`).
 //!
 //! The leader of the left side campaigns for the right side at once. Its requests for votes may overtake the split on a

@@ -16,24 +16,24 @@ use crate::{NodeId, ReplicaId};
 pub(super) const MAX_NUMBER: u64 = 1 << 62;
 
 /// Why a message is dropped.
-pub(super) type Reason = &'static str;
+pub(super) type DropReason = &'static str;
 
 /// The result of checking a message.
 #[derive(Debug, PartialEq, Eq)]
-pub(super) enum Verdict {
+pub(super) enum MessageVerdict {
     /// Step it.
     Step,
     /// Drop it.
-    Drop(Reason),
+    Drop(DropReason),
     /// Its sender was removed from the range: drop it, and say so if it asks for votes.
     SenderGone,
     /// The message cannot be true if this replica's log is: drop it, and stop the store.
-    Stop(Proof),
+    Stop(AmnesiaEvidence),
 }
 
 /// Evidence that an acknowledgement or a vote was forgotten.
 #[derive(Debug, PartialEq, Eq)]
-pub(super) enum Proof {
+pub(super) enum AmnesiaEvidence {
     /// A heartbeat commits only what its receiver has acknowledged, and this one commits beyond the log.
     LostEntries,
     /// The sender and this replica consider different entries at this index raft-committed.
@@ -41,22 +41,22 @@ pub(super) enum Proof {
 }
 
 /// Judges a message for `peer`, from the replica's claimed node.
-pub(super) fn judge(peer: &Peer, node: NodeId, message: &RaftMessage) -> Verdict {
+pub(super) fn judge(peer: &Peer, node: NodeId, message: &RaftMessage) -> MessageVerdict {
     match check(peer, node, message) {
-        Err(reason) => Verdict::Drop(reason),
-        Ok(()) if is_gone(peer, message.from) => Verdict::SenderGone,
+        Err(reason) => MessageVerdict::Drop(reason),
+        Ok(()) if is_gone(peer, message.from) => MessageVerdict::SenderGone,
         Ok(()) => compare_logs(peer, message),
     }
 }
 
-fn compare_logs(peer: &Peer, message: &RaftMessage) -> Verdict {
+fn compare_logs(peer: &Peer, message: &RaftMessage) -> MessageVerdict {
     match &message.body {
         RaftBody::Heartbeat { commit, .. } if *commit > raft_last(&peer.node) && peer.descriptor.is_some() => {
-            // The leader of an earlier term may remember entries that were dropped by an interrupted image.
+            // The leader of an earlier term may remember entries that were dropped by an interrupted snapshot.
             if message.term < peer.term() {
-                return Verdict::Drop("commit index beyond the log");
+                return MessageVerdict::Drop("commit index beyond the log");
             }
-            Verdict::Stop(Proof::LostEntries)
+            MessageVerdict::Stop(AmnesiaEvidence::LostEntries)
         }
         RaftBody::Append { index, log_term, commit, entries } => {
             let (log, committed) = (peer.node.store(), peer.node.raft.raft_log.committed.min(*commit));
@@ -66,9 +66,9 @@ fn compare_logs(peer: &Peer, message: &RaftMessage) -> Verdict {
             };
             let theirs = [(*index, *log_term)].into_iter().chain(entries.iter().map(|entry| (entry.index, entry.term)));
             let other = theirs.take_while(|(index, _)| *index <= committed).find(differs);
-            other.map_or(Verdict::Step, |(index, _)| Verdict::Stop(Proof::OtherEntry(index)))
+            other.map_or(MessageVerdict::Step, |(index, _)| MessageVerdict::Stop(AmnesiaEvidence::OtherEntry(index)))
         }
-        _ => Verdict::Step,
+        _ => MessageVerdict::Step,
     }
 }
 
@@ -78,7 +78,7 @@ fn is_gone(peer: &Peer, sender: ReplicaId) -> bool {
         .is_some_and(|descriptor| sender < descriptor.next_replica && descriptor.replica(sender).is_none())
 }
 
-fn check(peer: &Peer, node: NodeId, message: &RaftMessage) -> Result<(), Reason> {
+fn check(peer: &Peer, node: NodeId, message: &RaftMessage) -> Result<(), DropReason> {
     if message.to != peer.replica || message.from == peer.replica || message.from.0 == 0 {
         return Err("not for this replica");
     }
@@ -109,7 +109,7 @@ fn check(peer: &Peer, node: NodeId, message: &RaftMessage) -> Result<(), Reason>
         }
         RaftBody::Vote { index, log_term, commit, commit_term, .. } => {
             if (*log_term, *index) < (peer.interrupted.term, peer.interrupted.index) {
-                return Err("a candidate behind an interrupted image");
+                return Err("a candidate behind an interrupted snapshot");
             }
             bounded(&[*index, *log_term, *commit, *commit_term])
         }
@@ -117,17 +117,17 @@ fn check(peer: &Peer, node: NodeId, message: &RaftMessage) -> Result<(), Reason>
         RaftBody::Heartbeat { grant, .. } => bounded(&[*grant]),
         RaftBody::HeartbeatReply { commit, granted, .. } => bounded(&[*commit, *granted]),
         RaftBody::TimeoutNow | RaftBody::AskMembership { .. } => Ok(()),
-        RaftBody::Gone { .. } | RaftBody::Sleep { .. } | RaftBody::Asleep { .. } | RaftBody::Pulse { .. } => {
+        RaftBody::Gone { .. } | RaftBody::Sleep { .. } | RaftBody::Asleep { .. } | RaftBody::NodeHeartbeat { .. } => {
             Err("not a Raft message")
         }
     }
 }
 
-fn bounded(numbers: &[u64]) -> Result<(), Reason> {
+fn bounded(numbers: &[u64]) -> Result<(), DropReason> {
     if numbers.iter().all(|number| *number < MAX_NUMBER) { Ok(()) } else { Err("impossible number") }
 }
 
-fn check_entries(index: u64, log_term: u64, term: u64, entries: &[RaftEntry]) -> Result<(), Reason> {
+fn check_entries(index: u64, log_term: u64, term: u64, entries: &[RaftEntry]) -> Result<(), DropReason> {
     let mut before = (index, log_term);
     for entry in entries {
         if entry.index != before.0 + 1 || entry.term < before.1 || entry.term > term {

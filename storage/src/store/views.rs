@@ -19,35 +19,35 @@ use tokio::sync::Notify;
 
 /// The views of all initialized replicas of one store.
 #[derive(Debug, Default)]
-pub struct Views {
+pub struct ReplicaViews {
     /// Held for one lookup or one assignment; only `starts` is locked inside.
     map: RwLock<BTreeMap<RangeId, ReplicaView>>,
     /// The ranges by their first key, which never changes.
     starts: RwLock<BTreeMap<Vec<u8>, RangeId>>,
     revision: AtomicU64,
-    /// Raised before and after each write that may [change a replica](Views::changing_replica), and so odd during one.
+    /// Raised before and after each write that may [change a replica](ReplicaViews::changing_replica), and so odd during one.
     replica_changes: AtomicU64,
     /// The leases of the replicas that lead. Locked like `map`.
     leases: RwLock<BTreeMap<RangeId, Arc<Lease>>>,
     /// The replicas that get ticks. Written by the store loop alone; held for one change, lookup or copy.
     pub(super) awake: RwLock<BTreeSet<RangeId>>,
-    /// The nodes whose pulses have stopped. Held as `awake` is.
+    /// The nodes whose heartbeats have stopped. Held as `awake` is.
     pub(super) silent: RwLock<BTreeSet<NodeId>>,
     /// The error that stopped the store.
     failure: OnceLock<Error>,
     /// Wakes tasks that wait for the failure.
     failing: Notify,
-    pub(super) marks: Arc<super::Marks>,
-    pub(super) captures: super::checksum::Captures,
+    pub(super) positions: Arc<super::LogPositions>,
+    pub(super) captures: super::checksum::PendingChecksums,
     pub(super) damage: super::damage::DamagedReplicas,
-    pub(super) passes: super::passes::Passes,
+    pub(super) passes: super::passes::PassTimes,
     /// The store's loop, if callers may take turns at it.
     pub(super) shared_loop: OnceLock<std::sync::Weak<super::raft_loop::SharedLoop>>,
     /// The entries that were appended to the log.
     pub(super) entries: AtomicU64,
 }
 
-impl Views {
+impl ReplicaViews {
     /// The view of a replica.
     pub fn get(&self, range: RangeId) -> Option<ReplicaView> {
         self.map.read().get(&range).cloned()

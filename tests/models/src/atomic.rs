@@ -23,7 +23,7 @@ pub enum Mutant {
 
 /// The model, perhaps without a rule.
 #[derive(Clone, Debug)]
-pub struct Atomic(pub Option<Mutant>);
+pub struct AtomicModel(pub Option<Mutant>);
 
 /// Where an entry of the commit is.
 #[derive(Clone, Copy, Debug, Default, PartialEq, Eq, Hash)]
@@ -76,13 +76,13 @@ impl State {
     }
 }
 
-impl Atomic {
+impl AtomicModel {
     fn lacks(&self, rule: Mutant) -> bool {
         self.0 == Some(rule)
     }
 }
 
-impl Model for Atomic {
+impl Model for AtomicModel {
     type State = State;
     type Action = Action;
 
@@ -102,7 +102,7 @@ impl Model for Atomic {
             Action::Other(applied) if state.other.is_none() => state.other = Some(applied),
             Action::Propose if !state.tried && (state.other.is_some() || self.lacks(Mutant::OnTop)) => {
                 (state.tried, state.on_top) = (true, state.other.is_none());
-                // A read at the commit ID has left a promise.
+                // A read at the commit ID has left its read timestamp.
                 if state.read.is_empty() && (!state.settled || self.lacks(Mutant::MarkerUnread)) {
                     (state.entries, state.blocked) = ([Entry::Proposed; 2], [true; 2]);
                 }

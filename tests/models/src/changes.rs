@@ -11,8 +11,8 @@ const LAST: u8 = 3;
 /// A rule that is left out.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
 pub enum Mutant {
-    /// The read leaves no promise.
-    Unpromised,
+    /// The read is not recorded.
+    Unrecorded,
     /// The read does not wait for an undecided writer.
     IntentPassed,
     /// The floor is compared with the end of the interval.
@@ -29,7 +29,7 @@ pub enum Mutant {
 
 /// The model, perhaps without a rule.
 #[derive(Clone, Debug)]
-pub struct Changes(pub Option<Mutant>);
+pub struct ChangesModel(pub Option<Mutant>);
 
 #[derive(Clone, Debug, Default, PartialEq, Eq, Hash)]
 pub struct State {
@@ -39,7 +39,7 @@ pub struct State {
     stored: u8,
     /// The writer's ID, and whether it has voted.
     writer: Option<(u8, bool)>,
-    promise: u8,
+    read_timestamp: u8,
     floor: u8,
     horizon: u8,
     hold: Option<u8>,
@@ -79,7 +79,7 @@ fn between(after: u8, upto: u8) -> u8 {
     (after + 1..=upto).map(|id| 1_u8 << id).sum()
 }
 
-impl Changes {
+impl ChangesModel {
     fn lacks(&self, rule: Mutant) -> bool {
         self.0 == Some(rule)
     }
@@ -102,7 +102,7 @@ impl Changes {
     }
 }
 
-impl Model for Changes {
+impl Model for ChangesModel {
     type State = State;
     type Action = Action;
 
@@ -125,7 +125,7 @@ impl Model for Changes {
             }
             Action::Vote if !has_intent => {
                 let (id, _) = state.writer?;
-                state.writer = (id > state.promise.max(state.floor)).then_some((id, true));
+                state.writer = (id > state.read_timestamp.max(state.floor)).then_some((id, true));
             }
             Action::Commit if has_intent => {
                 let (id, _) = state.writer.take()?;
@@ -158,7 +158,7 @@ impl Model for Changes {
             Action::Admit(after) if state.read.is_none() && (!has_intent || self.lacks(Mutant::IntentPassed)) => {
                 let read = if self.is_whole(&state, after, state.oracle) { Read::Admitted } else { Read::TooOld };
                 state.read = Some((after, state.oracle, read));
-                state.promise = if self.lacks(Mutant::Unpromised) { 0 } else { state.oracle };
+                state.read_timestamp = if self.lacks(Mutant::Unrecorded) { 0 } else { state.oracle };
             }
             Action::Read => state.read = Some(self.read(&state)?),
             _ => return None,

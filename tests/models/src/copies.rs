@@ -1,8 +1,8 @@
 //! A transaction that reads a price in its node's copy and refreshes it there, beside a change of the price and a new leader.
 //!
-//! The node's other transactions ask for promises at any ID that was handed out, and the node keeps the latest that arrives. So the
+//! The node's other transactions ask for closed timestamps at any ID that was handed out, and the node keeps the latest that arrives. So the
 //! transaction may find one that is older or newer than its own IDs, as it does after joining any request. `followers` has the steps
-//! within a promise.
+//! within a closed timestamp.
 
 use stateright::{Model, Property};
 
@@ -12,12 +12,12 @@ const IDS: u8 = 4;
 /// A rule that is left out.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
 pub enum Mutant {
-    /// The copy is read under a promise below S.
-    ReadUnpromised,
+    /// The copy is read under a closed timestamp below S.
+    ReadUnclosed,
     /// The read is not refreshed.
     Unrefreshed,
-    /// The promise of the read serves the refresh too.
-    RefreshUnpromised,
+    /// The closed timestamp of the read serves the refresh too.
+    RefreshUnclosed,
     /// The refresh ignores the writes in flight.
     RefreshUnlisted,
     /// The refresh does not wait for the index.
@@ -26,9 +26,9 @@ pub enum Mutant {
 
 /// The model, perhaps without a rule.
 #[derive(Clone, Debug)]
-pub struct Copies(pub Option<Mutant>);
+pub struct CopiesModel(pub Option<Mutant>);
 
-impl Copies {
+impl CopiesModel {
     fn lacks(&self, rule: Mutant) -> bool {
         self.0 == Some(rule)
     }
@@ -43,7 +43,7 @@ enum Write {
 }
 
 #[derive(Clone, Copy, Debug, PartialEq, Eq, Hash)]
-struct Promise {
+struct Closed {
     at: u8,
     /// The ID from which the price is listed as busy.
     busy_from: Option<u8>,
@@ -51,7 +51,7 @@ struct Promise {
     includes: bool,
 }
 
-impl Promise {
+impl Closed {
     fn lists(self, at: u8) -> bool {
         self.busy_from.is_some_and(|from| from <= at)
     }
@@ -66,9 +66,9 @@ pub struct State {
     /// The leader refuses IDs up to this.
     refuses: u8,
     is_deposed: bool,
-    /// A promise on its way, and the one that the node keeps.
-    sent: Option<Promise>,
-    kept: Option<Promise>,
+    /// A closed timestamp on its way, and the one that the node keeps.
+    sent: Option<Closed>,
+    kept: Option<Closed>,
     copy_has: bool,
     read_id: Option<u8>,
     /// Whether the read has seen the write.
@@ -83,7 +83,7 @@ pub enum Action {
     Admit,
     Apply,
     Follow,
-    Promise(u8),
+    Closed(u8),
     Keep,
     Start,
     Read,
@@ -93,19 +93,19 @@ pub enum Action {
     Elect(bool),
 }
 
-impl Copies {
+impl CopiesModel {
     /// Whether the refresh at `commit_id` succeeds in the copy.
     fn refreshes(&self, state: &State, commit_id: u8) -> Option<bool> {
-        let (promise, read_id) = (state.kept?, state.read_id?);
-        let is_promised = commit_id <= promise.at || self.lacks(Mutant::RefreshUnpromised);
-        let is_busy = promise.lists(commit_id) && !self.lacks(Mutant::RefreshUnlisted);
-        let lags = promise.includes && !state.copy_has && !self.lacks(Mutant::RefreshEarly);
+        let (closed, read_id) = (state.kept?, state.read_id?);
+        let is_closed = commit_id <= closed.at || self.lacks(Mutant::RefreshUnclosed);
+        let is_busy = closed.lists(commit_id) && !self.lacks(Mutant::RefreshUnlisted);
+        let lags = closed.includes && !state.copy_has && !self.lacks(Mutant::RefreshEarly);
         let has_changed = state.copy_has && read_id < state.write_id && state.write_id <= commit_id;
-        Some(is_promised && !is_busy && !lags && !has_changed || self.lacks(Mutant::Unrefreshed))
+        Some(is_closed && !is_busy && !lags && !has_changed || self.lacks(Mutant::Unrefreshed))
     }
 }
 
-impl Model for Copies {
+impl Model for CopiesModel {
     type State = State;
     type Action = Action;
 
@@ -116,7 +116,7 @@ impl Model for Copies {
     fn actions(&self, state: &State, actions: &mut Vec<Action>) {
         use Action::*;
         actions.extend([DrawWrite, Admit, Apply, Follow, Keep, Start, Read, DrawCommit, Refresh]);
-        actions.extend([Elect(true), Elect(false)].into_iter().chain((0..=state.ids).map(Promise)));
+        actions.extend([Elect(true), Elect(false)].into_iter().chain((0..=state.ids).map(Closed)));
     }
 
     fn next_state(&self, before: &State, action: Action) -> Option<State> {
@@ -131,20 +131,20 @@ impl Model for Copies {
             }
             Action::Apply if state.write == Write::Latched => state.write = Write::Applied,
             Action::Follow if state.write == Write::Applied => state.copy_has = true,
-            Action::Promise(at) => {
+            Action::Closed(at) => {
                 let busy_from = Some(state.write_id).filter(|id| state.write == Write::Latched && *id <= at);
-                state.sent = Some(Promise { at, busy_from, includes: state.write == Write::Applied });
+                state.sent = Some(Closed { at, busy_from, includes: state.write == Write::Applied });
                 state.refuses = state.refuses.max(at);
             }
             Action::Keep => {
-                let promise = state.sent.take()?;
-                state.kept = state.kept.filter(|kept| kept.at > promise.at).or(Some(promise));
+                let closed = state.sent.take()?;
+                state.kept = state.kept.filter(|kept| kept.at > closed.at).or(Some(closed));
             }
             Action::Start if state.read_id.is_none() => state.read_id = Some(state.ids),
             Action::Read if state.seen.is_none() => {
-                let (promise, read_id) = (state.kept?, state.read_id?);
-                let is_promised = read_id <= promise.at || self.lacks(Mutant::ReadUnpromised);
-                let answers = is_promised && !promise.lists(read_id) && (state.copy_has || !promise.includes);
+                let (closed, read_id) = (state.kept?, state.read_id?);
+                let is_closed = read_id <= closed.at || self.lacks(Mutant::ReadUnclosed);
+                let answers = is_closed && !closed.lists(read_id) && (state.copy_has || !closed.includes);
                 state.seen = answers.then_some(state.copy_has && state.write_id <= read_id);
             }
             Action::DrawCommit if state.seen.is_some() && !state.is_committed && state.ids < IDS => {

@@ -18,9 +18,9 @@ pub enum Mutant {
 
 /// The model, perhaps without a rule.
 #[derive(Clone, Debug)]
-pub struct Drawn(pub Option<Mutant>);
+pub struct PredrawnIdModel(pub Option<Mutant>);
 
-impl Drawn {
+impl PredrawnIdModel {
     fn lacks(&self, rule: Mutant) -> bool {
         self.0 == Some(rule)
     }
@@ -53,7 +53,7 @@ pub enum Action {
     GiveUp,
 }
 
-impl Model for Drawn {
+impl Model for PredrawnIdModel {
     type State = State;
     type Action = Action;
 

@@ -25,7 +25,7 @@ pub enum Mutant {
 
 /// The model, perhaps without a rule.
 #[derive(Clone, Debug)]
-pub struct Early(pub Option<Mutant>);
+pub struct EarlyCommitModel(pub Option<Mutant>);
 
 #[derive(Clone, Debug, Default, PartialEq, Eq, Hash)]
 pub struct State {
@@ -92,7 +92,7 @@ impl State {
     }
 }
 
-impl Early {
+impl EarlyCommitModel {
     fn lacks(&self, rule: Mutant) -> bool {
         self.0 == Some(rule)
     }
@@ -128,7 +128,7 @@ impl Early {
     }
 }
 
-impl Model for Early {
+impl Model for EarlyCommitModel {
     type State = State;
     type Action = Action;
 

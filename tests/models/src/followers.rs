@@ -1,6 +1,6 @@
-//! A follower's read under a promise of the whole range, beside one write of the key and a change of the leader.
+//! A follower's read under a closed timestamp, beside one write of the key and a change of the leader.
 //!
-//! The write draws an ID, and a new one if it is refused. The leader promises and lists its writes in flight in one step, and names
+//! The write draws an ID, and a new one if it is refused. The leader closes the timestamp and lists its writes in flight in one step, and names
 //! its applied index in another. A new leader finds the write's entry in its log, or has lost it.
 
 use stateright::{Model, Property};
@@ -8,8 +8,8 @@ use stateright::{Model, Property};
 /// A rule that is left out.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
 pub enum Mutant {
-    /// The promise does not refuse commits.
-    Unpromised,
+    /// The closed timestamp does not refuse commits.
+    NotClosed,
     /// Writes in flight are not listed.
     Unlisted,
     /// The applied index is read before the list is made.
@@ -22,9 +22,9 @@ pub enum Mutant {
 
 /// The model, perhaps without a rule.
 #[derive(Clone, Debug)]
-pub struct Followers(pub Option<Mutant>);
+pub struct FollowerReadModel(pub Option<Mutant>);
 
-impl Followers {
+impl FollowerReadModel {
     fn lacks(&self, rule: Mutant) -> bool {
         self.0 == Some(rule)
     }
@@ -48,7 +48,7 @@ pub struct State {
     /// The leader refuses IDs up to this.
     refuses: u8,
     is_deposed: bool,
-    /// The promise: whether it lists the key, and whether its index includes the write.
+    /// The closed timestamp: whether it lists the key, and whether its index includes the write.
     lists: Option<bool>,
     includes: Option<bool>,
     follower_has: bool,
@@ -63,14 +63,14 @@ pub enum Action {
     Apply,
     Follow,
     Start,
-    Promise,
+    CloseTimestamp,
     NameIndex,
     Read,
     /// With or without the write in flight.
     Elect(bool),
 }
 
-impl Model for Followers {
+impl Model for FollowerReadModel {
     type State = State;
     type Action = Action;
 
@@ -80,7 +80,7 @@ impl Model for Followers {
 
     fn actions(&self, _: &State, actions: &mut Vec<Action>) {
         use Action::*;
-        actions.extend([Draw, Admit, Apply, Follow, Start, Promise, NameIndex, Read, Elect(true), Elect(false)]);
+        actions.extend([Draw, Admit, Apply, Follow, Start, CloseTimestamp, NameIndex, Read, Elect(true), Elect(false)]);
     }
 
     fn next_state(&self, before: &State, action: Action) -> Option<State> {
@@ -97,10 +97,10 @@ impl Model for Followers {
             Action::Apply if state.write == Write::Latched => state.write = Write::Applied,
             Action::Follow if state.write == Write::Applied => state.follower_has = true,
             Action::Start if state.read_id.is_none() => state.read_id = Some(state.ids),
-            Action::Promise if state.lists.is_none() => {
+            Action::CloseTimestamp if state.lists.is_none() => {
                 let read_id = state.read_id?;
                 state.lists = Some(state.write == Write::Latched && is_below(read_id) && !self.lacks(Mutant::Unlisted));
-                if !self.lacks(Mutant::Unpromised) {
+                if !self.lacks(Mutant::NotClosed) {
                     state.refuses = state.refuses.max(read_id);
                 }
             }

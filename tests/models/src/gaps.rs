@@ -12,17 +12,17 @@ pub enum Mutant {
     PassesLatch,
     /// The gap does not end at an intent.
     PassesIntent,
-    /// The gap is not promised.
-    Unpromised,
+    /// The gap is not recorded as read.
+    Unrecorded,
     /// The look before the admission is trusted.
     LookedOnce,
 }
 
 /// The model, perhaps without a rule.
 #[derive(Clone, Debug)]
-pub struct Gaps(pub Option<Mutant>);
+pub struct GapsModel(pub Option<Mutant>);
 
-impl Gaps {
+impl GapsModel {
     fn lacks(&self, rule: Mutant) -> bool {
         self.0 == Some(rule)
     }
@@ -79,7 +79,7 @@ pub enum Action {
     Read,
 }
 
-impl Model for Gaps {
+impl Model for GapsModel {
     type State = State;
     type Action = Action;
 
@@ -110,7 +110,7 @@ impl Model for Gaps {
             (Action::Look, _, Gap::Wanted) if state.read_id.is_some() && !is_stored => state.gap = Gap::Looked,
             (Action::Admit, _, Gap::Looked) if !is_blocked => {
                 state.gap = Gap::Admitted;
-                if !self.lacks(Mutant::Unpromised) {
+                if !self.lacks(Mutant::Unrecorded) {
                     state.refuses = state.read_id?;
                 }
             }

@@ -8,14 +8,14 @@
 //!   atomic        one entry in each of two ranges with one voter, crashes, a question for the outcome
 //!   in_place      a large commit whose rows are written before the decision, a read, an undo
 //!   changes       a read of changes and a hold, beside a writer, the horizon and collection
-//!   leases        promises up to a granted ID: leaders, grants, floors, a split, a change of voters
-//!   merges        a merge, a split at the same key and a second merge, beside a slow node with images and crashes
+//!   leases        reads up to a granted ID: leaders, grants, floors, a split, a change of voters
+//!   merges        a merge, a split at the same key and a second merge, beside a slow node with snapshots and crashes
 //!   marks         a node that crashes or is put back from a snapshot, and a peer that remembers its marks
 //!   witness       an S that the oracle's leader chooses when a request arrives, while it is deposed
 //!   rounds        requests that share the oracle's questions to its voters, while it is deposed
 //!   drawn         a commit whose ID the range's leader draws, for each copy of the request
-//!   followers     a read of a follower under a promise of the whole range, a write, a new leader
-//!   copies        a read and a refresh in a local copy, under promises that a node's transactions share
+//!   followers     a read of a follower under a closed timestamp, a write, a new leader
+//!   copies        a read and a refresh in a local copy, under closed timestamps that a node's transactions share
 //!   gaps          the gap behind a miss, and an insert into it
 //!   reclaim       locks that are reclaimed from a later leader, beside rivals, revocations and deposed leaders that run on
 //! ```
@@ -46,8 +46,8 @@ pub mod followers;
 pub mod gaps;
 pub mod in_place;
 pub mod leases;
-pub mod marks;
 pub mod merges;
+pub mod positions;
 pub mod reclaim;
 pub mod registers;
 pub mod rounds;

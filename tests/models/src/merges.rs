@@ -5,7 +5,7 @@
 //!   FIRST   Seal ┘                      └► SECOND   Seal ────┘
 //! ```
 //! One key changes hands, and is written twice. The logs are those that Raft has committed. A sealed range may be
-//! offered at any time and any number of times. The node applies entries, takes images of any age, flushes, crashes,
+//! offered at any time and any number of times. The node applies entries, takes snapshots of any age, flushes, crashes,
 //! and may be removed from the left range. The node destroys a replica only after it has replayed its splits; that rule
 //! is left to the tests of the store.
 
@@ -37,7 +37,7 @@ pub enum Mutant {
 
 /// The model, perhaps without a rule.
 #[derive(Clone, Debug)]
-pub struct Merges(pub Option<Mutant>);
+pub struct MergeModel(pub Option<Mutant>);
 
 /// A range after an entry of its log.
 #[derive(Clone, Copy, Debug, Default, PartialEq, Eq, Hash)]
@@ -64,8 +64,8 @@ pub struct State {
     is_unflushed: bool,
     absorbed: [bool; 3],
     written: u8,
-    /// Whether a read was promised, whether the key's leader refuses a write below it, and whether one was taken.
-    promise: (bool, bool, bool),
+    /// Whether a read was served, whether the key's leader refuses a write below it, and whether one was taken.
+    read_timestamp: (bool, bool, bool),
     is_removed: bool,
     memory: Engine,
     disk: Engine,
@@ -82,7 +82,7 @@ pub enum Action {
     Split,
     Remove,
     Apply(usize),
-    Image(usize, usize),
+    Snapshot(usize, usize),
     Destroy(usize),
     Flush,
     Crash,
@@ -118,7 +118,7 @@ impl State {
     }
 }
 
-impl Merges {
+impl MergeModel {
     fn lacks(&self, rule: Mutant) -> bool {
         self.0 == Some(rule)
     }
@@ -133,9 +133,11 @@ impl Merges {
                 state.written += 1;
                 state.logs[range].push(Shape { value: Some(state.written), ..shape });
             }
-            Action::Read if state.served().next().is_some() => (state.promise.0, state.promise.1) = (true, true),
-            Action::WriteBelowRead if state.served().next().is_some() && !state.promise.1 => {
-                state.promise.2 = state.promise.0;
+            Action::Read if state.served().next().is_some() => {
+                (state.read_timestamp.0, state.read_timestamp.1) = (true, true)
+            }
+            Action::WriteBelowRead if state.served().next().is_some() && !state.read_timestamp.1 => {
+                state.read_timestamp.2 = state.read_timestamp.0;
             }
             Action::Seal(range) if range != LEFT => {
                 let shape = state.newest(range).filter(|shape| !shape.is_sealed)?;
@@ -149,7 +151,7 @@ impl Merges {
                 let generation = left.generation.max(sealed.generation) + 1;
                 state.logs[LEFT].push(Shape { generation, value: sealed.value, is_sealed: false });
                 (state.absorbed[range], state.is_unflushed) = (true, true);
-                state.promise.1 = state.promise.0 && !self.lacks(Mutant::FloorLow);
+                state.read_timestamp.1 = state.read_timestamp.0 && !self.lacks(Mutant::FloorLow);
             }
             Action::NoteFlushed => {
                 let engine = if self.lacks(Mutant::AppliedForFlushed) { state.memory } else { state.disk };
@@ -190,15 +192,15 @@ impl Merges {
                     state.memory.applied[SECOND] = Some(0);
                 }
             }
-            Action::Image(range, index) => {
-                let (image, held) = (state.logs[range][index], state.replica(range).and_then(|shape| shape.value));
-                let is_taken = image.value.is_some() && state.holders().any(|holder| holder != range);
+            Action::Snapshot(range, index) => {
+                let (snapshot, held) = (state.logs[range][index], state.replica(range).and_then(|shape| shape.value));
+                let is_taken = snapshot.value.is_some() && state.holders().any(|holder| holder != range);
                 if is_taken || state.memory.destroyed[range] || state.memory.applied[range] >= Some(index) {
                     return None;
                 }
                 state.memory.applied[range] = Some(index);
-                if image.value.or(held).is_some() {
-                    state.memory.value = image.value;
+                if snapshot.value.or(held).is_some() {
+                    state.memory.value = snapshot.value;
                 }
                 state.disk = state.memory;
             }
@@ -221,7 +223,7 @@ impl Merges {
     }
 }
 
-impl Model for Merges {
+impl Model for MergeModel {
     type State = State;
     type Action = Action;
 
@@ -239,7 +241,7 @@ impl Model for Merges {
         actions.extend([Read, WriteBelowRead, NoteFlushed, Split, Remove, Flush, Crash]);
         for (range, log) in state.logs.iter().enumerate() {
             actions.extend([Write(range), Seal(range), Absorb(range), Apply(range), Destroy(range)]);
-            actions.extend((0..log.len()).map(|index| Image(range, index)));
+            actions.extend((0..log.len()).map(|index| Snapshot(range, index)));
         }
     }
 
@@ -252,7 +254,7 @@ impl Model for Merges {
             Property::always("one range serves the last write", |_, state: &State| {
                 state.served().count() <= 1 && state.served().all(|value| value == state.written)
             }),
-            Property::always("a promise is kept", |_, state: &State| !state.promise.2),
+            Property::always("a read stays valid", |_, state: &State| !state.read_timestamp.2),
             Property::always("a replica holds what its log says", |_, state: &State| {
                 let held = |range| state.replica(range).and_then(|shape| shape.value);
                 state.holders().count() <= 1 && state.holders().next().and_then(held) == state.memory.value

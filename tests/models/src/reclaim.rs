@@ -41,7 +41,7 @@ pub enum Mutant {
 
 /// The model, perhaps without a rule.
 #[derive(Clone, Debug)]
-pub struct Reclaim(pub Option<Mutant>);
+pub struct ReclaimModel(pub Option<Mutant>);
 
 /// For each transaction, the grant that the log states as live.
 type Live = [Option<Grant>; 2];
@@ -129,7 +129,7 @@ pub enum Action {
     LearnVersion,
 }
 
-impl Reclaim {
+impl ReclaimModel {
     fn lacks(&self, rule: Mutant) -> bool {
         self.0 == Some(rule)
     }
@@ -228,7 +228,7 @@ impl State {
     }
 }
 
-impl Model for Reclaim {
+impl Model for ReclaimModel {
     type State = State;
     type Action = Action;
 

@@ -1,7 +1,7 @@
 //! Registers of one attempt as the models hold them: the product's state machine over two bytes.
 //!
-//! A register is a Raft group, hence linearizable and never lost: it takes one message at a time, and [`Cell::take`] is
-//! [`quorate_txn::commit::step`]. What recovery concludes is [`quorate_txn::commit::Survey`] over cells.
+//! A register is a Raft group, hence linearizable and never lost: it takes one message at a time, and [`RegisterValue::take`] is
+//! [`quorate_txn::commit::step`]. What recovery concludes is [`quorate_txn::commit::RegisterSurvey`] over cells.
 //!
 //! ```text
 //!   bit  0..3   state; 7 is FORGOTTEN: no register, and the range's attempt floor has passed the attempt
@@ -13,7 +13,9 @@
 //! write nothing any more, whatever the message, and answer Forgotten; they are indistinguishable.
 
 use quorate_txn::api::{Register, RegisterState};
-use quorate_txn::commit::{Core, Message, Step, Survey, Value, choose_acceptors, step, step_arbiter};
+use quorate_txn::commit::{
+    ProposedValue, RegisterCore, RegisterMessage, RegisterStep, RegisterSurvey, choose_acceptors, step, step_arbiter,
+};
 use quorate_txn::{Ballot, StartId, TxnId};
 use std::collections::BTreeMap;
 use std::fmt;
@@ -30,49 +32,53 @@ const STATES: [RegisterState; 7] = [
 
 /// A register, or its answer. As an answer, the default value means that none has arrived.
 #[derive(Clone, Copy, Default, PartialEq, Eq, PartialOrd, Ord, Hash)]
-pub struct Cell(u16);
+pub struct RegisterValue(u16);
 
 /// A register's reaction to a message.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
-pub enum Answer {
+pub enum RegisterAnswer {
     /// The register afterwards.
-    Register(Cell),
+    Register(RegisterValue),
     /// The attempt is below the range's floor; nothing was written.
     Forgotten,
     /// Sender and register contradict each other.
     Corrupt,
 }
 
-impl Cell {
+impl RegisterValue {
     /// Collected, or passed by the floor.
-    pub const FORGOTTEN: Cell = Cell(7);
+    pub const FORGOTTEN: RegisterValue = RegisterValue(7);
 
     /// A yes in three-phase commit (ID 0), or on path FAST.
-    pub fn vote(commit_id: u8) -> Cell {
+    pub fn vote(commit_id: u8) -> RegisterValue {
         let id = TxnId(commit_id.into());
-        Cell::of(Core { state: RegisterState::Prepared, commit_id: id, ..Core::default() })
+        RegisterValue::of(RegisterCore { state: RegisterState::Prepared, commit_id: id, ..RegisterCore::default() })
     }
 
     /// Applies a message as the product does. Below the floor, a missing register is not created.
-    pub fn take(&mut self, message: Message) -> Answer {
+    pub fn take(&mut self, message: RegisterMessage) -> RegisterAnswer {
         self.take_by(step, message)
     }
 
     /// Applies a message to the register of an arbiter.
-    pub fn take_arbiter(&mut self, message: Message) -> Answer {
+    pub fn take_arbiter(&mut self, message: RegisterMessage) -> RegisterAnswer {
         self.take_by(step_arbiter, message)
     }
 
-    fn take_by(&mut self, step: fn(Core, Message) -> Step, message: Message) -> Answer {
-        if *self == Cell::FORGOTTEN {
-            return Answer::Forgotten;
+    fn take_by(
+        &mut self,
+        step: fn(RegisterCore, RegisterMessage) -> RegisterStep,
+        message: RegisterMessage,
+    ) -> RegisterAnswer {
+        if *self == RegisterValue::FORGOTTEN {
+            return RegisterAnswer::Forgotten;
         }
         match step(self.core(), message) {
-            Step::Keep => {}
-            Step::Become(core) => *self = Cell::of(core),
-            Step::Corrupt => return Answer::Corrupt,
+            RegisterStep::Keep => {}
+            RegisterStep::Become(core) => *self = RegisterValue::of(core),
+            RegisterStep::Corrupt => return RegisterAnswer::Corrupt,
         }
-        Answer::Register(*self)
+        RegisterAnswer::Register(*self)
     }
 
     /// Its state; `None` if it is FORGOTTEN.
@@ -123,10 +129,10 @@ impl Cell {
         (self.0 >> at & 7) as u8
     }
 
-    fn core(self) -> Core {
+    fn core(self) -> RegisterCore {
         // IDs are drawn after the votes, hence above every lower bound: 1 stands for all of these.
         let min_commit_id = TxnId(u64::from(self.is_open()));
-        Core {
+        RegisterCore {
             state: self.state().unwrap_or_default(),
             promised: ballot(self.bits(3)),
             accepted: ballot(self.bits(6)),
@@ -135,13 +141,13 @@ impl Cell {
         }
     }
 
-    fn of(core: Core) -> Cell {
+    fn of(core: RegisterCore) -> RegisterValue {
         let id = core.commit_id.0 as u16;
-        Cell(core.state as u16 | number(core.promised) << 3 | number(core.accepted) << 6 | id << 9)
+        RegisterValue(core.state as u16 | number(core.promised) << 3 | number(core.accepted) << 6 | id << 9)
     }
 
     fn register(self) -> Register {
-        let Core { state, promised, accepted, commit_id, min_commit_id } = self.core();
+        let RegisterCore { state, promised, accepted, commit_id, min_commit_id } = self.core();
         Register {
             state,
             promised,
@@ -161,7 +167,7 @@ impl Cell {
     }
 }
 
-impl fmt::Debug for Cell {
+impl fmt::Debug for RegisterValue {
     fn fmt(&self, f: &mut fmt::Formatter<'_>) -> fmt::Result {
         match self.state() {
             None => write!(f, "Forgotten"),
@@ -200,36 +206,36 @@ impl Verdict {
     }
 
     /// The value that the product proposes for this outcome.
-    pub fn value(self) -> Option<Value> {
+    pub fn value(self) -> Option<ProposedValue> {
         match self {
             Verdict::Open => None,
-            Verdict::Abort => Some(Value::Abort),
-            Verdict::Commit(id) => Some(Value::Commit(TxnId(id.into()))),
+            Verdict::Abort => Some(ProposedValue::Abort),
+            Verdict::Commit(id) => Some(ProposedValue::Commit(TxnId(id.into()))),
         }
     }
 
     /// The message that tells registers this outcome.
-    pub fn told(self) -> Option<Message> {
+    pub fn told(self) -> Option<RegisterMessage> {
         match self {
             Verdict::Open => None,
-            Verdict::Abort => Some(Message::DoAbort),
-            Verdict::Commit(id) => Some(Message::DoCommit { commit_id: TxnId(id.into()) }),
+            Verdict::Abort => Some(RegisterMessage::DoAbort),
+            Verdict::Commit(id) => Some(RegisterMessage::DoCommit { commit_id: TxnId(id.into()) }),
         }
     }
 }
 
-impl From<Value> for Verdict {
-    fn from(value: Value) -> Verdict {
+impl From<ProposedValue> for Verdict {
+    fn from(value: ProposedValue) -> Verdict {
         match value {
-            Value::Abort => Verdict::Abort,
-            Value::Commit(id) => Verdict::Commit(id.0 as u8),
+            ProposedValue::Abort => Verdict::Abort,
+            ProposedValue::Commit(id) => Verdict::Commit(id.0 as u8),
         }
     }
 }
 
 /// A recoverer's knowledge of whether a member has forgotten the attempt.
 #[derive(Clone, Copy, Debug, Default, PartialEq, Eq, PartialOrd, Ord, Hash)]
-pub enum Forgotten {
+pub enum ForgottenStatus {
     /// The member has not answered Forgotten.
     #[default]
     No,
@@ -239,21 +245,21 @@ pub enum Forgotten {
     Before,
 }
 
-impl Forgotten {
+impl ForgottenStatus {
     /// Records an answer of Forgotten.
     pub fn note(&mut self) {
-        *self = (*self).max(Forgotten::Now);
+        *self = (*self).max(ForgottenStatus::Now);
     }
 
     /// This knowledge, as the next inquiry sees it.
-    pub fn aged(self) -> Forgotten {
-        if self == Forgotten::No { self } else { Forgotten::Before }
+    pub fn aged(self) -> ForgottenStatus {
+        if self == ForgottenStatus::No { self } else { ForgottenStatus::Before }
     }
 }
 
 /// All outcomes that were ever recorded or reported for one attempt.
 #[derive(Clone, Copy, Debug, Default, PartialEq, Eq, Hash)]
-pub struct History {
+pub struct OutcomeHistory {
     /// The ID at which a register, or a process that answers the client, had it committed; 0 if none did.
     pub committed: u8,
     /// A register, or a process that answers the client, had it aborted.
@@ -262,7 +268,7 @@ pub struct History {
     pub torn: bool,
 }
 
-impl History {
+impl OutcomeHistory {
     /// Notes an outcome.
     pub fn note(&mut self, verdict: Verdict) {
         match verdict {
@@ -299,13 +305,18 @@ impl Members {
         self.acceptors.contains(&key(member))
     }
 
-    /// Runs the product's `Survey` over these answers, by member, for the sender of a ballot.
-    pub fn survey<T>(&self, number: u8, answers: impl Iterator<Item = Cell>, ask: impl FnOnce(&Survey<'_>) -> T) -> T {
-        let answered = answers.enumerate().filter(|(_, cell)| *cell != Cell::default());
+    /// Runs the product's `RegisterSurvey` over these answers, by member, for the sender of a ballot.
+    pub fn survey<T>(
+        &self,
+        number: u8,
+        answers: impl Iterator<Item = RegisterValue>,
+        ask: impl FnOnce(&RegisterSurvey<'_>) -> T,
+    ) -> T {
+        let answered = answers.enumerate().filter(|(_, cell)| *cell != RegisterValue::default());
         let replies: BTreeMap<Vec<u8>, Register> =
             answered.map(|(member, cell)| (key(member), cell.register())).collect();
         let Members { participants, acceptors } = self;
-        ask(&Survey { participants, acceptors, ballot: ballot(number), replies: &replies, word: None })
+        ask(&RegisterSurvey { participants, acceptors, ballot: ballot(number), replies: &replies, word: None })
     }
 }
 

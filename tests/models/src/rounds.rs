@@ -9,7 +9,7 @@ const REQUESTS: usize = 3;
 
 /// The model; with `true`, a request may join a round that has begun.
 #[derive(Clone, Debug)]
-pub struct Rounds(pub bool);
+pub struct RoundsModel(pub bool);
 
 #[derive(Clone, Copy, Debug, Default, PartialEq, Eq, Hash)]
 struct Request {
@@ -46,7 +46,7 @@ pub enum Action {
     Serve(usize),
 }
 
-impl Model for Rounds {
+impl Model for RoundsModel {
     type State = State;
     type Action = Action;
 

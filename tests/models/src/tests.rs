@@ -1,8 +1,8 @@
 //! The models of the commit protocol hold in every state within their bounds, and each fails if one of its rules is
 //! left out.
 
-use crate::fast::{self, Fast};
-use crate::leases::{self, Change, Leases};
+use crate::fast::{self, FastCommitModel};
+use crate::leases::{self, LeaseModel, RangeChange};
 use crate::three_phase::{self, ThreePhase};
 use stateright::{Checker, Expectation, HasDiscoveries, Model};
 use std::collections::BTreeSet;
@@ -131,14 +131,14 @@ mod one_round {
 
     #[test]
     fn holds_for_one_attempt_and_two() {
-        holds("two participants, one attempt", Fast::new(2, 1));
-        holds("two participants, two attempts", Fast::new(2, 2));
-        holds("three participants, one attempt", Fast::new(3, 1));
+        holds("two participants, one attempt", FastCommitModel::new(2, 1));
+        holds("two participants, two attempts", FastCommitModel::new(2, 2));
+        holds("three participants, one attempt", FastCommitModel::new(3, 1));
     }
 
     fn finds(attempts: usize, property: &'static str, mutants: &[(Mutant, usize)]) {
         for &(mutant, steps) in mutants {
-            violates(&format!("{mutant:?}"), property, steps, Fast::new(2, attempts).without(mutant));
+            violates(&format!("{mutant:?}"), property, steps, FastCommitModel::new(2, attempts).without(mutant));
         }
     }
 
@@ -178,39 +178,39 @@ mod id_leases {
     use super::*;
     use leases::Mutant;
 
-    fn finds(change: Change, mutant: Mutant, steps: usize) {
-        let model = Leases::new(change).without(mutant);
+    fn finds(change: RangeChange, mutant: Mutant, steps: usize) {
+        let model = LeaseModel::new(change).without(mutant);
         violates(&format!("{mutant:?}"), "no read misses a write", steps, model);
     }
 
     #[test]
     fn hold_among_fixed_voters() {
-        holds("fixed voters", Leases::new(Change::Nothing));
-        finds(Change::Nothing, Mutant::GrantsIgnored, 7);
-        finds(Change::Nothing, Mutant::NoFreshId, 6);
+        holds("fixed voters", LeaseModel::new(RangeChange::Nothing));
+        finds(RangeChange::Nothing, Mutant::GrantsIgnored, 7);
+        finds(RangeChange::Nothing, Mutant::NoFreshId, 6);
     }
 
     #[test]
     #[ignore = "slow: .ci/run runs it"]
     fn hold_over_a_split() {
-        holds("split", Leases::new(Change::Split));
-        finds(Change::Split, Mutant::FloorNotOverSplit, 12);
-        finds(Change::Split, Mutant::BoundOverSplit, 12);
+        holds("split", LeaseModel::new(RangeChange::Split));
+        finds(RangeChange::Split, Mutant::FloorNotOverSplit, 12);
+        finds(RangeChange::Split, Mutant::BoundOverSplit, 12);
     }
 
     #[test]
     #[ignore = "slow: .ci/run runs it"]
     fn hold_when_voters_go() {
-        holds("fewer voters", Leases::new(Change::Shrink));
-        finds(Change::Shrink, Mutant::FloorNotInLog, 11);
+        holds("fewer voters", LeaseModel::new(RangeChange::Shrink));
+        finds(RangeChange::Shrink, Mutant::FloorNotInLog, 11);
     }
 
     #[test]
     #[ignore = "slow: .ci/run runs it"]
     fn hold_when_voters_come() {
-        holds("more voters", Leases::new(Change::Grow));
-        finds(Change::Grow, Mutant::BoundOverChange, 11);
-        finds(Change::Grow, Mutant::GrantOverChange, 12);
+        holds("more voters", LeaseModel::new(RangeChange::Grow));
+        finds(RangeChange::Grow, Mutant::BoundOverChange, 11);
+        finds(RangeChange::Grow, Mutant::GrantOverChange, 12);
     }
 }
 
@@ -232,8 +232,8 @@ fn rows_in_place_need_each_of_their_rules() {
 
 #[test]
 fn early_commits_need_each_of_their_rules() {
-    use crate::early::{Early, Mutant};
-    holds("early commits", Early(None));
+    use crate::early::{EarlyCommitModel, Mutant};
+    holds("early commits", EarlyCommitModel(None));
     let read = "a read finds what is committed at its ID";
     for (mutant, property, steps) in [
         (Mutant::IntentUnguarded, "no intent lies below a newer version", 5),
@@ -241,14 +241,14 @@ fn early_commits_need_each_of_their_rules() {
         (Mutant::DataFirst, read, 6),
         (Mutant::NewLeaderPasses, read, 4),
     ] {
-        violates(&format!("{mutant:?}"), property, steps, Early(Some(mutant)));
+        violates(&format!("{mutant:?}"), property, steps, EarlyCommitModel(Some(mutant)));
     }
 }
 
 #[test]
 fn atomic_commits_need_each_of_their_rules() {
-    use crate::atomic::{Atomic, Mutant};
-    holds("atomic commits", Atomic(None));
+    use crate::atomic::{AtomicModel, Mutant};
+    holds("atomic commits", AtomicModel(None));
     let (read, told) = ("a read sees all or nothing", "the marker tells what the other range holds");
     for (mutant, property, steps) in [
         (Mutant::AmongVoters, told, 6),
@@ -257,17 +257,17 @@ fn atomic_commits_need_each_of_their_rules() {
         (Mutant::MarkerUnread, told, 5),
         (Mutant::ReleasedTogether, read, 6),
     ] {
-        violates(&format!("{mutant:?}"), property, steps, Atomic(Some(mutant)));
+        violates(&format!("{mutant:?}"), property, steps, AtomicModel(Some(mutant)));
     }
 }
 
 #[test]
 fn changes_and_holds_need_each_of_their_rules() {
-    use crate::changes::{Changes, Mutant};
-    holds("changes and holds", Changes(None));
+    use crate::changes::{ChangesModel, Mutant};
+    holds("changes and holds", ChangesModel(None));
     let (whole, held) = ("a read has every change of its interval", "a hold keeps its history");
     for (mutant, property, steps) in [
-        (Mutant::Unpromised, whole, 6),
+        (Mutant::Unrecorded, whole, 6),
         (Mutant::IntentPassed, whole, 6),
         (Mutant::FloorAtEnd, whole, 10),
         (Mutant::FloorOnce, whole, 10),
@@ -275,116 +275,116 @@ fn changes_and_holds_need_each_of_their_rules() {
         (Mutant::HorizonUnvalidated, held, 5),
         (Mutant::FloorUnbounded, held, 3),
     ] {
-        violates(&format!("{mutant:?}"), property, steps, Changes(Some(mutant)));
+        violates(&format!("{mutant:?}"), property, steps, ChangesModel(Some(mutant)));
     }
 }
 
 #[test]
 fn marks_need_each_of_their_rules() {
-    use crate::marks::{Marks, Mutant};
-    holds("marks", Marks(None));
+    use crate::positions::{LogPositionModel, Mutant};
+    holds("marks", LogPositionModel(None));
     for (mutant, property, steps) in [
         (Mutant::CounterOnly, "the peer follows one history", 7),
-        (Mutant::VoteBeforeMark, "no vote lacks what the peer relies on", 7),
+        (Mutant::VoteBeforePosition, "no vote lacks what the peer relies on", 7),
         (Mutant::ToldBeforeSync, "only a node that was put back stops", 5),
-        (Mutant::LateMarkIgnored, "the peer follows one history", 9),
+        (Mutant::LatePositionIgnored, "the peer follows one history", 9),
     ] {
-        violates(&format!("{mutant:?}"), property, steps, Marks(Some(mutant)));
+        violates(&format!("{mutant:?}"), property, steps, LogPositionModel(Some(mutant)));
     }
 }
 
 #[test]
 fn merges_need_each_of_their_rules() {
-    use crate::merges::{Merges, Mutant};
-    holds("merges", Merges(None));
+    use crate::merges::{MergeModel, Mutant};
+    holds("merges", MergeModel(None));
     let (served, applies) = ("one range serves the last write", "a member can apply its log");
     for (mutant, property, steps) in [
         (Mutant::WrittenAfterSeal, served, 3),
         (Mutant::AbsorbedTwice, served, 6),
-        (Mutant::FloorLow, "a promise is kept", 4),
+        (Mutant::FloorLow, "a read stays valid", 4),
         (Mutant::SplitBeforeFlush, applies, 4),
         (Mutant::AppliedForFlushed, applies, 7),
         (Mutant::AbsorbedOverReplica, "a replica holds what its log says", 3),
         (Mutant::NewerDestroyed, "only replicas of absorbed ranges are destroyed", 7),
     ] {
-        violates(&format!("{mutant:?}"), property, steps, Merges(Some(mutant)));
+        violates(&format!("{mutant:?}"), property, steps, MergeModel(Some(mutant)));
     }
 }
 
 #[test]
 fn an_s_with_the_first_request_needs_each_of_its_rules() {
-    use crate::witness::{Mutant, Witness};
-    holds("witness", Witness(None));
+    use crate::witness::{Mutant, WitnessModel};
+    holds("witness", WitnessModel(None));
     for mutant in [Mutant::AnyTwoReplicas, Mutant::TermReused, Mutant::AnyTerm] {
-        violates(&format!("{mutant:?}"), "S includes what was acknowledged", 6, Witness(Some(mutant)));
+        violates(&format!("{mutant:?}"), "S includes what was acknowledged", 6, WitnessModel(Some(mutant)));
     }
 }
 
 #[test]
 fn a_request_to_the_oracle_must_not_join_a_round_that_has_begun() {
-    use crate::rounds::Rounds;
-    holds("rounds", Rounds(false));
-    violates("JoinsBegun", "S includes what was acknowledged", 9, Rounds(true));
+    use crate::rounds::RoundsModel;
+    holds("rounds", RoundsModel(false));
+    violates("JoinsBegun", "S includes what was acknowledged", 9, RoundsModel(true));
 }
 
 #[test]
 fn an_id_drawn_at_the_leader_needs_each_of_its_rules() {
-    use crate::drawn::{Drawn, Mutant};
-    holds("drawn", Drawn(None));
+    use crate::drawn::{Mutant, PredrawnIdModel};
+    holds("drawn", PredrawnIdModel(None));
     for (mutant, property, steps) in [
         (Mutant::BelowReadId, "a commit is above its S", 1),
         (Mutant::RefusalUnlogged, "an abort is final", 5),
         (Mutant::GivenUpUnsettled, "an abort is final", 3),
     ] {
-        violates(&format!("{mutant:?}"), property, steps, Drawn(Some(mutant)));
+        violates(&format!("{mutant:?}"), property, steps, PredrawnIdModel(Some(mutant)));
     }
 }
 
 #[test]
 fn follower_reads_need_each_of_their_rules() {
-    use crate::followers::{Followers, Mutant};
-    holds("followers", Followers(None));
+    use crate::followers::{FollowerReadModel, Mutant};
+    holds("followers", FollowerReadModel(None));
     for (mutant, steps) in [
-        (Mutant::Unpromised, 7),
+        (Mutant::NotClosed, 7),
         (Mutant::Unlisted, 7),
         (Mutant::IndexFirst, 7),
         (Mutant::ReadEarly, 7),
         (Mutant::FloorForgotten, 8),
     ] {
-        violates(&format!("{mutant:?}"), "the read sees every commit up to S", steps, Followers(Some(mutant)));
+        violates(&format!("{mutant:?}"), "the read sees every commit up to S", steps, FollowerReadModel(Some(mutant)));
     }
 }
 
 #[test]
 fn local_copies_need_each_of_their_rules() {
-    use crate::copies::{Copies, Mutant};
-    holds("copies", Copies(None));
-    violates("ReadUnpromised", "the read sees every commit up to S", 7, Copies(Some(Mutant::ReadUnpromised)));
+    use crate::copies::{CopiesModel, Mutant};
+    holds("copies", CopiesModel(None));
+    violates("ReadUnclosed", "the read sees every commit up to S", 7, CopiesModel(Some(Mutant::ReadUnclosed)));
     for (mutant, steps) in [
         (Mutant::Unrefreshed, 9),
-        (Mutant::RefreshUnpromised, 9),
+        (Mutant::RefreshUnclosed, 9),
         (Mutant::RefreshUnlisted, 11),
         (Mutant::RefreshEarly, 11),
     ] {
-        violates(&format!("{mutant:?}"), "a committed read is the state at C", steps, Copies(Some(mutant)));
+        violates(&format!("{mutant:?}"), "a committed read is the state at C", steps, CopiesModel(Some(mutant)));
     }
 }
 
 #[test]
 fn gaps_need_each_of_their_rules() {
-    use crate::gaps::{Gaps, Mutant};
-    holds("gaps", Gaps(None));
+    use crate::gaps::{GapsModel, Mutant};
+    holds("gaps", GapsModel(None));
     for (mutant, steps) in
-        [(Mutant::PassesLatch, 7), (Mutant::PassesIntent, 8), (Mutant::Unpromised, 7), (Mutant::LookedOnce, 7)]
+        [(Mutant::PassesLatch, 7), (Mutant::PassesIntent, 8), (Mutant::Unrecorded, 7), (Mutant::LookedOnce, 7)]
     {
-        violates(&format!("{mutant:?}"), "a gap is empty at S", steps, Gaps(Some(mutant)));
+        violates(&format!("{mutant:?}"), "a gap is empty at S", steps, GapsModel(Some(mutant)));
     }
 }
 
 #[test]
 fn reclaimed_locks_need_each_of_their_rules() {
-    use crate::reclaim::{Mutant, Reclaim};
-    holds("reclaim", Reclaim(None));
+    use crate::reclaim::{Mutant, ReclaimModel};
+    holds("reclaim", ReclaimModel(None));
     for (mutant, steps) in [
         (Mutant::RevocationUnlogged, 5),
         (Mutant::AnyEarlierLeader, 5),
@@ -397,6 +397,11 @@ fn reclaimed_locks_need_each_of_their_rules() {
         (Mutant::ClaimUnconfirmed, 5),
         (Mutant::UsesLeftBehind, 5),
     ] {
-        violates(&format!("{mutant:?}"), "no rival comes between a lock and its commit", steps, Reclaim(Some(mutant)));
+        violates(
+            &format!("{mutant:?}"),
+            "no rival comes between a lock and its commit",
+            steps,
+            ReclaimModel(Some(mutant)),
+        );
     }
 }

@@ -18,9 +18,9 @@ pub enum Mutant {
 
 /// The model, perhaps without a rule.
 #[derive(Clone, Debug)]
-pub struct Witness(pub Option<Mutant>);
+pub struct WitnessModel(pub Option<Mutant>);
 
-impl Witness {
+impl WitnessModel {
     fn lacks(&self, rule: Mutant) -> bool {
         self.0 == Some(rule)
     }
@@ -51,7 +51,7 @@ pub enum Action {
     Serve,
 }
 
-impl Model for Witness {
+impl Model for WitnessModel {
     type State = State;
     type Action = Action;
 

@@ -12,25 +12,25 @@
 //! This is linear in the history, so every run checks every transaction; but it trusts our IDs, so that it is always
 //! paired with a checker that does not know them.
 
-use crate::simulation::{State, Witness};
+use crate::simulation::{ClusterState, CollectedTransaction};
 use bytes::Bytes;
 use quorate::sql::exec::RowReduce;
 use quorate::sql::row::RowCompare;
-use quorate_storage::large_value::{self, Envelope};
-use quorate_txn::reduce::Reduce;
-use quorate_txn::transaction::{End, Isolation, ObservedRead};
-use quorate_txn::{Attempt, Columns, Compare, TxnId};
+use quorate_storage::large_value::{self, LargeRow};
+use quorate_txn::reduce::Reducer;
+use quorate_txn::transaction::{Isolation, ObservedRead, TransactionEnd};
+use quorate_txn::{Attempt, TxnId, UsedColumns, ValueComparator};
 use std::collections::BTreeMap;
 
 /// Maximum number of findings of one kind.
-const MOST: usize = 20;
+const MAX_FINDINGS: usize = 20;
 
 /// Describes each violation of the rules above.
 #[must_use]
-pub fn check(transactions: &[Witness], state: &State) -> Vec<String> {
+pub fn check(transactions: &[CollectedTransaction], state: &ClusterState) -> Vec<String> {
     let mut checker =
         Checker { state, by_id: state.by_id(), large_values: large_values(transactions), findings: Vec::new() };
-    let ends: Vec<Option<End>> = transactions.iter().map(|witness| checker.resolve(witness)).collect();
+    let ends: Vec<Option<TransactionEnd>> = transactions.iter().map(|witness| checker.resolve(witness)).collect();
     checker.writes(transactions, &ends);
     for (witness, end) in transactions.iter().zip(&ends) {
         checker.reads(witness, *end);
@@ -40,17 +40,17 @@ pub fn check(transactions: &[Witness], state: &State) -> Vec<String> {
 }
 
 struct Checker<'a> {
-    state: &'a State,
+    state: &'a ClusterState,
     by_id: BTreeMap<TxnId, BTreeMap<&'a [u8], Option<&'a Bytes>>>,
     large_values: BTreeMap<Vec<u8>, &'a [u8]>,
     findings: Vec<String>,
 }
 
 /// All large values that any transaction has written, by their keys.
-fn large_values(transactions: &[Witness]) -> BTreeMap<Vec<u8>, &[u8]> {
+fn large_values(transactions: &[CollectedTransaction]) -> BTreeMap<Vec<u8>, &[u8]> {
     let mut values = BTreeMap::new();
     for (key, row) in transactions.iter().flat_map(|witness| &witness.seen.writes) {
-        let attached = row.as_deref().and_then(Envelope::parse).into_iter().flat_map(Envelope::attached);
+        let attached = row.as_deref().and_then(LargeRow::parse).into_iter().flat_map(LargeRow::attached);
         values.extend(attached.map(|(reference, value)| (reference.key(key), value)));
     }
     values
@@ -61,7 +61,7 @@ fn is_version_of(stored: Option<&Bytes>, written: Option<&Bytes>) -> bool {
     stored.map(|row| &row[..]) == written.map(|row| large_value::head(row))
 }
 
-fn name(witness: &Witness) -> String {
+fn name(witness: &CollectedTransaction) -> String {
     match witness.seen.attempts.last() {
         Some(attempt) => format!("transaction {attempt}"),
         None => format!("the reader that began at {}", witness.seen.began),
@@ -70,13 +70,13 @@ fn name(witness: &Witness) -> String {
 
 impl Checker<'_> {
     fn found(&mut self, finding: String) {
-        if self.findings.len() < MOST {
+        if self.findings.len() < MAX_FINDINGS {
             self.findings.push(finding);
         }
     }
 
     /// How a transaction really ended; `None` if no trace of it is left.
-    fn resolve(&mut self, witness: &Witness) -> Option<End> {
+    fn resolve(&mut self, witness: &CollectedTransaction) -> Option<TransactionEnd> {
         let mut committed: Vec<(Attempt, TxnId)> = Vec::new();
         for attempt in &witness.seen.attempts {
             let decisions = self.state.decisions(*attempt);
@@ -90,29 +90,29 @@ impl Checker<'_> {
         }
         let really = committed.first().map(|(_, id)| *id);
         match (witness.seen.end, really) {
-            (End::Committed(Some(told)), Some(id)) if told != id => {
+            (TransactionEnd::Committed(Some(told)), Some(id)) if told != id => {
                 self.found(format!("{} was told that it was committed at {told}, but it was at {id}", name(witness)));
             }
-            (End::Committed(Some(told)), None) => {
+            (TransactionEnd::Committed(Some(told)), None) => {
                 self.found(format!("{} was told that it was committed at {told}, but it was not", name(witness)));
             }
-            (End::Aborted, Some(id)) => {
+            (TransactionEnd::Aborted, Some(id)) => {
                 self.found(format!("{} was told that it was aborted, but it was committed at {id}", name(witness)));
             }
             _ => {}
         }
         match (witness.seen.end, really) {
-            (_, Some(id)) => Some(End::Committed(Some(id))),
-            (End::Unknown, None) => Some(End::Aborted),
+            (_, Some(id)) => Some(TransactionEnd::Committed(Some(id))),
+            (TransactionEnd::Unknown, None) => Some(TransactionEnd::Aborted),
             (end, None) => Some(end),
         }
     }
 
     /// Every version belongs to a transaction, and every committed transaction left all its versions.
-    fn writes(&mut self, transactions: &[Witness], ends: &[Option<End>]) {
+    fn writes(&mut self, transactions: &[CollectedTransaction], ends: &[Option<TransactionEnd>]) {
         let mut explained: BTreeMap<TxnId, usize> = BTreeMap::new();
         for (at, (witness, end)) in transactions.iter().zip(ends).enumerate() {
-            let Some(End::Committed(Some(id))) = end else { continue };
+            let Some(TransactionEnd::Committed(Some(id))) = end else { continue };
             if let Some(other) = explained.insert(*id, at) {
                 let (one, two) = (name(&transactions[other]), name(witness));
                 self.found(format!("{one} and {two} were both committed at {id}"));
@@ -145,9 +145,9 @@ impl Checker<'_> {
 
     /// Whether the version at `id` may be the write of a transaction whose outcome neither its client nor any record
     /// knows. That happens if its coordinator was away until the records were collected.
-    fn may_be_of_unknown(&self, id: TxnId, transactions: &[Witness]) -> bool {
+    fn may_be_of_unknown(&self, id: TxnId, transactions: &[CollectedTransaction]) -> bool {
         let there = &self.by_id[&id];
-        transactions.iter().filter(|witness| witness.seen.end == End::Unknown).any(|witness| {
+        transactions.iter().filter(|witness| witness.seen.end == TransactionEnd::Unknown).any(|witness| {
             let writes = &witness.seen.writes;
             writes.len() == there.len()
                 && writes
@@ -157,7 +157,7 @@ impl Checker<'_> {
         })
     }
 
-    fn reads(&mut self, witness: &Witness, end: Option<End>) {
+    fn reads(&mut self, witness: &CollectedTransaction, end: Option<TransactionEnd>) {
         let reads: Vec<ObservedRead> = witness.seen.reads.iter().map(|read| self.with_pairs(witness, read)).collect();
         for read in &reads {
             self.read(witness, read, read.read_id, None);
@@ -166,8 +166,8 @@ impl Checker<'_> {
             return;
         }
         let at = match end {
-            Some(End::Committed(Some(id))) => Some(TxnId(id.0 - 1)),
-            Some(End::Committed(None)) => reads.iter().map(|read| read.read_id).max(),
+            Some(TransactionEnd::Committed(Some(id))) => Some(TxnId(id.0 - 1)),
+            Some(TransactionEnd::Committed(None)) => reads.iter().map(|read| read.read_id).max(),
             _ => None,
         };
         if let Some(at) = at {
@@ -178,16 +178,16 @@ impl Checker<'_> {
     }
 
     /// Checks the output of a reduced scan, and gives it the pairs that a plain scan would have returned.
-    fn with_pairs(&mut self, witness: &Witness, read: &ObservedRead) -> ObservedRead {
+    fn with_pairs(&mut self, witness: &CollectedTransaction, read: &ObservedRead) -> ObservedRead {
         let Some((program, output)) = &read.reduced else { return read.clone() };
         let pairs = self.state.at(&read.span, read.read_id).map(|(key, value)| (key.to_vec(), value.clone()));
         let pairs: Vec<(Vec<u8>, Bytes)> = pairs.collect();
         let should = RowReduce.begin(program).and_then(|mut reduction| {
             for (key, value) in &pairs {
-                let attach = |row: Envelope<'_>| {
+                let attach = |row: LargeRow<'_>| {
                     row.with_values(|it| self.large_values.get(&it.key(key)).filter(|_| reduction.needs(it.column)))
                 };
-                let attached = Envelope::parse(value).map(attach);
+                let attached = LargeRow::parse(value).map(attach);
                 reduction.add(key, attached.as_deref().unwrap_or(value))?;
             }
             reduction.finish().map(Bytes::from)
@@ -200,7 +200,7 @@ impl Checker<'_> {
     }
 
     /// Checks that a read matches the state at `at`: completely at its S, and in the used columns at its commit.
-    fn read(&mut self, witness: &Witness, read: &ObservedRead, at: TxnId, used: Option<&Columns>) {
+    fn read(&mut self, witness: &CollectedTransaction, read: &ObservedRead, at: TxnId, used: Option<&UsedColumns>) {
         let when = if used.is_some() { "its commit" } else { "S" };
         let columns = used.and_then(Option::as_deref);
         let equal = |one: (&[u8], &Bytes), other: (&[u8], &Bytes)| {
@@ -225,7 +225,7 @@ impl Checker<'_> {
         }
     }
 
-    fn real_time(&mut self, transactions: &[Witness], ends: &[Option<End>]) {
+    fn real_time(&mut self, transactions: &[CollectedTransaction], ends: &[Option<TransactionEnd>]) {
         // (moment, whether it ends, transaction)
         let mut moments: Vec<(u64, bool, usize)> = Vec::with_capacity(transactions.len() * 2);
         for (at, witness) in transactions.iter().enumerate() {
@@ -248,7 +248,7 @@ impl Checker<'_> {
             }
             let Some((floor, of)) = floors.remove(&at) else { continue };
             let commit = match ends[at] {
-                Some(End::Committed(id)) => id,
+                Some(TransactionEnd::Committed(id)) => id,
                 _ => None,
             };
             if let Some(read_id) = first.filter(|read_id| *read_id < floor) {
@@ -262,8 +262,8 @@ impl Checker<'_> {
             }
             // An acknowledged ID is a lower bound for all transactions that begin later.
             let told = match witness.seen.end {
-                End::Committed(id) => id.max(witness.seen.reads.iter().map(|read| read.read_id).max()),
-                End::Aborted | End::Unknown => None,
+                TransactionEnd::Committed(id) => id.max(witness.seen.reads.iter().map(|read| read.read_id).max()),
+                TransactionEnd::Aborted | TransactionEnd::Unknown => None,
             };
             if let Some(told) = told.filter(|told| *told > newest.0) {
                 newest = (told, name(witness));
@@ -283,7 +283,7 @@ fn difference(is: &[(&[u8], &Bytes)], should: &[(&[u8], &Bytes)]) -> String {
 mod tests {
     use super::*;
     use quorate_storage::Span;
-    use quorate_txn::transaction::Observed;
+    use quorate_txn::transaction::ObservedTransaction;
 
     fn attempt(counter: u64) -> Attempt {
         Attempt { gateway: 1, incarnation: 1, counter, birth: TxnId(1) }
@@ -294,8 +294,8 @@ mod tests {
     }
 
     /// A transaction between two moments, with one attempt that has `counter`.
-    fn transaction(counter: u64, [began, ended]: [u64; 2], end: End) -> Witness {
-        let seen = Observed {
+    fn transaction(counter: u64, [began, ended]: [u64; 2], end: TransactionEnd) -> CollectedTransaction {
+        let seen = ObservedTransaction {
             began,
             isolation: Isolation::Serializable,
             in_past: false,
@@ -304,21 +304,21 @@ mod tests {
             writes: Vec::new(),
             end,
         };
-        Witness { seen, ended }
+        CollectedTransaction { seen, ended }
     }
 
-    fn committed(id: u64) -> End {
-        End::Committed(Some(TxnId(id)))
+    fn committed(id: u64) -> TransactionEnd {
+        TransactionEnd::Committed(Some(TxnId(id)))
     }
 
-    impl Witness {
-        fn writes(mut self, key: &str, value: Option<&str>) -> Witness {
+    impl CollectedTransaction {
+        fn writes(mut self, key: &str, value: Option<&str>) -> CollectedTransaction {
             self.seen.writes.push((key.as_bytes().to_vec(), value.map(bytes)));
             self
         }
 
         /// Reads everything from `a` to `z` at an ID.
-        fn reads(mut self, at: u64, pairs: &[(&str, &str)]) -> Witness {
+        fn reads(mut self, at: u64, pairs: &[(&str, &str)]) -> CollectedTransaction {
             let pairs = pairs.iter().map(|(key, value)| (key.as_bytes().to_vec(), bytes(value))).collect();
             self.seen.reads.push(ObservedRead {
                 read_id: TxnId(at),
@@ -330,21 +330,21 @@ mod tests {
             self
         }
 
-        fn isolated(mut self, isolation: Isolation) -> Witness {
+        fn isolated(mut self, isolation: Isolation) -> CollectedTransaction {
             self.seen.isolation = isolation;
             self
         }
     }
 
     /// `x` is 1 at 10, 2 at 20, gone at 30; attempts 1, 2 and 3 did it.
-    fn state() -> State {
-        State::by_hand(
+    fn state() -> ClusterState {
+        ClusterState::by_hand(
             &[("x", 10, Some("1")), ("x", 20, Some("2")), ("x", 30, None)],
             &[(attempt(1), Some(10)), (attempt(2), Some(20)), (attempt(3), Some(30)), (attempt(4), None)],
         )
     }
 
-    fn writers() -> Vec<Witness> {
+    fn writers() -> Vec<CollectedTransaction> {
         vec![
             transaction(1, [1, 2], committed(10)).writes("x", Some("1")),
             transaction(2, [3, 4], committed(20)).reads(10, &[("x", "1")]).writes("x", Some("2")),
@@ -353,7 +353,7 @@ mod tests {
     }
 
     /// The findings when `more` runs beside the writers.
-    fn with(more: Witness) -> Vec<String> {
+    fn with(more: CollectedTransaction) -> Vec<String> {
         let mut transactions = writers();
         transactions.push(more);
         check(&transactions, &state())
@@ -368,18 +368,22 @@ mod tests {
     fn a_good_history_passes() {
         assert_eq!(check(&writers(), &state()), Vec::<String>::new());
         let none = Vec::<String>::new();
-        let reader = |at, pairs| transaction(9, [7, 8], End::Committed(None)).reads(at, pairs);
+        let reader = |at, pairs| transaction(9, [7, 8], TransactionEnd::Committed(None)).reads(at, pairs);
         assert_eq!(with(reader(30, &[])), none);
-        assert_eq!(with(transaction(4, [7, 8], End::Aborted).writes("x", Some("9"))), none);
-        assert_eq!(with(transaction(9, [7, 8], End::Unknown).writes("x", Some("9"))), none, "it was not committed");
-        let early = transaction(9, [3, 8], End::Committed(None)).reads(10, &[("x", "1")]);
+        assert_eq!(with(transaction(4, [7, 8], TransactionEnd::Aborted).writes("x", Some("9"))), none);
+        assert_eq!(
+            with(transaction(9, [7, 8], TransactionEnd::Unknown).writes("x", Some("9"))),
+            none,
+            "it was not committed"
+        );
+        let early = transaction(9, [3, 8], TransactionEnd::Committed(None)).reads(10, &[("x", "1")]);
         assert_eq!(with(early), none, "it may read the past of its own time");
     }
 
     #[test]
     fn an_unknown_outcome_is_resolved() {
         let mut transactions = writers();
-        transactions[1].seen.end = End::Unknown;
+        transactions[1].seen.end = TransactionEnd::Unknown;
         assert_eq!(check(&transactions, &state()), Vec::<String>::new());
         transactions[1].seen.writes.clear();
         finds(&check(&transactions, &state()), "did not write x");
@@ -387,7 +391,7 @@ mod tests {
 
     #[test]
     fn wrong_reads_are_found() {
-        let reader = |at, pairs| transaction(9, [1, 8], End::Committed(None)).reads(at, pairs);
+        let reader = |at, pairs| transaction(9, [1, 8], TransactionEnd::Committed(None)).reads(at, pairs);
         finds(&with(reader(10, &[("x", "2")])), "not the state at S");
         finds(&with(reader(20, &[])), "should have [\"x=2\"]");
         finds(&with(reader(30, &[("x", "2")])), "it has [\"x=2\"]");
@@ -408,10 +412,10 @@ mod tests {
         let told = |counter, end| with(transaction(counter, [7, 8], end));
         finds(&told(9, committed(40)), "but it was not");
         finds(&told(2, committed(40)), "but it was at");
-        finds(&told(2, End::Aborted), "was told that it was aborted");
-        let state = State::by_hand(&[], &[(attempt(1), Some(10)), (attempt(1), None)]);
+        finds(&told(2, TransactionEnd::Aborted), "was told that it was aborted");
+        let state = ClusterState::by_hand(&[], &[(attempt(1), Some(10)), (attempt(1), None)]);
         finds(&check(&[transaction(1, [1, 2], committed(10))], &state), "several outcomes");
-        let state = State::by_hand(&[], &[(attempt(1), Some(10)), (attempt(2), Some(10))]);
+        let state = ClusterState::by_hand(&[], &[(attempt(1), Some(10)), (attempt(2), Some(10))]);
         let both = [transaction(1, [1, 9], committed(10)), transaction(2, [1, 9], committed(10))];
         finds(&check(&both, &state), "were both committed at");
     }
@@ -429,7 +433,7 @@ mod tests {
     fn what_nobody_remembers_may_have_been_committed() {
         let told_nothing = |counter, value| {
             let mut transactions = writers();
-            transactions[0] = transaction(counter, [1, 2], End::Unknown).writes("x", Some(value));
+            transactions[0] = transaction(counter, [1, 2], TransactionEnd::Unknown).writes("x", Some(value));
             check(&transactions, &state())
         };
         assert_eq!(told_nothing(9, "1"), Vec::<String>::new());
@@ -439,7 +443,7 @@ mod tests {
 
     #[test]
     fn real_time_is_kept() {
-        let stale = transaction(9, [7, 8], End::Committed(None)).reads(10, &[("x", "1")]);
+        let stale = transaction(9, [7, 8], TransactionEnd::Committed(None)).reads(10, &[("x", "1")]);
         finds(&with(stale), "which had ended");
         let mut transactions = writers();
         transactions[0] = transaction(1, [7, 8], committed(10)).writes("x", Some("1"));

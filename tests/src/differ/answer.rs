@@ -41,7 +41,7 @@ pub enum Answer {
 
 /// The aspect in which two answers differ.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
-pub enum Kind {
+pub enum DifferenceKind {
     /// One failed, or with another SQLSTATE.
     Error,
     /// Names or types of columns.
@@ -58,7 +58,7 @@ pub struct Explanation {
     pub name: &'static str,
     /// Why both answers are right, or why it is known.
     pub why: &'static str,
-    fits: fn(&Answer, &Answer, &str, Kind) -> bool,
+    fits: fn(&Answer, &Answer, &str, DifferenceKind) -> bool,
 }
 
 /// All acceptable differences.
@@ -84,7 +84,7 @@ pub const EXPLAINED: &[Explanation] = &[
               condition removes, constants of branches that are not taken",
         fits: |left, right, sql, kind| {
             let has_rows = sql.contains(" FROM ") || sql.starts_with("UPDATE");
-            kind == Kind::Error && has_rows && meets_values(left, right)
+            kind == DifferenceKind::Error && has_rows && meets_values(left, right)
         },
     },
     Explanation {
@@ -147,7 +147,9 @@ pub const EXPLAINED: &[Explanation] = &[
         name: "equal values",
         why: "of values that are equal and look different (1.0 and 1.00, 0 and -0), any may stand for its group",
         fits: |left, right, sql, kind| {
-            matches!(kind, Kind::Rows | Kind::Order) && chooses(sql) && left.plain() == right.plain()
+            matches!(kind, DifferenceKind::Rows | DifferenceKind::Order)
+                && chooses(sql)
+                && left.plain() == right.plain()
         },
     },
 ];
@@ -200,18 +202,18 @@ impl Answer {
     }
 
     /// The aspect in which two answers differ, if any. `keys` names the columns by which the rows are ordered.
-    pub fn difference(&self, other: &Answer, keys: &[&str]) -> Option<Kind> {
+    pub fn difference(&self, other: &Answer, keys: &[&str]) -> Option<DifferenceKind> {
         match (self, other) {
             (Answer::Failed { state: left, .. }, Answer::Failed { state: right, .. }) => {
-                (left != right).then_some(Kind::Error)
+                (left != right).then_some(DifferenceKind::Error)
             }
-            (Answer::Failed { .. }, _) | (_, Answer::Failed { .. }) => Some(Kind::Error),
+            (Answer::Failed { .. }, _) | (_, Answer::Failed { .. }) => Some(DifferenceKind::Error),
             (Answer::Rows { columns, rows }, Answer::Rows { columns: others, rows: theirs }) => {
                 if !rows.is_empty() && !theirs.is_empty() && columns != others {
-                    return Some(Kind::Columns);
+                    return Some(DifferenceKind::Columns);
                 }
                 if sorted(rows) != sorted(theirs) {
-                    return Some(Kind::Rows);
+                    return Some(DifferenceKind::Rows);
                 }
                 let places: Vec<usize> =
                     keys.iter().filter_map(|key| columns.iter().position(|column| column.name == *key)).collect();
@@ -220,14 +222,14 @@ impl Answer {
                     let key = |row: &Row| places.iter().map(|at| row[*at].as_deref().map(plain)).collect();
                     rows.iter().map(key).collect()
                 };
-                (in_order(rows) != in_order(theirs)).then_some(Kind::Order)
+                (in_order(rows) != in_order(theirs)).then_some(DifferenceKind::Order)
             }
-            (left, right) => (left != right).then_some(Kind::Rows),
+            (left, right) => (left != right).then_some(DifferenceKind::Rows),
         }
     }
 
     /// The explanation of a difference, if it is acceptable.
-    pub fn explained(&self, other: &Answer, sql: &str, kind: Kind) -> Option<&'static str> {
+    pub fn explained(&self, other: &Answer, sql: &str, kind: DifferenceKind) -> Option<&'static str> {
         EXPLAINED.iter().find(|known| (known.fits)(self, other, sql, kind)).map(|known| known.name)
     }
 
@@ -295,8 +297,8 @@ mod tests {
     fn order_counts_where_it_was_asked_for() {
         let (left, right) = (rows(&["1", "2"]), rows(&["2", "1"]));
         assert_eq!(left.difference(&right, &[]), None);
-        assert_eq!(left.difference(&right, &["c0"]), Some(Kind::Order));
-        assert_eq!(left.difference(&rows(&["1", "2", "2"]), &[]), Some(Kind::Rows));
+        assert_eq!(left.difference(&right, &["c0"]), Some(DifferenceKind::Order));
+        assert_eq!(left.difference(&rows(&["1", "2", "2"]), &[]), Some(DifferenceKind::Rows));
     }
 
     #[test]

@@ -7,17 +7,17 @@
 //! One script per kind of difference, a summary, and exit code 1 if there was an unexplained one.
 
 use crate::differ::answer::EXPLAINED;
-use crate::differ::planning::{Planning, Statistics};
+use crate::differ::planning::{PlanningMode, StatisticsMode};
 use crate::differ::run::{Limits, Report};
 use crate::differ::scenario::coverage;
 use crate::differ::scenario::grammar::Grammar;
 use crate::differ::scenario::interleaving::{self, Story};
-use crate::differ::scenario::run::Run;
+use crate::differ::scenario::run::StoryRunner;
 use crate::differ::scenario::servers::{Addresses, Servers};
 use crate::differ::scenario::step::Step;
-use crate::differ::stage::Stage;
-use crate::postgres::{Directory, Postgres, programs};
-use crate::seeds::Seeds;
+use crate::differ::stage::ComparedDatabases;
+use crate::postgres::{PostgresDirectory, PostgresServer, programs};
+use crate::seeds::SeedFlags;
 use clap::Parser;
 use std::path::{Path, PathBuf};
 use std::process::ExitCode;
@@ -37,7 +37,7 @@ struct Arguments {
     #[command(subcommand)]
     command: Option<Command>,
     #[command(flatten)]
-    seeds: Seeds,
+    seeds: SeedFlags,
     /// Statements per seed.
     #[arg(long, default_value_t = 100)]
     statements: u64,
@@ -54,7 +54,7 @@ struct Arguments {
     operator_memory: Option<String>,
     /// The statistics that plans are made with.
     #[arg(long, value_enum, default_value_t)]
-    statistics: Statistics,
+    statistics: StatisticsMode,
     /// Rules of the optimizer that are switched off, with commas between them; `random` for other ones with each seed.
     #[arg(long, value_name = "RULES")]
     rules_off: Option<String>,
@@ -74,7 +74,7 @@ struct Stories {
     #[command(flatten)]
     addresses: Addresses,
     #[command(flatten)]
-    seeds: Seeds,
+    seeds: SeedFlags,
     /// Play scripts, as this command prints them, instead of seeds.
     #[arg(long, value_name = "FILE", num_args = 1.., conflicts_with_all = ["seeds", "duration"])]
     script: Vec<PathBuf>,
@@ -109,7 +109,7 @@ struct Interleavings {
     #[command(flatten)]
     addresses: Addresses,
     #[command(flatten)]
-    seeds: Seeds,
+    seeds: SeedFlags,
     /// Play scripts, as this command prints them, instead of seeds.
     #[arg(long, value_name = "FILE", num_args = 1.., conflicts_with_all = ["seeds", "duration"])]
     script: Vec<PathBuf>,
@@ -149,14 +149,14 @@ async fn compare(arguments: &Arguments) -> Result<bool, String> {
     let mut report = Report::default();
     let mut stage = None;
     let scratch = if arguments.postgres.is_none() { start_postgres()? } else { None };
-    let postgres = arguments.postgres.clone().or(scratch.as_ref().map(Postgres::address));
+    let postgres = arguments.postgres.clone().or(scratch.as_ref().map(PostgresServer::address));
     for seed in arguments.seeds.chosen(USUAL_SEEDS) {
         if stage.is_none() || seed % SEEDS_PER_DATABASE == 0 {
-            stage = Some(Stage::open(postgres.as_deref()).await.map_err(|error| error.to_string())?);
+            stage = Some(ComparedDatabases::open(postgres.as_deref()).await.map_err(|error| error.to_string())?);
         }
         let Some(stage) = &mut stage else { continue };
         let rules_off = arguments.rules_off.clone().unwrap_or_default();
-        stage.planning = Planning { statistics: arguments.statistics, rules_off };
+        stage.planning = PlanningMode { statistics: arguments.statistics, rules_off };
         if let Some(size) = &arguments.operator_memory {
             stage.limit_memory(size).await.map_err(|error| error.to_string())?;
         }
@@ -170,12 +170,12 @@ async fn compare(arguments: &Arguments) -> Result<bool, String> {
     Ok(report.differences.is_empty())
 }
 
-fn start_postgres() -> Result<Option<Postgres>, String> {
+fn start_postgres() -> Result<Option<PostgresServer>, String> {
     let Some(programs) = programs() else {
         eprintln!("differ: PostgreSQL 15 is not installed, so only Quorate's own plans and layouts are compared");
         return Ok(None);
     };
-    Directory::create(&programs, "C.UTF-8")?.start(&[]).map(Some)
+    PostgresDirectory::create(&programs, "C.UTF-8")?.start(&[]).map(Some)
 }
 
 fn summary(report: &Report) {
@@ -206,7 +206,7 @@ async fn play(arguments: &Stories) -> Result<bool, String> {
         servers.on_quorate(crate::ALL_VALUES_LARGE).await?;
     }
     let (replays, verbose, vectors) = (arguments.replays, arguments.verbose, arguments.vectors);
-    let mut run = Run {
+    let mut run = StoryRunner {
         servers: &servers,
         grammar,
         replays,
@@ -231,7 +231,7 @@ async fn play(arguments: &Stories) -> Result<bool, String> {
     played.map(|()| report.differences.is_empty() && (missing.is_empty() || report.stories < STORIES_FOR_COVERAGE))
 }
 
-async fn play_seeds(run: &mut Run<'_>, arguments: &Stories) -> Result<(), String> {
+async fn play_seeds(run: &mut StoryRunner<'_>, arguments: &Stories) -> Result<(), String> {
     // After Ctrl-C the story is finished, so that its databases and roles are dropped.
     let interrupt = tokio::spawn(tokio::signal::ctrl_c());
     for seed in arguments.seeds.chosen(USUAL_SEEDS).take_while(|_| !interrupt.is_finished()) {
@@ -242,7 +242,7 @@ async fn play_seeds(run: &mut Run<'_>, arguments: &Stories) -> Result<(), String
     Ok(())
 }
 
-async fn play_scripts(run: &mut Run<'_>, arguments: &Stories) -> Result<(), String> {
+async fn play_scripts(run: &mut StoryRunner<'_>, arguments: &Stories) -> Result<(), String> {
     for file in &arguments.script {
         run.script(&file.to_string_lossy(), &Step::script(&read(file)?)).await?;
     }
@@ -255,7 +255,7 @@ async fn interleave(arguments: &Interleavings) -> Result<bool, String> {
     let rules = arguments.rules.as_deref().map_or_else(|| Ok(interleaving::RULES.to_owned()), read)?;
     let servers = Servers::open(&arguments.addresses).await?;
     let (replays, verbose) = (arguments.replays, arguments.verbose);
-    let mut run = interleaving::Run { servers: &servers, replays, verbose, report: Default::default() };
+    let mut run = interleaving::InterleavingRunner { servers: &servers, replays, verbose, report: Default::default() };
     // After Ctrl-C the story is finished, so that its databases are dropped.
     let interrupt = tokio::spawn(tokio::signal::ctrl_c());
     let seeds = arguments.seeds.chosen(if arguments.script.is_empty() { USUAL_SEEDS } else { 0..0 });

@@ -6,8 +6,8 @@
 //! constants and relations are tables.
 
 use super::grammar::{AGGREGATES, Rule, VALUES};
-use super::scene::Scene;
-use super::tree::{Part, Sort, Tree};
+use super::scene::Dataset;
+use super::tree::{RenderVariant, StatementTree, SubtreeClass};
 use super::types::{constant, known, of_class, pick};
 use rand::RngExt;
 use rand::rngs::StdRng;
@@ -42,17 +42,17 @@ impl Scope {
 }
 
 /// Writes statements.
-pub struct Author<'a> {
+pub struct QueryGenerator<'a> {
     pub(super) rng: &'a mut StdRng,
-    pub(super) scene: &'a Scene,
+    pub(super) scene: &'a Dataset,
     fuel: u32,
     aliases: u32,
 }
 
-impl<'a> Author<'a> {
+impl<'a> QueryGenerator<'a> {
     /// An author of one statement.
-    pub fn new(rng: &'a mut StdRng, scene: &'a Scene) -> Author<'a> {
-        Author { rng, scene, fuel: FUEL, aliases: 0 }
+    pub fn new(rng: &'a mut StdRng, scene: &'a Dataset) -> QueryGenerator<'a> {
+        QueryGenerator { rng, scene, fuel: FUEL, aliases: 0 }
     }
 
     pub(super) fn chance(&mut self, percent: u32) -> bool {
@@ -65,7 +65,7 @@ impl<'a> Author<'a> {
     }
 
     /// A whole statement that reads.
-    pub fn statement(&mut self) -> Tree {
+    pub fn statement(&mut self) -> StatementTree {
         let count = self.rng.random_range(1..4);
         // Ordering by all columns needs types that have an order.
         let ordered = self.chance(50);
@@ -79,48 +79,54 @@ impl<'a> Author<'a> {
             _ if self.chance(45) => (self.query(&types, &[]), self.ordered(types.len())),
             _ => (self.plain(&types), self.ordered(types.len())),
         };
-        let order = if ordered { order } else { Tree::words("") };
-        Tree::All(vec![query, order])
+        let order = if ordered { order } else { StatementTree::words("") };
+        StatementTree::All(vec![query, order])
     }
 
     /// `SELECT ... FROM ... WHERE ...`, whose WHERE can be split.
-    fn plain(&mut self, types: &[&'static str]) -> Tree {
+    fn plain(&mut self, types: &[&'static str]) -> StatementTree {
         let (from, columns) = self.relation(&[]);
         let scope = Scope { columns, ..Scope::default() };
         let list = self.select_list(types, &scope);
         let condition = Box::new(self.value("bool", &scope));
-        let parts = vec![Tree::words("SELECT "), list, Tree::words(" FROM "), from, Tree::Where(condition)];
-        Tree::Of(Sort::Query(types.len()), Box::new(Tree::All(parts)))
+        let parts = vec![
+            StatementTree::words("SELECT "),
+            list,
+            StatementTree::words(" FROM "),
+            from,
+            StatementTree::Where(condition),
+        ];
+        StatementTree::Of(SubtreeClass::Query(types.len()), Box::new(StatementTree::All(parts)))
     }
 
     /// Some columns of the result decide the order.
-    fn ordered(&mut self, count: usize) -> Tree {
+    fn ordered(&mut self, count: usize) -> StatementTree {
         let mut keys = Vec::new();
         for at in 0..count {
             let direction = pick(self.rng, &["", "", " DESC", " NULLS FIRST", " DESC NULLS LAST"]);
-            keys.push(Tree::All(vec![Tree::Key(format!("c{at}")), Tree::words(direction)]));
+            keys.push(StatementTree::All(vec![StatementTree::Key(format!("c{at}")), StatementTree::words(direction)]));
         }
         let first = self.rng.random_range(0..count);
         keys.rotate_left(first);
         keys.truncate(self.rng.random_range(1..=count));
-        Tree::clause(" ORDER BY ", Tree::List(keys, ", "))
+        StatementTree::clause(" ORDER BY ", StatementTree::List(keys, ", "))
     }
 
     /// All columns decide the order, so that LIMIT has no choice.
-    fn limited(&mut self, count: usize) -> Tree {
-        let mut parts = vec![Tree::words(" ORDER BY ")];
+    fn limited(&mut self, count: usize) -> StatementTree {
+        let mut parts = vec![StatementTree::words(" ORDER BY ")];
         for at in 0..count {
-            parts.push(Tree::words(if at > 0 { ", " } else { "" }));
-            parts.push(Tree::Key(format!("c{at}")));
-            parts.push(Tree::words(pick(self.rng, &["", " DESC", " NULLS FIRST"])));
+            parts.push(StatementTree::words(if at > 0 { ", " } else { "" }));
+            parts.push(StatementTree::Key(format!("c{at}")));
+            parts.push(StatementTree::words(pick(self.rng, &["", " DESC", " NULLS FIRST"])));
         }
-        parts.push(Tree::clause(" LIMIT ", Tree::words(pick(self.rng, &["1", "2", "5", "0"]))));
-        parts.push(Tree::clause(" OFFSET ", Tree::words(pick(self.rng, &["0", "1", "3"]))));
-        Tree::May(Box::new(Tree::All(parts)))
+        parts.push(StatementTree::clause(" LIMIT ", StatementTree::words(pick(self.rng, &["1", "2", "5", "0"]))));
+        parts.push(StatementTree::clause(" OFFSET ", StatementTree::words(pick(self.rng, &["0", "1", "3"]))));
+        StatementTree::May(Box::new(StatementTree::All(parts)))
     }
 
     /// Any query with columns of these types.
-    pub fn query(&mut self, types: &[&'static str], outer: &[Column]) -> Tree {
+    pub fn query(&mut self, types: &[&'static str], outer: &[Column]) -> StatementTree {
         let can_compare = types.iter().all(|ty| known(ty).classes.contains('T'));
         let body = match self.rng.random_range(0..20) {
             0 | 1 if self.fuel > 10 => {
@@ -128,7 +134,13 @@ impl<'a> Author<'a> {
                     [" UNION ALL ", " UNION ", " INTERSECT ", " EXCEPT ", " EXCEPT ALL ", " INTERSECT ALL "];
                 let operation = if can_compare { pick(self.rng, &operations) } else { " UNION ALL " };
                 let (left, right) = (self.query(types, outer), self.query(types, outer));
-                Tree::All(vec![Tree::words("("), left, Tree::words(format!("){operation}(")), right, Tree::words(")")])
+                StatementTree::All(vec![
+                    StatementTree::words("("),
+                    left,
+                    StatementTree::words(format!("){operation}(")),
+                    right,
+                    StatementTree::words(")"),
+                ])
             }
             2 if self.fuel > 10 => self.with(types, outer),
             3 | 4 if can_compare => self.distinct_on(types, outer),
@@ -137,25 +149,26 @@ impl<'a> Author<'a> {
             11 if self.fuel > 10 => self.recursion(types, outer),
             _ => self.select(types, outer, can_compare),
         };
-        Tree::Of(Sort::Query(types.len()), Box::new(body))
+        StatementTree::Of(SubtreeClass::Query(types.len()), Box::new(body))
     }
 
-    fn select(&mut self, types: &[&'static str], outer: &[Column], can_compare: bool) -> Tree {
+    fn select(&mut self, types: &[&'static str], outer: &[Column], can_compare: bool) -> StatementTree {
         let (from, columns) = self.relation(outer);
         let scope = Scope { columns, outer: outer.to_vec(), grouped: None };
         let distinct = if can_compare && self.chance(12) { "DISTINCT " } else { "" };
-        let mut parts = vec![Tree::words("SELECT "), Tree::May(Box::new(Tree::words(distinct)))];
+        let mut parts =
+            vec![StatementTree::words("SELECT "), StatementTree::May(Box::new(StatementTree::words(distinct)))];
         parts.push(self.select_list(types, &scope));
-        parts.push(Tree::words(" FROM "));
+        parts.push(StatementTree::words(" FROM "));
         parts.push(from);
         if self.chance(75) {
-            parts.push(Tree::clause(" WHERE ", self.value("bool", &scope)));
+            parts.push(StatementTree::clause(" WHERE ", self.value("bool", &scope)));
         }
-        Tree::All(parts)
+        StatementTree::All(parts)
     }
 
     /// GROUP BY some columns, or one group of all rows.
-    fn groups(&mut self, types: &[&'static str], outer: &[Column]) -> Tree {
+    fn groups(&mut self, types: &[&'static str], outer: &[Column]) -> StatementTree {
         let (from, columns) = self.relation(outer);
         let inside = Scope { columns: columns.clone(), outer: outer.to_vec(), grouped: None };
         let mut keys = Vec::new();
@@ -168,7 +181,7 @@ impl<'a> Author<'a> {
                     // equal.
                     let ty = of_class('T', self.rng);
                     let fuel = std::mem::replace(&mut self.fuel, 3);
-                    let name = self.value(ty, &inside).text(Part::Written).sql;
+                    let name = self.value(ty, &inside).text(RenderVariant::Written).sql;
                     self.fuel = fuel;
                     if columns.iter().any(|column| name.contains(&column.name)) && !name.contains("SELECT") {
                         keys.push(Column { name, ty });
@@ -177,21 +190,26 @@ impl<'a> Author<'a> {
             }
         }
         let scope = Scope { columns: keys.clone(), outer: outer.to_vec(), grouped: Some(columns) };
-        let mut parts = vec![Tree::words("SELECT "), self.select_list(types, &scope), Tree::words(" FROM "), from];
+        let mut parts = vec![
+            StatementTree::words("SELECT "),
+            self.select_list(types, &scope),
+            StatementTree::words(" FROM "),
+            from,
+        ];
         if self.chance(40) {
-            parts.push(Tree::clause(" WHERE ", self.value("bool", &inside)));
+            parts.push(StatementTree::clause(" WHERE ", self.value("bool", &inside)));
         }
         if !keys.is_empty() {
-            let keys = keys.into_iter().map(|key| Tree::words(key.name)).collect();
-            parts.push(Tree::clause(" GROUP BY ", Tree::List(keys, ", ")));
+            let keys = keys.into_iter().map(|key| StatementTree::words(key.name)).collect();
+            parts.push(StatementTree::clause(" GROUP BY ", StatementTree::List(keys, ", ")));
         }
         if self.chance(25) {
-            parts.push(Tree::clause(" HAVING ", self.value("bool", &scope)));
+            parts.push(StatementTree::clause(" HAVING ", self.value("bool", &scope)));
         }
-        Tree::All(parts)
+        StatementTree::All(parts)
     }
 
-    fn with(&mut self, types: &[&'static str], outer: &[Column]) -> Tree {
+    fn with(&mut self, types: &[&'static str], outer: &[Column]) -> StatementTree {
         let inner: Vec<&'static str> = types.iter().copied().chain(["int4"]).collect();
         let (name, alias, other) = (self.alias(), self.alias(), self.alias());
         let query = self.query(&inner, &[]);
@@ -204,13 +222,20 @@ impl<'a> Author<'a> {
         let scope = Scope { columns, outer: outer.to_vec(), grouped: None };
         let how = pick(self.rng, &["", "", "MATERIALIZED ", "NOT MATERIALIZED "]);
         let list = self.select_list(types, &scope);
-        let condition = Tree::clause(" WHERE ", self.value("bool", &scope));
-        let head = Tree::words(format!("WITH {name} AS {how}("));
-        Tree::All(vec![head, query, Tree::words(") SELECT "), list, Tree::words(format!(" FROM {from}")), condition])
+        let condition = StatementTree::clause(" WHERE ", self.value("bool", &scope));
+        let head = StatementTree::words(format!("WITH {name} AS {how}("));
+        StatementTree::All(vec![
+            head,
+            query,
+            StatementTree::words(") SELECT "),
+            list,
+            StatementTree::words(format!(" FROM {from}")),
+            condition,
+        ])
     }
 
     /// The first row of each group; all columns decide which is the first.
-    fn distinct_on(&mut self, types: &[&'static str], outer: &[Column]) -> Tree {
+    fn distinct_on(&mut self, types: &[&'static str], outer: &[Column]) -> StatementTree {
         let alias = self.alias();
         let query = self.query(types, outer);
         let names: Vec<String> = (0..types.len()).map(|at| format!("{alias}.c{at}")).collect();
@@ -221,24 +246,28 @@ impl<'a> Author<'a> {
         };
         let limit = if self.chance(50) { " LIMIT 2" } else { "" };
         let tail = format!(") AS {alias} ORDER BY {}{limit}) AS {}", names.join(", "), self.alias());
-        Tree::All(vec![Tree::words(format!("SELECT * FROM ({head}")), query, Tree::words(tail)])
+        StatementTree::All(vec![
+            StatementTree::words(format!("SELECT * FROM ({head}")),
+            query,
+            StatementTree::words(tail),
+        ])
     }
 
-    pub(super) fn select_list(&mut self, types: &[&'static str], scope: &Scope) -> Tree {
+    pub(super) fn select_list(&mut self, types: &[&'static str], scope: &Scope) -> StatementTree {
         let mut list = Vec::with_capacity(types.len());
         for (at, ty) in types.iter().enumerate() {
-            list.push(Tree::All(vec![self.value(ty, scope), Tree::words(format!(" AS c{at}"))]));
+            list.push(StatementTree::All(vec![self.value(ty, scope), StatementTree::words(format!(" AS c{at}"))]));
         }
-        Tree::List(list, ", ")
+        StatementTree::List(list, ", ")
     }
 
     /// An expression of a type.
-    pub fn value(&mut self, ty: &'static str, scope: &Scope) -> Tree {
+    pub fn value(&mut self, ty: &'static str, scope: &Scope) -> StatementTree {
         self.fuel = self.fuel.saturating_sub(1);
         let body = match self.rng.random_range(0..100) {
             0..=34 if ty != "bool" => self.atom(ty, scope),
             0..=9 => self.atom(ty, scope),
-            35..=40 => Tree::Constant(ty, constant(known(ty), self.rng).map(str::to_owned)),
+            35..=40 => StatementTree::Constant(ty, constant(known(ty), self.rng).map(str::to_owned)),
             _ if self.fuel == 0 => self.atom(ty, scope),
             41..=75 if let Some(inside) = scope.grouped.clone() => {
                 // An aggregate over columns of a query around it would belong to that one.
@@ -247,22 +276,22 @@ impl<'a> Author<'a> {
             }
             _ => self.of_rules(VALUES, ty, scope).unwrap_or_else(|| self.atom(ty, scope)),
         };
-        Tree::Of(Sort::Value(ty), Box::new(body))
+        StatementTree::Of(SubtreeClass::Value(ty), Box::new(body))
     }
 
     /// A column, or a constant if there is none.
-    fn atom(&mut self, ty: &'static str, scope: &Scope) -> Tree {
+    fn atom(&mut self, ty: &'static str, scope: &Scope) -> StatementTree {
         let outer = self.chance(25);
         let first = if outer { &scope.outer } else { &scope.columns };
         match pick_column(self.rng, first, |of| of == ty).or_else(|| pick_column(self.rng, &scope.all(), |of| of == ty))
         {
-            Some(column) => Tree::words(column.name),
-            None => Tree::Constant(ty, constant(known(ty), self.rng).map(str::to_owned)),
+            Some(column) => StatementTree::words(column.name),
+            None => StatementTree::Constant(ty, constant(known(ty), self.rng).map(str::to_owned)),
         }
     }
 
     /// An expression by one of the rules for its type.
-    fn of_rules(&mut self, rules: &'static [Rule], ty: &'static str, scope: &Scope) -> Option<Tree> {
+    fn of_rules(&mut self, rules: &'static [Rule], ty: &'static str, scope: &Scope) -> Option<StatementTree> {
         let is_class = |result: &str| matches!(result, "A" | "T" | "M") && known(ty).classes.contains(result);
         let fitting: Vec<&Rule> = rules.iter().filter(|(result, _)| *result == ty || is_class(result)).collect();
         if fitting.is_empty() {
@@ -274,14 +303,14 @@ impl<'a> Author<'a> {
     }
 
     /// A template with its holes filled, in parentheses. `variable`: the type that a class stands for.
-    fn fill(&mut self, template: &'static str, variable: Option<(char, &'static str)>, scope: &Scope) -> Tree {
-        let mut parts = vec![Tree::words("(")];
+    fn fill(&mut self, template: &'static str, variable: Option<(char, &'static str)>, scope: &Scope) -> StatementTree {
+        let mut parts = vec![StatementTree::words("(")];
         let mut variable = variable;
         let mut rest = template;
         while let Some((before, (hole, after))) =
             rest.split_once('{').and_then(|(before, hole)| Some((before, hole.split_once('}')?)))
         {
-            parts.push(Tree::words(before));
+            parts.push(StatementTree::words(before));
             let (kind, name) = hole.split_once(' ').unwrap_or((if hole == "query" { hole } else { "" }, hole));
             let mut ty = name;
             if let Some(class) = name.chars().next().filter(char::is_ascii_uppercase) {
@@ -295,24 +324,24 @@ impl<'a> Author<'a> {
                 }
                 "query" => self.query(&[ty], &scope.all()),
                 "one" => self.one(ty, &scope.all()),
-                "column" => Tree::words(self.atom(ty, scope).text(Part::Written).sql),
-                _ if name == "=" => parts.iter().rev().nth(1).cloned().unwrap_or_else(|| Tree::words("")),
+                "column" => StatementTree::words(self.atom(ty, scope).text(RenderVariant::Written).sql),
+                _ if name == "=" => parts.iter().rev().nth(1).cloned().unwrap_or_else(|| StatementTree::words("")),
                 _ => self.value(ty, scope),
             };
             parts.push(part);
             rest = after;
         }
-        parts.push(Tree::words(rest));
-        parts.push(Tree::words(")"));
-        Tree::All(parts)
+        parts.push(StatementTree::words(rest));
+        parts.push(StatementTree::words(")"));
+        StatementTree::All(parts)
     }
 
     /// A query of at most one row.
-    fn one(&mut self, ty: &'static str, outer: &[Column]) -> Tree {
+    fn one(&mut self, ty: &'static str, outer: &[Column]) -> StatementTree {
         let alias = self.alias();
         let query = self.query(&[ty], outer);
-        let tail = Tree::words(format!(") AS {alias} ORDER BY {alias}.c0 LIMIT 1"));
-        Tree::All(vec![Tree::words(format!("SELECT {alias}.c0 FROM (")), query, tail])
+        let tail = StatementTree::words(format!(") AS {alias} ORDER BY {alias}.c0 LIMIT 1"));
+        StatementTree::All(vec![StatementTree::words(format!("SELECT {alias}.c0 FROM (")), query, tail])
     }
 
     pub(super) fn spend(&mut self) -> bool {

@@ -1,16 +1,16 @@
 //! Recursive WITH queries. The last column counts the rounds, and ends them.
 
-use super::query::{Author, Column, Scope, named};
-use super::tree::Tree;
+use super::query::{Column, QueryGenerator, Scope, named};
+use super::tree::StatementTree;
 use super::types::pick;
 use rand::RngExt;
 
 /// Types without modifiers, so that both terms agree on them.
 const COLUMNS: [&str; 2] = ["int4", "text"];
 
-impl Author<'_> {
+impl QueryGenerator<'_> {
     /// A query over a recursion whose rounds join a table.
-    pub(super) fn recursion(&mut self, types: &[&'static str], outer: &[Column]) -> Tree {
+    pub(super) fn recursion(&mut self, types: &[&'static str], outer: &[Column]) -> StatementTree {
         let (name, joined) = (self.alias(), self.alias());
         let start = self.query(&COLUMNS, outer);
         let table = self.scene.tables[self.rng.random_range(0..self.scene.tables.len())].name;
@@ -19,20 +19,20 @@ impl Author<'_> {
             Scope { columns: named(&name, &["int4", "text", "int4"]), outer: outer.to_vec(), grouped: None };
         let list = self.select_list(types, &scope);
         scope.columns.push(Column { name: format!("{joined}.id"), ty: "int4" });
-        Tree::All(vec![
-            Tree::words(format!("WITH RECURSIVE {name} (c0, c1, c2) AS (SELECT s.c0, s.c1, 0 FROM (")),
+        StatementTree::All(vec![
+            StatementTree::words(format!("WITH RECURSIVE {name} (c0, c1, c2) AS (SELECT s.c0, s.c1, 0 FROM (")),
             start,
-            Tree::words(format!(") AS s {union} SELECT ")),
+            StatementTree::words(format!(") AS s {union} SELECT ")),
             self.value("int4", &scope),
-            Tree::words(", "),
+            StatementTree::words(", "),
             self.value("text", &scope),
-            Tree::words(format!(
+            StatementTree::words(format!(
                 ", {name}.c2 + 1 FROM {name} {join} {table} AS {joined} ON {joined}.id = {name}.c0 WHERE {name}.c2 < 3"
             )),
-            Tree::clause(" AND ", self.value("bool", &scope)),
-            Tree::words(") SELECT "),
+            StatementTree::clause(" AND ", self.value("bool", &scope)),
+            StatementTree::words(") SELECT "),
             list,
-            Tree::words(format!(" FROM {name}")),
+            StatementTree::words(format!(" FROM {name}")),
         ])
     }
 }

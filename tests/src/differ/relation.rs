@@ -1,13 +1,13 @@
 //! The items of FROM: tables, subqueries, lists of values, functions, and all kinds of joins of them.
 
-use super::query::{Author, Column, Scope, named, pick_column};
-use super::tree::{Sort, Tree};
+use super::query::{Column, QueryGenerator, Scope, named, pick_column};
+use super::tree::{StatementTree, SubtreeClass};
 use super::types::{constant, known, of_class, pick};
 use rand::RngExt;
 
-impl Author<'_> {
+impl QueryGenerator<'_> {
     /// A relation and its columns.
-    pub(super) fn relation(&mut self, outer: &[Column]) -> (Tree, Vec<Column>) {
+    pub(super) fn relation(&mut self, outer: &[Column]) -> (StatementTree, Vec<Column>) {
         let (mut tree, mut columns) = self.simple_relation(outer);
         while self.spend() && self.chance(40) {
             (tree, columns) = self.join(tree, columns, outer);
@@ -15,52 +15,61 @@ impl Author<'_> {
         (tree, columns)
     }
 
-    fn simple_relation(&mut self, outer: &[Column]) -> (Tree, Vec<Column>) {
+    fn simple_relation(&mut self, outer: &[Column]) -> (StatementTree, Vec<Column>) {
         let alias = self.alias();
         let (body, columns) = match self.rng.random_range(0..20) {
             0 | 1 if self.spend() => {
                 let types = [of_class('T', self.rng), "int4"];
                 let query = self.query(&types, &[]);
-                let body = vec![Tree::words("("), query, Tree::words(format!(") AS {alias}"))];
-                (Tree::All(body), named(&alias, &types))
+                let body = vec![StatementTree::words("("), query, StatementTree::words(format!(") AS {alias}"))];
+                (StatementTree::All(body), named(&alias, &types))
             }
             2 => self.values(&alias),
             3 => {
-                let series = Tree::words(format!("generate_series(0, 3) AS {alias} (c0)"));
+                let series = StatementTree::words(format!("generate_series(0, 3) AS {alias} (c0)"));
                 (series, named(&alias, &["int4"]))
             }
             4 if let Some(array) = pick_column(self.rng, outer, |ty| ty == "int4[]") => {
-                (Tree::words(format!("unnest({}) AS {alias} (c0)", array.name)), named(&alias, &["int4"]))
+                (StatementTree::words(format!("unnest({}) AS {alias} (c0)", array.name)), named(&alias, &["int4"]))
             }
             _ => self.table(),
         };
-        (Tree::Of(Sort::Relation, Box::new(body)), columns)
+        (StatementTree::Of(SubtreeClass::Relation, Box::new(body)), columns)
     }
 
     /// One of the scene's tables and its columns.
-    pub(super) fn table(&mut self) -> (Tree, Vec<Column>) {
+    pub(super) fn table(&mut self) -> (StatementTree, Vec<Column>) {
         let alias = self.alias();
         let table = &self.scene.tables[self.rng.random_range(0..self.scene.tables.len())];
         let columns =
             table.columns.iter().map(|column| Column { name: format!("{alias}.{}", column.name), ty: column.ty });
-        (Tree::words(format!("{} AS {alias}", table.name)), columns.collect())
+        (StatementTree::words(format!("{} AS {alias}", table.name)), columns.collect())
     }
 
-    fn values(&mut self, alias: &str) -> (Tree, Vec<Column>) {
+    fn values(&mut self, alias: &str) -> (StatementTree, Vec<Column>) {
         let types = ["int4", of_class('T', self.rng)];
         let mut rows = Vec::new();
         for _ in 0..self.rng.random_range(1..4) {
-            let row = types.iter().map(|ty| Tree::Constant(ty, constant(known(ty), self.rng).map(str::to_owned)));
-            let row = Tree::All(
-                row.collect::<Vec<Tree>>().into_iter().flat_map(|it| [Tree::words(", "), it]).skip(1).collect(),
+            let row =
+                types.iter().map(|ty| StatementTree::Constant(ty, constant(known(ty), self.rng).map(str::to_owned)));
+            let row = StatementTree::All(
+                row.collect::<Vec<StatementTree>>()
+                    .into_iter()
+                    .flat_map(|it| [StatementTree::words(", "), it])
+                    .skip(1)
+                    .collect(),
             );
-            rows.push(Tree::All(vec![Tree::words("("), row, Tree::words(")")]));
+            rows.push(StatementTree::All(vec![StatementTree::words("("), row, StatementTree::words(")")]));
         }
-        let body = vec![Tree::words("(VALUES "), Tree::List(rows, ", "), Tree::words(format!(") AS {alias} (c0, c1)"))];
-        (Tree::All(body), named(alias, &types))
+        let body = vec![
+            StatementTree::words("(VALUES "),
+            StatementTree::List(rows, ", "),
+            StatementTree::words(format!(") AS {alias} (c0, c1)")),
+        ];
+        (StatementTree::All(body), named(alias, &types))
     }
 
-    fn join(&mut self, left: Tree, columns: Vec<Column>, outer: &[Column]) -> (Tree, Vec<Column>) {
+    fn join(&mut self, left: StatementTree, columns: Vec<Column>, outer: &[Column]) -> (StatementTree, Vec<Column>) {
         if self.chance(12) {
             return self.lateral(left, columns, outer);
         }
@@ -68,31 +77,32 @@ impl Author<'_> {
         if self.chance(20) {
             // A join on the right side stands in parentheses.
             let (joined, all) = self.join(right, others, outer);
-            (right, others) = (Tree::All(vec![Tree::words("("), joined, Tree::words(")")]), all);
+            (right, others) =
+                (StatementTree::All(vec![StatementTree::words("("), joined, StatementTree::words(")")]), all);
         }
         let kind = pick(self.rng, &["JOIN", "JOIN", "LEFT JOIN", "LEFT JOIN", "RIGHT JOIN", "FULL JOIN", "CROSS JOIN"]);
         let merged = common_column(&columns, &others);
         let (before, after) = match (kind, merged) {
-            ("CROSS JOIN", _) => (" CROSS JOIN ".to_owned(), Tree::words("")),
+            ("CROSS JOIN", _) => (" CROSS JOIN ".to_owned(), StatementTree::words("")),
             (_, Some(merged)) if self.chance(15) => {
-                let after = Tree::words(format!(" USING ({})", merged.name));
+                let after = StatementTree::words(format!(" USING ({})", merged.name));
                 others.push(merged);
                 (format!(" {kind} "), after)
             }
-            (_, Some(_)) if self.chance(5) => (format!(" NATURAL {kind} "), Tree::words("")),
+            (_, Some(_)) if self.chance(5) => (format!(" NATURAL {kind} "), StatementTree::words("")),
             _ => {
                 let scope =
                     Scope { columns: [&columns[..], &others[..]].concat(), outer: outer.to_vec(), grouped: None };
                 let on = self.on(kind, &columns, &others, &scope);
-                (format!(" {kind} "), Tree::All(vec![Tree::words(" ON "), on]))
+                (format!(" {kind} "), StatementTree::All(vec![StatementTree::words(" ON "), on]))
             }
         };
-        let body = Tree::All(vec![left, Tree::words(before), right, after]);
-        (Tree::Of(Sort::Relation, Box::new(body)), [columns, others].concat())
+        let body = StatementTree::All(vec![left, StatementTree::words(before), right, after]);
+        (StatementTree::Of(SubtreeClass::Relation, Box::new(body)), [columns, others].concat())
     }
 
     /// The condition of a join: mostly an equality of both sides, with or without more, and sometimes anything.
-    fn on(&mut self, kind: &str, left: &[Column], right: &[Column], scope: &Scope) -> Tree {
+    fn on(&mut self, kind: &str, left: &[Column], right: &[Column], scope: &Scope) -> StatementTree {
         let pair = pick_column(self.rng, left, |ty| {
             known(ty).classes.contains('T') && right.iter().any(|column| column.ty == ty)
         })
@@ -100,14 +110,14 @@ impl Author<'_> {
         let Some((right, left)) = pair.filter(|_| kind == "FULL JOIN" || self.chance(75)) else {
             return self.value("bool", scope);
         };
-        let mut parts = vec![Tree::words(format!("{} = {}", left.name, right.name))];
+        let mut parts = vec![StatementTree::words(format!("{} = {}", left.name, right.name))];
         if self.chance(35) {
-            parts.push(Tree::clause(" AND ", self.value("bool", scope)));
+            parts.push(StatementTree::clause(" AND ", self.value("bool", scope)));
         }
-        Tree::Of(Sort::Value("bool"), Box::new(Tree::All(parts)))
+        StatementTree::Of(SubtreeClass::Value("bool"), Box::new(StatementTree::All(parts)))
     }
 
-    fn lateral(&mut self, left: Tree, columns: Vec<Column>, outer: &[Column]) -> (Tree, Vec<Column>) {
+    fn lateral(&mut self, left: StatementTree, columns: Vec<Column>, outer: &[Column]) -> (StatementTree, Vec<Column>) {
         let (alias, types) = (self.alias(), [of_class('T', self.rng)]);
         let query = self.query(&types, &[&columns[..], outer].concat());
         let (before, after) = match self.rng.random_range(0..3) {
@@ -115,8 +125,12 @@ impl Author<'_> {
             1 => (" JOIN LATERAL (", " ON true"),
             _ => (" LEFT JOIN LATERAL (", " ON true"),
         };
-        let body = vec![left, Tree::words(before), query, Tree::words(format!(") AS {alias}{after}"))];
-        (Tree::Of(Sort::Relation, Box::new(Tree::All(body))), [columns, named(&alias, &types)].concat())
+        let body =
+            vec![left, StatementTree::words(before), query, StatementTree::words(format!(") AS {alias}{after}"))];
+        (
+            StatementTree::Of(SubtreeClass::Relation, Box::new(StatementTree::All(body))),
+            [columns, named(&alias, &types)].concat(),
+        )
     }
 }
 

@@ -1,11 +1,11 @@
 //! Runs seeds: each sets up a scene, checks statements on it, and adds its findings to the report.
 
-use super::query::Author;
-use super::scene::{Layout, Scene};
-use super::shrink::{Found, shrink};
-use super::side::Wire;
+use super::query::QueryGenerator;
+use super::scene::{Dataset, PhysicalLayout};
+use super::shrink::{Reproduction, shrink};
+use super::side::WireSession;
 use super::spelling::respelled;
-use super::stage::{Case, Check, Stage};
+use super::stage::{Case, Check, ComparedDatabases};
 use quorate::Result;
 use rand::rngs::StdRng;
 use rand::{RngExt, SeedableRng};
@@ -42,8 +42,8 @@ impl Report {
     ///
     /// # Errors
     /// Its scene cannot be set up.
-    pub async fn run(&mut self, stage: &mut Stage, seed: u64, limits: Limits) -> Result<()> {
-        let scene = Scene::of_seed(seed);
+    pub async fn run(&mut self, stage: &mut ComparedDatabases, seed: u64, limits: Limits) -> Result<()> {
+        let scene = Dataset::of_seed(seed);
         stage.seed = seed;
         stage.set_up(&scene).await?;
         for number in 0..limits.statements {
@@ -58,7 +58,8 @@ impl Report {
                     continue;
                 }
                 let current = stage.current(&scene).await;
-                self.note(stage, (seed, number), Found { case, difference, scene: current.clone() }, limits).await?;
+                self.note(stage, (seed, number), Reproduction { case, difference, scene: current.clone() }, limits)
+                    .await?;
                 stage.set_up(&current).await?;
             }
         }
@@ -70,7 +71,13 @@ impl Report {
     }
 
     /// Counts a difference. The first of its kind is shrunk and kept.
-    async fn note(&mut self, stage: &mut Stage, place: (u64, u64), found: Found, limits: Limits) -> Result<()> {
+    async fn note(
+        &mut self,
+        stage: &mut ComparedDatabases,
+        place: (u64, u64),
+        found: Reproduction,
+        limits: Limits,
+    ) -> Result<()> {
         let raw = outline(&found, false);
         if let Some((count, _)) = self.differences.get_mut(&raw) {
             *count += 1;
@@ -89,10 +96,10 @@ impl Report {
 }
 
 /// The checks of one statement, which the seed and the statement's number determine.
-fn cases(scene: &Scene, seed: u64, number: u64) -> Vec<Case> {
+fn cases(scene: &Dataset, seed: u64, number: u64) -> Vec<Case> {
     let mut rng = StdRng::seed_from_u64(seed.wrapping_mul(1_000_003).wrapping_add(number));
     let writes = rng.random_ratio(1, 5);
-    let mut author = Author::new(&mut rng, scene);
+    let mut author = QueryGenerator::new(&mut rng, scene);
     let (tree, writes) = if writes {
         let write = author.write();
         (write.tree, Some(write.table))
@@ -105,7 +112,7 @@ fn cases(scene: &Scene, seed: u64, number: u64) -> Vec<Case> {
 }
 
 /// A key that groups differences of one kind: the errors, or else the words of the shrunk statement.
-fn outline(found: &Found, is_small: bool) -> String {
+fn outline(found: &Reproduction, is_small: bool) -> String {
     let [left, right] = &found.difference.answers;
     let errors = format!("{:?}: {} / {}", found.difference.kind, left.2.outline(), right.2.outline());
     if !is_small || errors.contains("panic") || left.2.outline() != right.2.outline() {
@@ -116,9 +123,9 @@ fn outline(found: &Found, is_small: bool) -> String {
 }
 
 /// A script that shows the difference, and the answers.
-fn script(stage: &Stage, (seed, number): (u64, u64), found: &Found) -> String {
+fn script(stage: &ComparedDatabases, (seed, number): (u64, u64), found: &Reproduction) -> String {
     let mut out = format!("-- seed {seed}, statement {number}, {:?}\n", found.difference.kind);
-    for statement in found.scene.statements(Layout { indexes: true, splits: true }) {
+    for statement in found.scene.statements(PhysicalLayout { indexes: true, splits: true }) {
         // Writing to a `String` cannot fail.
         let _ = writeln!(out, "{statement};");
     }
@@ -128,7 +135,7 @@ fn script(stage: &Stage, (seed, number): (u64, u64), found: &Found) -> String {
             let _ = writeln!(out, "{sql};");
         }
         last = sql;
-        if name == Wire::OWN {
+        if name == WireSession::OWN {
             let _ = writeln!(out, "{};", respelled(sql));
         }
         let _ = writeln!(out, "-- {name} ({}): {answer}", stage.about(name, &found.scene));

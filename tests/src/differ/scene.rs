@@ -12,7 +12,7 @@ use rand::{RngExt, SeedableRng};
 use std::collections::BTreeSet;
 
 /// Maximum rows of a table.
-const MOST_ROWS: usize = 9;
+const MAX_ROWS: usize = 9;
 
 /// A column of a table.
 #[derive(Clone, Debug, PartialEq, Eq)]
@@ -44,25 +44,25 @@ pub struct Table {
 
 /// All tables.
 #[derive(Clone, Debug, Default, PartialEq, Eq)]
-pub struct Scene {
+pub struct Dataset {
     /// Parents before children.
     pub tables: Vec<Table>,
 }
 
 /// The physical layout of the tables, which must not change any answer.
 #[derive(Clone, Copy, Debug, Default, PartialEq, Eq)]
-pub struct Layout {
+pub struct PhysicalLayout {
     /// Indexes that are no constraints.
     pub indexes: bool,
     /// Tables in several ranges.
     pub splits: bool,
 }
 
-impl Scene {
+impl Dataset {
     /// The scene of a seed.
-    pub fn of_seed(seed: u64) -> Scene {
+    pub fn of_seed(seed: u64) -> Dataset {
         let rng = &mut StdRng::seed_from_u64(seed);
-        let mut scene = Scene::default();
+        let mut scene = Dataset::default();
         for name in ["t0", "t1", "t2", "t3"] {
             let table = table(name, &scene, rng);
             scene.tables.push(table);
@@ -71,7 +71,7 @@ impl Scene {
     }
 
     /// DDL and rows.
-    pub fn statements(&self, layout: Layout) -> Vec<String> {
+    pub fn statements(&self, layout: PhysicalLayout) -> Vec<String> {
         let mut statements = Vec::new();
         for table in &self.tables {
             let columns = table.columns.iter().map(|column| format!("{} {}", column.name, column.declared));
@@ -94,12 +94,12 @@ impl Scene {
     }
 
     /// Scenes that are smaller by one step, large steps first.
-    pub fn smaller(&self) -> Vec<Scene> {
+    pub fn smaller(&self) -> Vec<Dataset> {
         let is_plain = self.tables.iter().all(|table| table.indexes.is_empty() && table.splits.is_empty());
         let plain = |table: &Table| Table { indexes: Vec::new(), splits: Vec::new(), ..table.clone() };
         let mut found = Vec::new();
         if !is_plain {
-            found.push(Scene { tables: self.tables.iter().map(plain).collect() });
+            found.push(Dataset { tables: self.tables.iter().map(plain).collect() });
         }
         let mut add = |at: usize, change: &dyn Fn(&mut Table)| {
             let mut scene = self.clone();
@@ -125,8 +125,8 @@ impl Scene {
                 });
             }
         }
-        let without = |at: usize| Scene { tables: [&self.tables[..at], &self.tables[at + 1..]].concat() };
-        let tables: Vec<Scene> = (0..self.tables.len()).map(without).collect();
+        let without = |at: usize| Dataset { tables: [&self.tables[..at], &self.tables[at + 1..]].concat() };
+        let tables: Vec<Dataset> = (0..self.tables.len()).map(without).collect();
         tables.into_iter().chain(found).collect()
     }
 }
@@ -136,7 +136,7 @@ fn row_text(row: &[Option<String>]) -> String {
     format!("({})", values.join(", "))
 }
 
-fn table(name: &'static str, scene: &Scene, rng: &mut StdRng) -> Table {
+fn table(name: &'static str, scene: &Dataset, rng: &mut StdRng) -> Table {
     let keyed = name != "t2";
     let id = if keyed { "int4 NOT NULL" } else { "int4" };
     let mut columns = vec![Column { name: "id", ty: "int4", declared: id.into() }];
@@ -170,7 +170,7 @@ fn table(name: &'static str, scene: &Scene, rng: &mut StdRng) -> Table {
     if rng.random_ratio(1, 6) {
         constraints.push("CHECK (id < 100)".into());
     }
-    let count = if name == "t3" && rng.random_ratio(1, 2) { 0 } else { rng.random_range(1..=MOST_ROWS) };
+    let count = if name == "t3" && rng.random_ratio(1, 2) { 0 } else { rng.random_range(1..=MAX_ROWS) };
     let rows = rows(&columns, &key, parent, keyed, count, rng);
     let splits = if keyed { vec!["1".into(), "3".into()] } else { Vec::new() };
     Table { name, indexes: indexes(&columns, rng), columns, constraints, splits, rows }
@@ -212,7 +212,7 @@ fn rows(
         let mut row = Vec::with_capacity(columns.len());
         for column in columns {
             let value = match column.name {
-                "id" => Some(rng.random_range(0..MOST_ROWS).to_string()),
+                "id" => Some(rng.random_range(0..MAX_ROWS).to_string()),
                 "ref" => parent.filter(|table| !table.rows.is_empty()).and_then(|table| {
                     let rows: Vec<&Vec<Option<String>>> = table.rows.iter().collect();
                     pick(rng, &rows)[0].clone().filter(|_| rng.random_ratio(4, 5))
@@ -236,9 +236,9 @@ mod tests {
 
     #[test]
     fn a_seed_decides_the_scene() {
-        let scene = Scene::of_seed(7);
-        assert_eq!(scene, Scene::of_seed(7));
-        assert_ne!(scene, Scene::of_seed(8));
+        let scene = Dataset::of_seed(7);
+        assert_eq!(scene, Dataset::of_seed(7));
+        assert_ne!(scene, Dataset::of_seed(8));
         assert!(scene.smaller().iter().all(|smaller| *smaller != scene));
     }
 }

@@ -1,9 +1,9 @@
 //! The databases that answer: sessions of Quorate with different plans and layouts, and PostgreSQL if there is one.
 
 use super::answer::{Answer, Column};
-use super::scene::{Layout, Scene};
+use super::scene::{Dataset, PhysicalLayout};
 use super::spelling::respelled;
-use super::tree::Text;
+use super::tree::StatementText;
 use async_trait::async_trait;
 use quorate::server::{Listener, ServerOptions};
 use quorate::{Database, Error, Node, Result, Row, Session, SqlState};
@@ -15,7 +15,7 @@ const TIMEOUT: &str = "SET statement_timeout = '3s'";
 
 /// A database that answers statements.
 #[async_trait]
-pub trait Side: Send {
+pub trait ComparedDatabase: Send {
     /// A short name.
     fn name(&self) -> &'static str;
     /// A description of its settings and layout.
@@ -23,15 +23,15 @@ pub trait Side: Send {
     /// Whether constants are sent as parameters.
     fn has_parameters(&self) -> bool;
     /// Which indexes and ranges its tables have.
-    fn layout(&self) -> Layout;
+    fn layout(&self) -> PhysicalLayout;
     /// Runs a statement.
-    async fn run(&mut self, text: &Text) -> Answer;
+    async fn run(&mut self, text: &StatementText) -> Answer;
 
     /// Drops the existing tables, and creates those of a scene.
     ///
     /// # Errors
     /// A statement of the set-up fails: the scene is not one of this database.
-    async fn set_up(&mut self, scene: &Scene) -> Result<()> {
+    async fn set_up(&mut self, scene: &Dataset) -> Result<()> {
         let name = format!("differ_{}", self.name());
         let fresh = [
             format!("DROP SCHEMA IF EXISTS {name} CASCADE"),
@@ -39,7 +39,7 @@ pub trait Side: Send {
             format!("SET search_path = {name}"),
         ];
         for sql in fresh.into_iter().chain(scene.statements(self.layout())) {
-            if let Answer::Failed { state, message } = self.run(&Text::of(&sql)).await {
+            if let Answer::Failed { state, message } = self.run(&StatementText::of(&sql)).await {
                 let message = format!("{}: {sql}: {state} {message}", self.name());
                 return Err(Error::new(SqlState::INTERNAL_ERROR, message));
             }
@@ -50,7 +50,7 @@ pub trait Side: Send {
 
 /// The configuration of a Quorate session.
 #[derive(Clone, Copy, Debug)]
-pub struct Way {
+pub struct SessionConfig {
     /// A short name.
     pub name: &'static str,
     /// Its settings.
@@ -58,49 +58,54 @@ pub struct Way {
     /// Whether constants are sent as parameters.
     pub parameters: bool,
     /// Indexes and ranges.
-    pub layout: Layout,
+    pub layout: PhysicalLayout,
 }
 
 /// The ways that are compared; the first follows the text most closely.
-pub const WAYS: [Way; 3] = [
-    Way {
+pub const WAYS: [SessionConfig; 3] = [
+    SessionConfig {
         name: "plain",
         settings: &["SET optimizer = off", "SET enable_hashjoin = off", "SET column_batch_rows = 0"],
         parameters: false,
-        layout: Layout { indexes: false, splits: false },
+        layout: PhysicalLayout { indexes: false, splits: false },
     },
-    Way { name: "indexes", settings: &[], parameters: false, layout: Layout { indexes: true, splits: false } },
-    Way {
+    SessionConfig {
+        name: "indexes",
+        settings: &[],
+        parameters: false,
+        layout: PhysicalLayout { indexes: true, splits: false },
+    },
+    SessionConfig {
         name: "ranges",
         settings: &["SET column_batch_rows = 3"],
         parameters: true,
-        layout: Layout { indexes: false, splits: true },
+        layout: PhysicalLayout { indexes: false, splits: true },
     },
 ];
 
 /// A session of Quorate.
-pub struct Own {
-    way: Way,
+pub struct EmbeddedSession {
+    way: SessionConfig,
     database: Database,
     session: Arc<Session>,
 }
 
-impl Own {
+impl EmbeddedSession {
     /// Opens a session.
     ///
     /// # Errors
     /// No session, or a setting is refused.
-    pub async fn open(database: &Database, way: Way) -> Result<Own> {
+    pub async fn open(database: &Database, way: SessionConfig) -> Result<EmbeddedSession> {
         let session = Arc::new(database.session().await?);
         for sql in way.settings.iter().copied().chain([TIMEOUT]) {
             session.execute(sql, ()).await?;
         }
-        Ok(Own { way, database: database.clone(), session })
+        Ok(EmbeddedSession { way, database: database.clone(), session })
     }
 }
 
 #[async_trait]
-impl Side for Own {
+impl ComparedDatabase for EmbeddedSession {
     fn name(&self) -> &'static str {
         self.way.name
     }
@@ -115,17 +120,17 @@ impl Side for Own {
         self.way.parameters
     }
 
-    fn layout(&self) -> Layout {
+    fn layout(&self) -> PhysicalLayout {
         self.way.layout
     }
 
-    async fn run(&mut self, text: &Text) -> Answer {
+    async fn run(&mut self, text: &StatementText) -> Answer {
         let (session, text) = (self.session.clone(), text.clone());
         // Run in a separate task, so that a panic becomes an answer.
         match tokio::spawn(async move { answer_of(&session, &text).await }).await {
             Ok(answer) => answer,
             Err(panic) => {
-                if let Ok(fresh) = Own::open(&self.database, self.way).await {
+                if let Ok(fresh) = EmbeddedSession::open(&self.database, self.way).await {
                     *self = fresh;
                     let path = format!("SET search_path = differ_{}", self.way.name);
                     // If this fails, the next statement shows it.
@@ -137,7 +142,7 @@ impl Side for Own {
     }
 }
 
-async fn answer_of(session: &Session, text: &Text) -> Answer {
+async fn answer_of(session: &Session, text: &StatementText) -> Answer {
     let parameters: Vec<String> = text.parameters.iter().map(|(_, value)| value.clone()).collect();
     let outcome = match text.returns_rows() {
         true => session.query_all::<Row>(&text.sql, parameters).await.map(Ok),
@@ -170,14 +175,14 @@ fn rows_of(rows: &[Row]) -> Answer {
 }
 
 /// A session over PostgreSQL's protocol, whose statements go as simple queries.
-pub struct Wire {
+pub struct WireSession {
     client: Client,
     /// The node that answers, unless PostgreSQL does.
     own: Option<(Node, Listener)>,
 }
 
-impl Wire {
-    /// The name of the side that [`Wire::to_quorate`] opens.
+impl WireSession {
+    /// The name of the side that [`WireSession::to_quorate`] opens.
     pub const OWN: &str = "respelled";
 
     /// Connects as `config` says: `host=... user=... dbname=...`, or an URL. The database should have the collation C
@@ -185,18 +190,18 @@ impl Wire {
     ///
     /// # Errors
     /// The server is not there, or refuses.
-    pub async fn to_postgres(config: &str) -> Result<Wire> {
-        Ok(Wire { client: Wire::connect(config).await?, own: None })
+    pub async fn to_postgres(config: &str) -> Result<WireSession> {
+        Ok(WireSession { client: WireSession::connect(config).await?, own: None })
     }
 
     /// Connects to a node, which gets each statement in another spelling and lifts its constants for the plan cache.
     ///
     /// # Errors
     /// The node cannot listen.
-    pub async fn to_quorate(node: Node) -> Result<Wire> {
+    pub async fn to_quorate(node: Node) -> Result<WireSession> {
         let listener = Listener::bind(([127, 0, 0, 1], 0).into(), node.gateway(), ServerOptions::default()).await?;
         let config = format!("host=127.0.0.1 port={} user=root dbname=postgres", listener.local_addr().port());
-        Ok(Wire { client: Wire::connect(&config).await?, own: Some((node, listener)) })
+        Ok(WireSession { client: WireSession::connect(&config).await?, own: Some((node, listener)) })
     }
 
     async fn connect(config: &str) -> Result<Client> {
@@ -209,7 +214,7 @@ impl Wire {
         Ok(client)
     }
 
-    async fn try_run(&self, text: &Text) -> std::result::Result<Answer, tokio_postgres::Error> {
+    async fn try_run(&self, text: &StatementText) -> std::result::Result<Answer, tokio_postgres::Error> {
         let sql = if self.own.is_some() { respelled(&text.sql) } else { text.sql.clone() };
         if !text.returns_rows() {
             let messages = self.client.simple_query(&sql).await?;
@@ -232,9 +237,9 @@ impl Wire {
 }
 
 #[async_trait]
-impl Side for Wire {
+impl ComparedDatabase for WireSession {
     fn name(&self) -> &'static str {
-        if self.own.is_some() { Wire::OWN } else { "postgres" }
+        if self.own.is_some() { WireSession::OWN } else { "postgres" }
     }
 
     fn about(&self) -> String {
@@ -245,11 +250,11 @@ impl Side for Wire {
         false
     }
 
-    fn layout(&self) -> Layout {
-        Layout { indexes: self.own.is_some(), splits: false }
+    fn layout(&self) -> PhysicalLayout {
+        PhysicalLayout { indexes: self.own.is_some(), splits: false }
     }
 
-    async fn run(&mut self, text: &Text) -> Answer {
+    async fn run(&mut self, text: &StatementText) -> Answer {
         match self.try_run(text).await {
             Ok(answer) => answer,
             Err(error) => Answer::Failed {

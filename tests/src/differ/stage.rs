@@ -7,11 +7,11 @@
 //! ```
 //! The last two need one side only. A statement that writes is committed if all agree, else undone.
 
-use super::answer::{Answer, Kind};
-use super::planning::Planning;
-use super::scene::Scene;
-use super::side::{Own, Side, WAYS, Wire};
-use super::tree::{Part, Text, Tree};
+use super::answer::{Answer, DifferenceKind};
+use super::planning::PlanningMode;
+use super::scene::Dataset;
+use super::side::{ComparedDatabase, EmbeddedSession, WAYS, WireSession};
+use super::tree::{RenderVariant, StatementText, StatementTree};
 use quorate::{Node, Result};
 use quorate_net::runtime::Runtime;
 use std::time::Duration;
@@ -31,7 +31,7 @@ pub enum Check {
 #[derive(Clone, Debug)]
 pub struct Case {
     /// The statement.
-    pub tree: Tree,
+    pub tree: StatementTree,
     /// The table that it writes to, if it writes.
     pub writes: Option<&'static str>,
     /// The property to check.
@@ -42,7 +42,7 @@ pub struct Case {
 #[derive(Clone, Debug)]
 pub struct Difference {
     /// The aspect in which they differ.
-    pub kind: Kind,
+    pub kind: DifferenceKind,
     /// The statements that were answered, each with the side and its answer.
     pub answers: [(String, String, Answer); 2],
     /// The explanation, if the difference is acceptable.
@@ -50,8 +50,8 @@ pub struct Difference {
 }
 
 /// The sides.
-pub struct Stage {
-    sides: Vec<Box<dyn Side>>,
+pub struct ComparedDatabases {
+    sides: Vec<Box<dyn ComparedDatabase>>,
     clock: Runtime,
     /// If set, only the first side and the one of this name take part.
     pub focus: Option<String>,
@@ -59,37 +59,37 @@ pub struct Stage {
     pub slowest: (Duration, String),
     /// How many statements all sides refused in the same way.
     pub refused: u64,
-    /// How the optimized sides plan, from the next [`Stage::set_up`] on.
-    pub planning: Planning,
+    /// How the optimized sides plan, from the next [`ComparedDatabases::set_up`] on.
+    pub planning: PlanningMode,
     /// The seed that `planning` draws from.
     pub seed: u64,
 }
 
-impl Stage {
+impl ComparedDatabases {
     /// Quorate in all of its ways on a new database in memory, against PostgreSQL if there is an address.
     ///
     /// # Errors
     /// A database does not open.
-    pub async fn open(postgres: Option<&str>) -> Result<Stage> {
-        let mut sides: Vec<Box<dyn Side>> = Vec::new();
+    pub async fn open(postgres: Option<&str>) -> Result<ComparedDatabases> {
+        let mut sides: Vec<Box<dyn ComparedDatabase>> = Vec::new();
         if let Some(config) = postgres {
-            sides.push(Box::new(Wire::to_postgres(config).await?));
+            sides.push(Box::new(WireSession::to_postgres(config).await?));
         }
         let node = Node::in_memory().start().await?;
         let database = node.db();
-        let wire = Wire::to_quorate(node).await?;
+        let wire = WireSession::to_quorate(node).await?;
         for way in WAYS {
-            sides.push(Box::new(Own::open(&database, way).await?));
+            sides.push(Box::new(EmbeddedSession::open(&database, way).await?));
         }
         // The checks that need one side take the last.
         sides.insert(sides.len() - 1, Box::new(wire));
-        Ok(Stage::of(sides))
+        Ok(ComparedDatabases::of(sides))
     }
 
     /// These sides; all others are compared with the first.
-    pub fn of(sides: Vec<Box<dyn Side>>) -> Stage {
+    pub fn of(sides: Vec<Box<dyn ComparedDatabase>>) -> ComparedDatabases {
         let (slowest, planning) = Default::default();
-        Stage { sides, focus: None, clock: Runtime::real(), slowest, refused: 0, planning, seed: 0 }
+        ComparedDatabases { sides, focus: None, clock: Runtime::real(), slowest, refused: 0, planning, seed: 0 }
     }
 
     /// Lets operators spill beyond `size` on the optimized sides of Quorate; the plain one stays in memory, to be
@@ -98,7 +98,7 @@ impl Stage {
     /// # Errors
     /// It is no size.
     pub async fn limit_memory(&mut self, size: &str) -> Result<()> {
-        let setting = Text::of(&format!("SET operator_memory = '{}'", size.replace('\'', "''")));
+        let setting = StatementText::of(&format!("SET operator_memory = '{}'", size.replace('\'', "''")));
         for side in &mut self.sides {
             if is_optimized(side.name())
                 && let Answer::Failed { message, .. } = side.run(&setting).await
@@ -113,7 +113,7 @@ impl Stage {
     ///
     /// # Errors
     /// A side refuses it.
-    pub async fn set_up(&mut self, scene: &Scene) -> Result<()> {
+    pub async fn set_up(&mut self, scene: &Dataset) -> Result<()> {
         for at in self.active() {
             self.sides[at].set_up(scene).await?;
             for sql in self.planning_of(at, scene) {
@@ -125,7 +125,7 @@ impl Stage {
         Ok(())
     }
 
-    fn planning_of(&self, at: usize, scene: &Scene) -> Vec<String> {
+    fn planning_of(&self, at: usize, scene: &Dataset) -> Vec<String> {
         if !is_optimized(self.sides[at].name()) {
             return Vec::new();
         }
@@ -140,7 +140,7 @@ impl Stage {
     }
 
     /// A description of the side with this name.
-    pub fn about(&self, name: &str, scene: &Scene) -> String {
+    pub fn about(&self, name: &str, scene: &Dataset) -> String {
         let Some(at) = self.sides.iter().position(|side| side.name() == name) else { return String::new() };
         let mut parts = self.planning_of(at, scene);
         parts.push(self.sides[at].about());
@@ -148,7 +148,7 @@ impl Stage {
     }
 
     /// The scene with the rows that the first side has now.
-    pub async fn current(&mut self, scene: &Scene) -> Scene {
+    pub async fn current(&mut self, scene: &Dataset) -> Dataset {
         let mut scene = scene.clone();
         for table in &mut scene.tables {
             if let Answer::Rows { rows, .. } = self.ask(0, &format!("SELECT * FROM {}", table.name)).await {
@@ -203,7 +203,7 @@ impl Stage {
 
     /// A side's answer to a statement, and afterwards the rows of the written table.
     async fn answers(&mut self, at: usize, case: &Case) -> Vec<(String, Answer)> {
-        let text = self.text(at, &case.tree, Part::Written);
+        let text = self.text(at, &case.tree, RenderVariant::Written);
         let Some(table) = case.writes else {
             return vec![(answered(case), self.run(at, &text).await)];
         };
@@ -219,13 +219,13 @@ impl Stage {
         answers
     }
 
-    async fn parts_are_whole(&mut self, tree: &Tree) -> Option<Difference> {
+    async fn parts_are_whole(&mut self, tree: &StatementTree) -> Option<Difference> {
         let last = self.sides.len() - 1;
-        let whole_text = self.text(last, tree, Part::Whole);
+        let whole_text = self.text(last, tree, RenderVariant::Whole);
         let whole = self.run(last, &whole_text).await;
         let mut sum: Option<Answer> = None;
         let mut texts = Vec::new();
-        for part in [Part::Written, Part::Opposite, Part::Unknown] {
+        for part in [RenderVariant::Written, RenderVariant::Opposite, RenderVariant::Unknown] {
             let text = self.text(last, tree, part);
             let answer = self.run(last, &text).await;
             texts.push(text.sql);
@@ -244,12 +244,12 @@ impl Stage {
         self.difference((last, &whole_text.sql, &whole), (last, &texts.join("; "), &sum?), &[])
     }
 
-    async fn touches_what_it_shows(&mut self, tree: &Tree) -> Option<Difference> {
+    async fn touches_what_it_shows(&mut self, tree: &StatementTree) -> Option<Difference> {
         let last = self.sides.len() - 1;
-        let asked_text = self.text(last, tree, Part::Asked);
+        let asked_text = self.text(last, tree, RenderVariant::Asked);
         let asked = self.run(last, &asked_text).await;
         self.ask(last, "BEGIN").await;
-        let text = self.text(last, tree, Part::Written);
+        let text = self.text(last, tree, RenderVariant::Written);
         let touched = self.run(last, &text).await;
         self.ask(last, "ROLLBACK").await;
         if !matches!((&asked, &touched), (Answer::Rows { .. }, Answer::Rows { .. })) {
@@ -272,15 +272,15 @@ impl Stage {
         Some(Difference { kind, answers: [told(left), told(right)], explained })
     }
 
-    fn text(&self, at: usize, tree: &Tree, part: Part) -> Text {
+    fn text(&self, at: usize, tree: &StatementTree, part: RenderVariant) -> StatementText {
         if self.sides[at].has_parameters() { tree.with_parameters(part) } else { tree.text(part) }
     }
 
     async fn ask(&mut self, at: usize, sql: &str) -> Answer {
-        self.sides[at].run(&Text::of(sql)).await
+        self.sides[at].run(&StatementText::of(sql)).await
     }
 
-    async fn run(&mut self, at: usize, text: &Text) -> Answer {
+    async fn run(&mut self, at: usize, text: &StatementText) -> Answer {
         let began = self.clock.now();
         let answer = self.sides[at].run(text).await;
         let time = self.clock.now() - began;
@@ -292,11 +292,11 @@ impl Stage {
 }
 
 fn is_optimized(side: &str) -> bool {
-    side == Wire::OWN || WAYS[1..].iter().any(|way| way.name == side)
+    side == WireSession::OWN || WAYS[1..].iter().any(|way| way.name == side)
 }
 
 fn answered(case: &Case) -> String {
-    case.tree.text(Part::Written).sql
+    case.tree.text(RenderVariant::Written).sql
 }
 
 impl Difference {

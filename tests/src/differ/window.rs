@@ -3,8 +3,8 @@
 //! Their values never depend on the order of peers: ROWS and the functions that count rows get an order by all columns,
 //! and everything else reads whole groups of peers.
 
-use super::query::{Author, Column, Scope, named};
-use super::tree::Tree;
+use super::query::{Column, QueryGenerator, Scope, named};
+use super::tree::StatementTree;
 use super::types::pick;
 use rand::RngExt;
 
@@ -52,9 +52,9 @@ const BOUNDS: [&str; 7] = [
     "UNBOUNDED FOLLOWING",
 ];
 
-impl Author<'_> {
+impl QueryGenerator<'_> {
     /// A query over the columns of another one and the values of some windows.
-    pub(super) fn windows(&mut self, types: &[&'static str], outer: &[Column]) -> Tree {
+    pub(super) fn windows(&mut self, types: &[&'static str], outer: &[Column]) -> StatementTree {
         let (alias, input) = (self.alias(), self.query(&COLUMNS, outer));
         let (mut columns, mut list) = (named(&alias, &COLUMNS), "w.*".to_owned());
         // One numbering at most: two could match equal rows in different ways.
@@ -64,13 +64,13 @@ impl Author<'_> {
             columns.push(Column { name: format!("{alias}.v{at}"), ty });
         }
         let scope = Scope { columns, outer: outer.to_vec(), grouped: None };
-        Tree::All(vec![
-            Tree::words("SELECT "),
+        StatementTree::All(vec![
+            StatementTree::words("SELECT "),
             self.select_list(types, &scope),
-            Tree::words(format!(" FROM (SELECT {list} FROM (")),
+            StatementTree::words(format!(" FROM (SELECT {list} FROM (")),
             input,
-            Tree::words(format!(") AS w) AS {alias}")),
-            Tree::clause(" WHERE ", self.value("bool", &scope)),
+            StatementTree::words(format!(") AS w) AS {alias}")),
+            StatementTree::clause(" WHERE ", self.value("bool", &scope)),
         ])
     }
 

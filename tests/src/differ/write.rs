@@ -3,24 +3,24 @@
 //! Their effect never depends on the order of rows: SET reads the row itself, not those of FROM, and rows for
 //! `ON CONFLICT DO NOTHING` come in a total order.
 
-use super::query::{Author, Column, Scope};
+use super::query::{Column, QueryGenerator, Scope};
 use super::scene::Table;
-use super::tree::Tree;
+use super::tree::StatementTree;
 use super::types::{known, pick};
 use rand::RngExt;
 
 /// A statement that writes, and the table that it writes to.
 #[derive(Clone, Debug)]
-pub struct Write {
+pub struct WriteStatement {
     /// The statement.
-    pub tree: Tree,
+    pub tree: StatementTree,
     /// The table.
     pub table: &'static str,
 }
 
-impl Author<'_> {
+impl QueryGenerator<'_> {
     /// A whole statement that writes.
-    pub fn write(&mut self) -> Write {
+    pub fn write(&mut self) -> WriteStatement {
         let scene = self.scene;
         let table = &scene.tables[self.rng.random_range(0..scene.tables.len())];
         let tree = match self.rng.random_range(0..4) {
@@ -29,25 +29,25 @@ impl Author<'_> {
             1 => self.update(table),
             _ => self.delete(table),
         };
-        Write { tree, table: table.name }
+        WriteStatement { tree, table: table.name }
     }
 
-    fn insert(&mut self, table: &Table) -> Tree {
+    fn insert(&mut self, table: &Table) -> StatementTree {
         let types: Vec<&'static str> = table.columns.iter().map(|column| column.ty).collect();
         let names: Vec<&str> = table.columns.iter().map(|column| column.name).collect();
-        let head = Tree::words(format!("INSERT INTO {} AS old ({}) ", table.name, names.join(", ")));
+        let head = StatementTree::words(format!("INSERT INTO {} AS old ({}) ", table.name, names.join(", ")));
         let source = if self.chance(50) {
             let mut rows = Vec::new();
             for _ in 0..self.rng.random_range(1..4) {
-                let mut row = vec![Tree::words(format!("({}", self.rng.random_range(0..12)))];
+                let mut row = vec![StatementTree::words(format!("({}", self.rng.random_range(0..12)))];
                 for ty in &types[1..] {
-                    row.push(Tree::words(", "));
+                    row.push(StatementTree::words(", "));
                     row.push(self.value(ty, &Scope::default()));
                 }
-                row.push(Tree::words(")"));
-                rows.push(Tree::All(row));
+                row.push(StatementTree::words(")"));
+                rows.push(StatementTree::All(row));
             }
-            Tree::All(vec![Tree::words("VALUES "), Tree::List(rows, ", ")])
+            StatementTree::All(vec![StatementTree::words("VALUES "), StatementTree::List(rows, ", ")])
         } else {
             // The order decides which of two conflicting rows is kept, so a type without one is sorted by its text.
             let key = |(at, ty): (usize, &&str)| match known(ty).classes.contains('T') {
@@ -56,72 +56,86 @@ impl Author<'_> {
             };
             let ordered: Vec<String> = types.iter().enumerate().map(key).collect();
             let query = self.query(&types, &[]);
-            let tail = Tree::words(format!(") AS new ORDER BY {}", ordered.join(", ")));
-            Tree::All(vec![Tree::words("SELECT * FROM ("), query, tail])
+            let tail = StatementTree::words(format!(") AS new ORDER BY {}", ordered.join(", ")));
+            StatementTree::All(vec![StatementTree::words("SELECT * FROM ("), query, tail])
         };
         let has_key = table.constraints.iter().any(|it| it == "PRIMARY KEY (id)");
         let conflict = match self.rng.random_range(0..4) {
-            0 => Tree::words(" ON CONFLICT DO NOTHING"),
-            1 if has_key => Tree::words(" ON CONFLICT (id) DO NOTHING"),
+            0 => StatementTree::words(" ON CONFLICT DO NOTHING"),
+            1 if has_key => StatementTree::words(" ON CONFLICT (id) DO NOTHING"),
             2 if has_key && table.columns.len() > 1 => self.do_update(table),
-            _ => Tree::words(""),
+            _ => StatementTree::words(""),
         };
-        Tree::All(vec![head, source, Tree::May(Box::new(conflict)), self.returning(&columns_of(table, "old"))])
+        StatementTree::All(vec![
+            head,
+            source,
+            StatementTree::May(Box::new(conflict)),
+            self.returning(&columns_of(table, "old")),
+        ])
     }
 
-    fn do_update(&mut self, table: &Table) -> Tree {
+    fn do_update(&mut self, table: &Table) -> StatementTree {
         let column = &table.columns[self.rng.random_range(1..table.columns.len())];
         let scope = Scope { columns: columns_of(table, "old"), outer: columns_of(table, "excluded"), grouped: None };
-        let set = Tree::words(format!(" ON CONFLICT (id) DO UPDATE SET {} = ", column.name));
+        let set = StatementTree::words(format!(" ON CONFLICT (id) DO UPDATE SET {} = ", column.name));
         let mut parts = vec![set, self.value(column.ty, &scope)];
         if self.chance(30) {
-            parts.push(Tree::clause(" WHERE ", self.value("bool", &scope)));
+            parts.push(StatementTree::clause(" WHERE ", self.value("bool", &scope)));
         }
-        Tree::All(parts)
+        StatementTree::All(parts)
     }
 
-    fn update(&mut self, table: &Table) -> Tree {
+    fn update(&mut self, table: &Table) -> StatementTree {
         let scope = Scope { columns: columns_of(table, "old"), ..Scope::default() };
         let mut set = Vec::new();
         for _ in 0..self.rng.random_range(1..3) {
             // Never update the key, which identifies the touched rows.
             let column = &table.columns[self.rng.random_range(1..table.columns.len())];
-            set.push(Tree::All(vec![Tree::words(format!("{} = ", column.name)), self.value(column.ty, &scope)]));
+            set.push(StatementTree::All(vec![
+                StatementTree::words(format!("{} = ", column.name)),
+                self.value(column.ty, &scope),
+            ]));
         }
         set.dedup_by_key(|tree| tree.text(Default::default()).sql.split(' ').next().map(str::to_owned));
-        let head = Tree::words(format!("UPDATE {} AS old SET ", table.name));
-        let written = Tree::All(vec![head, Tree::List(set, ", ")]);
+        let head = StatementTree::words(format!("UPDATE {} AS old SET ", table.name));
+        let written = StatementTree::All(vec![head, StatementTree::List(set, ", ")]);
         self.with_condition(table, written, " FROM ", &scope)
     }
 
-    fn delete(&mut self, table: &Table) -> Tree {
+    fn delete(&mut self, table: &Table) -> StatementTree {
         let scope = Scope { columns: columns_of(table, "old"), ..Scope::default() };
-        let written = Tree::words(format!("DELETE FROM {} AS old", table.name));
+        let written = StatementTree::words(format!("DELETE FROM {} AS old", table.name));
         self.with_condition(table, written, " USING ", &scope)
     }
 
     /// Adds a condition: either on the row alone, so that a SELECT can predict the touched rows, or with other
     /// relations.
-    fn with_condition(&mut self, table: &Table, written: Tree, others: &str, scope: &Scope) -> Tree {
+    fn with_condition(&mut self, table: &Table, written: StatementTree, others: &str, scope: &Scope) -> StatementTree {
         if self.chance(25) {
             let (from, columns) = self.relation(&[]);
             let scope = Scope { columns: [&scope.columns[..], &columns[..]].concat(), ..Scope::default() };
-            let condition = Tree::clause(" WHERE ", self.value("bool", &scope));
-            return Tree::All(vec![written, Tree::words(others), from, condition, self.returning(&scope.columns[..1])]);
+            let condition = StatementTree::clause(" WHERE ", self.value("bool", &scope));
+            return StatementTree::All(vec![
+                written,
+                StatementTree::words(others),
+                from,
+                condition,
+                self.returning(&scope.columns[..1]),
+            ]);
         }
         let asked = format!("SELECT old.id FROM {} AS old", table.name);
-        let condition = Tree::Where(Box::new(self.value("bool", scope)));
-        let returning = Tree::Either(Box::new(Tree::words(" RETURNING old.id")), String::new());
-        Tree::All(vec![Tree::Either(Box::new(written), asked), condition, returning])
+        let condition = StatementTree::Where(Box::new(self.value("bool", scope)));
+        let returning = StatementTree::Either(Box::new(StatementTree::words(" RETURNING old.id")), String::new());
+        StatementTree::All(vec![StatementTree::Either(Box::new(written), asked), condition, returning])
     }
 
-    fn returning(&mut self, columns: &[Column]) -> Tree {
+    fn returning(&mut self, columns: &[Column]) -> StatementTree {
         if self.chance(60) {
-            return Tree::words("");
+            return StatementTree::words("");
         }
         let scope = Scope { columns: columns.to_vec(), ..Scope::default() };
         let ty = pick(self.rng, &[columns[0].ty, "text", "bool"]);
-        Tree::clause(" RETURNING ", self.select_list(&[ty], &scope))
+        StatementTree::clause(" RETURNING ", self.select_list(&[ty], &scope))
     }
 }
 

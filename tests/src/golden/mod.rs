@@ -26,7 +26,7 @@ mod script;
 
 pub use reply::Reply;
 
-use crate::postgres::Directory;
+use crate::postgres::PostgresDirectory;
 use crate::wire::Socket;
 use quorate::node::{Node, NodeOptions};
 use quorate::server::{Listener, ServerOptions};
@@ -48,7 +48,7 @@ const POSTGRES_SETTINGS: [&str; 4] =
 ///
 /// # Errors
 /// A report of all blocks with a wrong answer or a wrong mark, or the reason why a server could not be asked.
-pub async fn check(path: &Path, template: Option<&Directory>, update: bool) -> Result<(), String> {
+pub async fn check(path: &Path, template: Option<&PostgresDirectory>, update: bool) -> Result<(), String> {
     let mut script = Script::read(&std::fs::read_to_string(path).map_err(|error| error.to_string())?);
     let replies = on_quorate(&script).await?;
     let mut faults = Vec::new();
@@ -97,7 +97,7 @@ async fn on_quorate(script: &Script) -> Result<Vec<Reply>, String> {
 async fn on_postgres(
     script: &mut Script,
     ours: &[Reply],
-    template: &Directory,
+    template: &PostgresDirectory,
     update: bool,
 ) -> Result<Vec<String>, String> {
     let postgres = template.copy()?.start(&POSTGRES_SETTINGS)?;

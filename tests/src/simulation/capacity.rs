@@ -7,8 +7,10 @@
 //! Minutes at full load would take hours for a hundred nodes. So the placement has far fewer transactions to go by than in a real
 //! cluster, and its time to rest is an upper bound.
 
-use super::{Nodes, Plan, World};
-use quorate_bench::scale::{COUNTS, Clients, Cost, Meter, Placement, Setup, Workload};
+use super::{RunPlan, World, WorldTarget};
+use quorate_bench::scale::{
+    COUNTS, Clients, ClusterMeter, RangePlacement, ScaleWorkload, TransactionCost, WorkloadSetup,
+};
 use quorate_bench::target::{Target, TargetError};
 use std::fmt;
 use std::sync::Arc;
@@ -16,21 +18,21 @@ use std::time::Duration;
 use tokio::time::sleep;
 
 /// Without a move for this long, the cluster is at rest. At a slow pace, a leader samples a range for half a minute before it cuts.
-const CALM: Duration = Duration::from_secs(40);
-const LIMIT: Duration = Duration::from_secs(300);
+const QUIET_TIME: Duration = Duration::from_secs(40);
+const RUN_TIMEOUT: Duration = Duration::from_secs(300);
 /// The time over which the idle cost is taken, and that in which the queues fill once the pauses have ended.
-const IDLE: Duration = Duration::from_secs(2);
+const IDLE_TIME: Duration = Duration::from_secs(2);
 const RAMP: Duration = Duration::from_millis(200);
 /// Ranges are placed for their load from this fraction (1/n) of the pace on. The usual rate is small beside a real node's requests,
 /// and would be more than a paced node sends to `item`.
-const WARM: u32 = 20;
+const WARM_FRACTION: u32 = 20;
 /// A new order has about so many statements.
 const ORDER_STATEMENTS: f64 = 48.0;
 
 /// One workload on a cluster of some size.
 #[derive(Clone, Copy, Debug)]
-pub struct Trial {
-    pub setup: Setup,
+pub struct CapacityTrial {
+    pub setup: WorkloadSetup,
     /// The statements of a second on each node, while the ranges are placed.
     pub pace: u32,
     /// The time of the measurement.
@@ -39,31 +41,31 @@ pub struct Trial {
     pub tells: bool,
 }
 
-/// The result of a [`Trial`].
+/// The result of a [`CapacityTrial`].
 #[derive(Clone, Debug)]
-pub struct Outcome {
-    pub cost: Cost,
+pub struct TrialOutcome {
+    pub cost: TransactionCost,
     /// The time from the first transaction to the last move; `None` if the ranges did not come to rest.
     pub rest: Option<Duration>,
 }
 
-impl Trial {
+impl CapacityTrial {
     /// A trial with small tables. They have enough items that the orders of a warehouse seldom meet.
     #[must_use]
-    pub fn new(workload: Workload, nodes: usize) -> Trial {
-        let mut setup = Setup::new(workload, nodes, 1_000);
+    pub fn new(workload: ScaleWorkload, nodes: usize) -> CapacityTrial {
+        let mut setup = WorkloadSetup::new(workload, nodes, 1_000);
         setup.items = 1_000;
-        Trial { setup, pace: 60, lasts: Duration::from_secs(1), tells: false }
+        CapacityTrial { setup, pace: 60, lasts: Duration::from_secs(1), tells: false }
     }
 
     /// Forms the cluster, lets it place its ranges, and measures it. `report` is told of the progress.
     ///
     /// # Errors
     /// A statement fails, or a rule is broken.
-    pub fn run(&self, report: impl Fn(String)) -> Result<Outcome, String> {
+    pub fn run(&self, report: impl Fn(String)) -> Result<TrialOutcome, String> {
         let runtime = tokio::runtime::Builder::new_current_thread().enable_time().start_paused(true).build();
         runtime.map_err(|error| error.to_string())?.block_on(async {
-            let world = World::form(&Plan::of(self.setup.seed, "counter", self.setup.nodes, 0, &[])).await?;
+            let world = World::form(&RunPlan::of(self.setup.seed, "counter", self.setup.nodes, 0, &[])).await?;
             let outcome = self.measure(&world, report).await;
             let findings = world.observed();
             world.end().await;
@@ -71,21 +73,21 @@ impl Trial {
         })
     }
 
-    async fn measure(&self, world: &Arc<World>, report: impl Fn(String)) -> Result<Outcome, TargetError> {
-        let (target, nodes): (Arc<dyn Target>, _) = (Arc::new(Nodes::new(world.clone())), self.setup.nodes);
+    async fn measure(&self, world: &Arc<World>, report: impl Fn(String)) -> Result<TrialOutcome, TargetError> {
+        let (target, nodes): (Arc<dyn Target>, _) = (Arc::new(WorldTarget::new(world.clone())), self.setup.nodes);
         (0..nodes).for_each(|at| world.open_account(at, 1));
-        world.place_by_load_from(self.pace.div_ceil(WARM).into());
+        world.place_by_load_from(self.pace.div_ceil(WARM_FRACTION).into());
         let ledger = world.network().ledger().clone();
         let clocks = move || (1..=nodes as u64).map(|node| Some(ledger.busy_time(node)?.as_secs_f64())).collect();
-        let mut meter = Meter::new(target.connect(0).await?, nodes, Some(Box::new(clocks)));
-        let idle = meter.idle(IDLE).await?;
+        let mut meter = ClusterMeter::new(target.connect(0).await?, nodes, Some(Box::new(clocks)));
+        let idle = meter.idle(IDLE_TIME).await?;
         self.setup.load(&target, Arc::default()).await?;
         self.setup.cut_as_if_full(target.as_ref()).await?;
 
-        let mut placement = Placement::watch(target.connect(0).await?).await?;
+        let mut placement = RangePlacement::watch(target.connect(0).await?).await?;
         let mut clients = Clients::start(&target, self.setup, self.pause());
         let mut looks = 0;
-        let tell = |placement: &Placement| {
+        let tell = |placement: &RangePlacement| {
             // No checker reads the transactions, which would fill the memory.
             drop(world.witnessed().take());
             looks += 1;
@@ -94,7 +96,7 @@ impl Trial {
                 report(format!("{nodes} nodes: {placement}"));
             }
         };
-        let rest = clients.during(placement.rest(CALM, LIMIT, tell)).await?;
+        let rest = clients.during(placement.rest(QUIET_TIME, RUN_TIMEOUT, tell)).await?;
 
         clients.set_pause(Duration::ZERO);
         sleep(RAMP).await;
@@ -105,17 +107,17 @@ impl Trial {
             report(format!("microseconds for each transaction, by node: {}", each.join(" ")));
         }
         self.setup.check(target.as_ref(), clients.stop().await?).await?;
-        Ok(Outcome { cost, rest })
+        Ok(TrialOutcome { cost, rest })
     }
 
     /// The pause of each client that gives the pace.
     fn pause(&self) -> Duration {
-        let statements = if matches!(self.setup.workload, Workload::Orders(_)) { ORDER_STATEMENTS } else { 1.0 };
+        let statements = if matches!(self.setup.workload, ScaleWorkload::Orders(_)) { ORDER_STATEMENTS } else { 1.0 };
         Duration::from_secs_f64(self.setup.clients as f64 * statements / f64::from(self.pace))
     }
 }
 
-impl Outcome {
+impl TrialOutcome {
     /// The transactions of a second, with one processor for each node.
     #[must_use]
     pub fn capacity(&self) -> f64 {
@@ -129,9 +131,9 @@ impl Outcome {
 }
 
 /// Outcomes side by side. Each is compared with the first, as if that had grown with the number of its nodes.
-pub struct Comparison(pub Vec<Outcome>);
+pub struct TrialComparison(pub Vec<TrialOutcome>);
 
-impl fmt::Display for Comparison {
+impl fmt::Display for TrialComparison {
     fn fmt(&self, f: &mut fmt::Formatter<'_>) -> fmt::Result {
         write!(f, "nodes capacity   linear  busiest   uneven")?;
         COUNTS.iter().try_for_each(|(_, heading)| write!(f, "{heading:>9}"))?;

@@ -3,10 +3,10 @@
 //! When the process is killed, the client is told that the connection is gone, which leaves the outcome of a COMMIT
 //! open. When it is paused, the client waits.
 
-use super::ledger::Unit;
+use super::ledger::WorkUnit;
 use super::world::World;
 use quorate::node::Node;
-use quorate_bench::target::{Connection, Embedded, LastToken, Param, Row, Statement, Target, TargetError};
+use quorate_bench::target::{Connection, EmbeddedTarget, LastToken, Param, Row, Statement, Target, TargetError};
 use quorate_net::runtime::Runtime;
 use std::sync::Arc;
 use tokio::sync::{mpsc, oneshot};
@@ -26,20 +26,20 @@ type Answer = Result<Vec<Row>, TargetError>;
 
 /// The nodes of a world as a target of workloads. Connection `index` goes to node `index + 1`, modulo the number of
 /// nodes.
-pub struct Nodes {
+pub struct WorldTarget {
     world: Arc<World>,
 }
 
-impl Nodes {
+impl WorldTarget {
     /// The nodes of `world`.
     #[must_use]
-    pub fn new(world: Arc<World>) -> Nodes {
-        Nodes { world }
+    pub fn new(world: Arc<World>) -> WorldTarget {
+        WorldTarget { world }
     }
 }
 
 #[async_trait::async_trait]
-impl Target for Nodes {
+impl Target for WorldTarget {
     async fn connect(&self, index: usize) -> Result<Box<dyn Connection>, TargetError> {
         self.connect_to(index, "postgres").await
     }
@@ -61,7 +61,7 @@ impl Target for Nodes {
 
 /// Runs a session inside the node's process.
 async fn serve(node: Node, database: String, mut asked: mpsc::Receiver<(Ask, oneshot::Sender<Answer>)>) {
-    let mut session = Embedded::new(&[node], "one node").connect_to(0, &database).await;
+    let mut session = EmbeddedTarget::new(&[node], "one node").connect_to(0, &database).await;
     while let Some((ask, reply)) = asked.recv().await {
         let answer = match &mut session {
             Err(error) => Err(error.clone()),
@@ -96,7 +96,7 @@ impl Remote {
         let who = [self.at as u64 + 1, 0];
         let trace = self.world.trace();
         trace.event("ask", who, text.as_bytes(), || format!("n{}        client   {text}", who[0]));
-        self.world.network().ledger().work((self.at % self.world.len()) as u64 + 1, Unit::Statement).await;
+        self.world.network().ledger().work((self.at % self.world.len()) as u64 + 1, WorkUnit::Statement).await;
         let gone = || TargetError::new("08006", "the connection is gone");
         let (reply, answer) = oneshot::channel();
         let answer = match self.asks.send((ask, reply)).await {

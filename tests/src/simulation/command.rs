@@ -3,16 +3,16 @@
 //!
 //! One line per seed, a summary, and exit code 1 with the command that replays the failing seed if a rule was broken.
 
-use crate::seeds::Seeds;
-use crate::simulation::accounts::Demand;
-use crate::simulation::capacity::{Comparison, Trial};
-use crate::simulation::fault::{Fault, Kind};
+use crate::seeds::SeedFlags;
+use crate::simulation::accounts::ClosedLoopLoad;
+use crate::simulation::capacity::{CapacityTrial, TrialComparison};
+use crate::simulation::fault::{Fault, FaultKind};
 use crate::simulation::forming::{self, Script};
-use crate::simulation::{Finder, Mutation, Pin, Plan, Report, mutations, run, scale};
+use crate::simulation::{BugDetector, Mutation, PinnedSeed, RunPlan, RunReport, mutations, run, scale};
 use crate::workload;
 use clap::Parser;
-use quorate_bench::scale::Workload;
-use quorate_bench::tpcc::Layout;
+use quorate_bench::scale::ScaleWorkload;
+use quorate_bench::tpcc::SchemaLayout;
 use quorate_net::runtime::{Instant, Runtime};
 use std::collections::BTreeMap;
 use std::io::Write;
@@ -24,16 +24,16 @@ use std::time::Duration;
 const USUAL_SEEDS: std::ops::Range<u64> = 1..21;
 
 /// Enough clients to keep the nodes of `--scale` busy.
-const DEMAND: Demand = Demand { clients: 8, lasts: Duration::ZERO, slowdown: 20 };
+const DEMAND: ClosedLoopLoad = ClosedLoopLoad { clients: 8, lasts: Duration::ZERO, slowdown: 20 };
 
 /// Maximum attempts to shrink a failing plan.
-const MOST_SHRINKS: usize = 60;
+const MAX_SHRINKS: usize = 60;
 
 /// Simulate whole clusters from seeds, break them, and check every transaction.
 #[derive(Parser, Clone, Debug)]
 struct Arguments {
     #[command(flatten)]
-    seeds: Seeds,
+    seeds: SeedFlags,
     /// Workloads, separated by commas, or all.
     #[arg(long, default_value = "all")]
     workload: String,
@@ -79,7 +79,7 @@ struct Arguments {
     /// Instead of workloads and faults: the capacity of clusters of --sizes for a workload of `quorate bench scale`, with the
     /// first seed: reads, updates, plain or partitioned.
     #[arg(long, value_name = "WORKLOAD", conflicts_with = "scale", value_parser = scaled_workload)]
-    capacity: Option<Workload>,
+    capacity: Option<ScaleWorkload>,
     /// Instead of workloads and faults: empty machines form a cluster from a list and a secret, amid racing inits, cuts,
     /// crashes and lost disks.
     #[arg(long, conflicts_with_all = ["scale", "capacity", "pin", "workload", "faults", "nodes"])]
@@ -105,7 +105,7 @@ struct Arguments {
 }
 
 /// The runs to make, in order.
-type Plans = Box<dyn Iterator<Item = Plan> + Send>;
+type Plans = Box<dyn Iterator<Item = RunPlan> + Send>;
 
 struct Work {
     plans: Mutex<Plans>,
@@ -116,7 +116,7 @@ struct Work {
 #[derive(Default)]
 struct Totals {
     runs: usize,
-    failures: Vec<(Plan, Report)>,
+    failures: Vec<(RunPlan, RunReport)>,
     transactions: [u64; 3],
     faults: BTreeMap<&'static str, u64>,
     virtual_time: Duration,
@@ -142,7 +142,11 @@ pub fn main() -> ExitCode {
     if let Some(ranges) = arguments.scale
         && let Some(plan) = plans.next()
     {
-        return grow(&plan, ranges, Demand { lasts: Duration::from_secs(arguments.serve.unwrap_or(5)), ..DEMAND });
+        return grow(
+            &plan,
+            ranges,
+            ClosedLoopLoad { lasts: Duration::from_secs(arguments.serve.unwrap_or(5)), ..DEMAND },
+        );
     }
     if let Some(workload) = arguments.capacity
         && let Some(plan) = plans.next()
@@ -188,15 +192,17 @@ fn pin_all(arguments: &Arguments, most: u64) -> ExitCode {
     let pin_one = |bug: &Mutation| {
         let told = match bug.search(most).map_err(|error| error.to_string())? {
             None => return Ok(()),
-            Some(Pin::Holds(seed)) => format!("seed {seed} holds"),
-            Some(Pin::Moved(seed)) => {
+            Some(PinnedSeed::Holds(seed)) => format!("seed {seed} holds"),
+            Some(PinnedSeed::Moved(seed)) => {
                 let _turn = writing.lock();
                 let written = bug.pin("tests/src/simulation/mutations".as_ref(), seed);
                 written.map_err(|error| format!("seed {seed} finds it, but was not written: {error}"))?;
                 format!("seed {seed} is pinned now")
             }
-            Some(Pin::Lost) => return Err(format!("LOST: none of the next {most} seeds finds it")),
-            Some(Pin::Violated(seed, found)) => return Err(format!("VIOLATION without it, seed {seed}: {found:?}")),
+            Some(PinnedSeed::Lost) => return Err(format!("LOST: none of the next {most} seeds finds it")),
+            Some(PinnedSeed::Violated(seed, found)) => {
+                return Err(format!("VIOLATION without it, seed {seed}: {found:?}"));
+            }
         };
         println!("{:<28} {told}", bug.name);
         Ok(())
@@ -213,7 +219,7 @@ fn pin_all(arguments: &Arguments, most: u64) -> ExitCode {
     if failed.into_inner() { ExitCode::FAILURE } else { ExitCode::SUCCESS }
 }
 
-fn grow(plan: &Plan, ranges: usize, demand: Demand) -> ExitCode {
+fn grow(plan: &RunPlan, ranges: usize, demand: ClosedLoopLoad) -> ExitCode {
     match scale::settle(plan.seed, plan.nodes, ranges, demand, |line| println!("{line}")) {
         Ok(time) => {
             println!("verdict: at rest after {} virtual seconds", time.as_secs());
@@ -226,27 +232,27 @@ fn grow(plan: &Plan, ranges: usize, demand: Demand) -> ExitCode {
     }
 }
 
-fn scaled_workload(name: &str) -> Result<Workload, &'static str> {
+fn scaled_workload(name: &str) -> Result<ScaleWorkload, &'static str> {
     match name {
-        "reads" => Ok(Workload::Reads),
-        "updates" => Ok(Workload::Updates),
-        "plain" => Ok(Workload::Orders(Layout::Plain)),
-        "partitioned" => Ok(Workload::Orders(Layout::Partitioned)),
+        "reads" => Ok(ScaleWorkload::Reads),
+        "updates" => Ok(ScaleWorkload::Updates),
+        "plain" => Ok(ScaleWorkload::Orders(SchemaLayout::Plain)),
+        "partitioned" => Ok(ScaleWorkload::Orders(SchemaLayout::Partitioned)),
         _ => Err("there are reads, updates, plain and partitioned"),
     }
 }
 
-fn compare_sizes(arguments: &Arguments, workload: Workload, seed: u64) -> ExitCode {
+fn compare_sizes(arguments: &Arguments, workload: ScaleWorkload, seed: u64) -> ExitCode {
     let mut outcomes = Vec::new();
     let done = arguments.sizes.iter().try_for_each(|nodes| {
-        let mut trial = Trial::new(workload, (*nodes).into());
+        let mut trial = CapacityTrial::new(workload, (*nodes).into());
         (trial.setup.seed, trial.setup.remote_stock) = (seed, arguments.remote_stock);
         (trial.pace, trial.tells) = (arguments.pace.unwrap_or(trial.pace), arguments.trace);
         trial.lasts = arguments.serve.map_or(trial.lasts, Duration::from_secs);
         trial.run(|line| eprintln!("{line}")).map(|outcome| outcomes.push(outcome))
     });
     let is_at_rest = outcomes.iter().all(|outcome| outcome.rest.is_some());
-    println!("{}: transactions a second, and the counts of each\n{}", workload.name(), Comparison(outcomes));
+    println!("{}: transactions a second, and the counts of each\n{}", workload.name(), TrialComparison(outcomes));
     let verdict = done.and_then(|()| if is_at_rest { Ok(()) } else { Err("no rest".to_owned()) });
     println!("verdict: {}", verdict.as_ref().err().map_or("at rest", String::as_str));
     if verdict.is_ok() { ExitCode::SUCCESS } else { ExitCode::FAILURE }
@@ -260,11 +266,11 @@ fn plans(arguments: &Arguments) -> Result<Plans, String> {
         let given = seeds.seeds.clone().unwrap_or(USUAL_SEEDS);
         let tried = match finder {
             _ if seeds.seeds.is_some() && given.end.saturating_sub(given.start) != 1 => given,
-            Finder::Seed { within: Some(within), .. } => given.start..given.start.saturating_add(within),
-            Finder::Seed { seed, .. } => seed..seed + 1,
-            Finder::Test(_) => given,
+            BugDetector::Seed { within: Some(within), .. } => given.start..given.start.saturating_add(within),
+            BugDetector::Seed { seed, .. } => seed..seed + 1,
+            BugDetector::Test(_) => given,
         };
-        if let Finder::Seed { workload, .. } = finder {
+        if let BugDetector::Seed { workload, .. } = finder {
             workloads = vec![workload];
         }
         let most = tried.end.saturating_sub(tried.start);
@@ -274,17 +280,17 @@ fn plans(arguments: &Arguments) -> Result<Plans, String> {
     if arguments.workload != "all" {
         workloads = arguments.workload.split(',').map(workload_named).collect::<Result<_, _>>()?;
     }
-    let kinds: Vec<Kind> = match arguments.faults.as_str() {
-        "all" => Kind::ALL.to_vec(),
-        "lasting" => Kind::LASTING.to_vec(),
-        "grey" => Kind::GREY.to_vec(),
-        "every" => Kind::every(),
+    let kinds: Vec<FaultKind> = match arguments.faults.as_str() {
+        "all" => FaultKind::ALL.to_vec(),
+        "lasting" => FaultKind::LASTING.to_vec(),
+        "grey" => FaultKind::GREY.to_vec(),
+        "every" => FaultKind::every(),
         "none" => Vec::new(),
         names => names
             .split(',')
             .map(|name| {
-                let known = || Vec::from_iter(Kind::every().into_iter().map(Kind::name)).join(", ");
-                Kind::named(name).ok_or_else(|| format!("there is no fault \"{name}\"; there are: {}", known()))
+                let known = || Vec::from_iter(FaultKind::every().into_iter().map(FaultKind::name)).join(", ");
+                FaultKind::named(name).ok_or_else(|| format!("there is no fault \"{name}\"; there are: {}", known()))
             })
             .collect::<Result<_, _>>()?,
     };
@@ -292,7 +298,7 @@ fn plans(arguments: &Arguments) -> Result<Plans, String> {
     Ok(Box::new(seeds.chosen(USUAL_SEEDS).map(move |seed| {
         // Each seed plays one workload after the other, unless one is named.
         let at = usize::try_from(seed).unwrap_or(0) % workloads.len();
-        let mut plan = Plan::of(seed, workloads[at], arguments.nodes, arguments.steps, &kinds);
+        let mut plan = RunPlan::of(seed, workloads[at], arguments.nodes, arguments.steps, &kinds);
         plan.think = Duration::from_millis(arguments.think);
         plan.tells = arguments.trace;
         plan.mutation = mutation.map_or("", |mutation| mutation.name);
@@ -308,7 +314,7 @@ fn plans(arguments: &Arguments) -> Result<Plans, String> {
 
 fn mutation_named(name: &str) -> Result<&'static Mutation, String> {
     if let Ok(number) = name.parse::<usize>() {
-        let seeded: Vec<_> = mutations().filter(|it| matches!(it.finder, Finder::Seed { .. })).collect();
+        let seeded: Vec<_> = mutations().filter(|it| matches!(it.finder, BugDetector::Seed { .. })).collect();
         return Ok(seeded[number % seeded.len()]);
     }
     let known = || mutations().map(|mutation| mutation.name).collect::<Vec<_>>().join(", ");
@@ -329,7 +335,7 @@ fn runs(work: &Work, arguments: &Arguments, clock: &Runtime) {
         let played = if arguments.forming { forming::play(&Script::of(plan.seed), plan) } else { run(plan) };
         let report = match played {
             Ok(report) => report,
-            Err(error) => Report { violations: vec![format!("no runtime: {error}")], ..Report::default() },
+            Err(error) => RunReport { violations: vec![format!("no runtime: {error}")], ..RunReport::default() },
         };
         let real = clock.now() - began;
         let mut totals = work.totals.lock().unwrap_or_else(std::sync::PoisonError::into_inner);
@@ -349,7 +355,7 @@ fn runs(work: &Work, arguments: &Arguments, clock: &Runtime) {
     }
 }
 
-fn tell(plan: &Plan, report: &Report, real: Duration, arguments: &Arguments) {
+fn tell(plan: &RunPlan, report: &RunReport, real: Duration, arguments: &Arguments) {
     let [committed, aborted, unknown] = report.transactions;
     let verdict = match report.violations.is_empty() {
         true if report.recovered => "recovered",
@@ -416,14 +422,14 @@ fn summary(totals: &Totals, arguments: &Arguments, clock: &Runtime, began: Insta
 }
 
 /// Drops faults for as long as the run still fails, then prints the command that replays it.
-fn shrink(plan: &Plan, arguments: &Arguments) {
+fn shrink(plan: &RunPlan, arguments: &Arguments) {
     let whole: Vec<Fault> = plan.faults.clone();
     let mut without: Vec<usize> = Vec::new();
-    let candidates = (0..whole.len()).take(MOST_SHRINKS);
+    let candidates = (0..whole.len()).take(MAX_SHRINKS);
     for left_out in candidates {
         let tried: Vec<usize> = without.iter().copied().chain([left_out]).collect();
         let faults = whole.iter().enumerate().filter(|(at, _)| !tried.contains(at)).map(|(_, fault)| *fault);
-        let smaller = Plan { faults: faults.collect(), tells: false, ..plan.clone() };
+        let smaller = RunPlan { faults: faults.collect(), tells: false, ..plan.clone() };
         if run(&smaller).is_ok_and(|report| !report.violations.is_empty()) {
             without = tried;
         }

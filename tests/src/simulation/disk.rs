@@ -18,10 +18,10 @@ use async_trait::async_trait;
 use bytes::Bytes;
 use parking_lot::Mutex;
 use quorate::node::MemoryStorage;
-use quorate_storage::engine::{Damage, EngineView, MemoryEngine, Op, Pairs, discard_by_keys};
+use quorate_storage::engine::{EngineView, MemoryEngine, Op, Pairs, TableDamage, discard_by_keys};
 use quorate_storage::log::{Entry, LogBatch, MemoryLog};
-use quorate_storage::store::driver::Pace;
-use quorate_storage::store::{Chain, Finding, Mark, Remembered};
+use quorate_storage::store::driver::DiskDelays;
+use quorate_storage::store::{BootHistory, LogPosition, PeerPositions, PositionCheck};
 use quorate_storage::{Engine, Error, Keyspace, LogStore, NodeId, RangeId, Span};
 use rand::rngs::StdRng;
 use rand::{RngExt, SeedableRng};
@@ -40,7 +40,7 @@ const BACKGROUND_US: std::ops::Range<u64> = 500..50_000;
 
 /// The faults of a disk.
 #[derive(Clone, Copy, Debug, Default)]
-pub struct Trouble {
+pub struct DiskFaults {
     /// Nothing gets durable before this moment.
     pub stalls_until: Option<Instant>,
     /// Added to every fsync, and to all work of the engine.
@@ -73,7 +73,7 @@ struct Shared {
     durable: Arc<MemoryLog>,
     /// Appended, and not yet durable; with whether an fsync was asked for.
     in_flight: Vec<(LogBatch, bool)>,
-    trouble: Trouble,
+    trouble: DiskFaults,
     failed: bool,
     was_put_back: bool,
     /// The entries that were appended, and the fsyncs that were asked for.
@@ -81,15 +81,15 @@ struct Shared {
 }
 
 /// The content of a disk at one moment.
-pub(super) struct Snapshot {
+pub(super) struct DiskSnapshot {
     engine: MemoryEngine,
     log: MemoryLog,
 }
 
-impl Snapshot {
+impl DiskSnapshot {
     /// Whether the log was copied before this moment of its history.
-    pub(super) fn lacks(&self, mark: Mark) -> bool {
-        Chain::read(&self.log).is_ok_and(|chain| chain.find(mark) != Finding::Found)
+    pub(super) fn lacks(&self, mark: LogPosition) -> bool {
+        BootHistory::read(&self.log).is_ok_and(|chain| chain.find(mark) != PositionCheck::Found)
     }
 
     /// The disk of node `node` with these small files, for a node outside of the simulation.
@@ -97,8 +97,8 @@ impl Snapshot {
         files.with_data(node, self.engine, self.log)
     }
 
-    pub(super) fn without_state(self) -> Snapshot {
-        Snapshot { engine: MemoryEngine::with_crashes(), ..self }
+    pub(super) fn without_state(self) -> DiskSnapshot {
+        DiskSnapshot { engine: MemoryEngine::with_crashes(), ..self }
     }
 }
 
@@ -112,7 +112,7 @@ impl Disk {
             seen: Arc::new(MemoryLog::new()),
             durable: Arc::new(MemoryLog::new()),
             in_flight: Vec::new(),
-            trouble: Trouble::default(),
+            trouble: DiskFaults::default(),
             failed: false,
             was_put_back: false,
             counts: (0, 0),
@@ -121,7 +121,7 @@ impl Disk {
     }
 
     /// Changes its faults.
-    pub fn set(&self, change: impl FnOnce(&mut Trouble)) {
+    pub fn set(&self, change: impl FnOnce(&mut DiskFaults)) {
         change(&mut self.shared.lock().trouble);
     }
 
@@ -152,13 +152,13 @@ impl Disk {
     }
 
     /// The content that a crash would leave, if it spared the engine.
-    pub(super) fn snapshot(&self) -> Snapshot {
+    pub(super) fn snapshot(&self) -> DiskSnapshot {
         let shared = self.shared.lock();
-        Snapshot { engine: shared.engine.crash(shared.engine.unpersisted()), log: shared.durable.crash() }
+        DiskSnapshot { engine: shared.engine.crash(shared.engine.unpersisted()), log: shared.durable.crash() }
     }
 
     /// Replaces the content of a disk whose node is down.
-    pub(super) fn put_back(&self, snapshot: Snapshot) {
+    pub(super) fn put_back(&self, snapshot: DiskSnapshot) {
         let mut shared = self.shared.lock();
         (shared.seen, shared.durable) = (Arc::new(snapshot.log.crash()), Arc::new(snapshot.log));
         (shared.engine, shared.was_put_back) = (Arc::new(snapshot.engine), true);
@@ -171,8 +171,8 @@ impl Disk {
     }
 
     /// The mark of another node that a crash would leave.
-    pub(super) fn durable_mark_of(&self, node: NodeId) -> Option<Mark> {
-        Remembered::read(self.shared.lock().durable.as_ref()).ok()?.of(node)
+    pub(super) fn durable_mark_of(&self, node: NodeId) -> Option<LogPosition> {
+        PeerPositions::read(self.shared.lock().durable.as_ref()).ok()?.of(node)
     }
 
     /// Whether a crash would leave the log of any range.
@@ -220,8 +220,8 @@ impl Disk {
 
     /// The simulated latencies of log and engine.
     #[must_use]
-    pub fn pace(&self) -> [Box<dyn Pace>; 3] {
-        std::array::from_fn(|_| Box::new(DiskPace { disk: self.clone() }) as Box<dyn Pace>)
+    pub fn pace(&self) -> [Box<dyn DiskDelays>; 3] {
+        std::array::from_fn(|_| Box::new(DiskPace { disk: self.clone() }) as Box<dyn DiskDelays>)
     }
 
     fn appended(&self, batch: LogBatch, sync: bool) -> Result<(), Error> {
@@ -280,7 +280,7 @@ impl Disk {
 
     /// As [`Disk::draw`], for work that ends with an fsync.
     fn draw_synced(&self, range: std::ops::Range<u64>) -> Duration {
-        let Trouble { slow_fsync, fsync_hangs_until, .. } = self.shared.lock().trouble;
+        let DiskFaults { slow_fsync, fsync_hangs_until, .. } = self.shared.lock().trouble;
         let hang = fsync_hangs_until.map_or(Duration::ZERO, |until| until.saturating_duration_since(Instant::now()));
         self.draw(range) + slow_fsync + hang
     }
@@ -295,7 +295,7 @@ struct DiskPace {
 }
 
 #[async_trait]
-impl Pace for DiskPace {
+impl DiskDelays for DiskPace {
     async fn appended(&mut self) {
         tokio::time::sleep(self.disk.draw_synced(FSYNC_US)).await;
         self.disk.settle();
@@ -372,7 +372,7 @@ impl Engine for SimulatedEngine {
         discard_by_keys(self, keyspace, span)
     }
 
-    fn damage(&self) -> Vec<Damage> {
+    fn damage(&self) -> Vec<TableDamage> {
         self.engine.damage()
     }
 
@@ -413,7 +413,7 @@ impl LogStore for SimulatedLog {
         self.log.granted()
     }
 
-    fn note(&self, note: quorate_storage::log::Note) -> Result<Option<Vec<u8>>, Error> {
+    fn note(&self, note: quorate_storage::log::StoreNote) -> Result<Option<Vec<u8>>, Error> {
         self.log.note(note)
     }
 

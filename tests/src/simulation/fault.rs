@@ -3,11 +3,11 @@
 //! A plan is a list of faults, each with its beginning, its length and a number of its own from which it draws its
 //! targets. Leaving one out changes nothing about the others.
 
-use super::trip::Side;
+use super::trip::StepSide;
 use super::world::World;
 use super::{forgetting, geography, grey, rot, topology};
 use quorate_sort::IndirectSort;
-use quorate_storage::store::Event;
+use quorate_storage::store::StoreEvent;
 use quorate_storage::{NodeId, Role};
 use rand::rngs::StdRng;
 use rand::seq::IndexedRandom;
@@ -18,7 +18,7 @@ use std::time::Duration;
 
 /// A kind of fault.
 #[derive(Clone, Copy, Debug, PartialEq, Eq, PartialOrd, Ord)]
-pub enum Kind {
+pub enum FaultKind {
     /// The nodes fall into two halves that cannot talk.
     Partition,
     /// One direction of one link is cut.
@@ -107,67 +107,86 @@ pub enum Kind {
     Load,
 }
 
-impl Kind {
+impl FaultKind {
     /// All kinds after which every node is back soon.
-    pub const ALL: [Kind; 22] = [
-        Kind::Partition,
-        Kind::OneWay,
-        Kind::Loss,
-        Kind::Duplicate,
-        Kind::Reorder,
-        Kind::SlowNode,
-        Kind::Crash,
-        Kind::GatewayKill,
-        Kind::ParticipantKill,
-        Kind::Blackout,
-        Kind::CrashLoop,
-        Kind::DiskStall,
-        Kind::SlowDisk,
-        Kind::FsyncError,
-        Kind::ReadError,
-        Kind::FullDisk,
-        Kind::Pause,
-        Kind::ClockRate,
-        Kind::Transfer,
-        Kind::Campaign,
-        Kind::Split,
-        Kind::Collect,
+    pub const ALL: [FaultKind; 22] = [
+        FaultKind::Partition,
+        FaultKind::OneWay,
+        FaultKind::Loss,
+        FaultKind::Duplicate,
+        FaultKind::Reorder,
+        FaultKind::SlowNode,
+        FaultKind::Crash,
+        FaultKind::GatewayKill,
+        FaultKind::ParticipantKill,
+        FaultKind::Blackout,
+        FaultKind::CrashLoop,
+        FaultKind::DiskStall,
+        FaultKind::SlowDisk,
+        FaultKind::FsyncError,
+        FaultKind::ReadError,
+        FaultKind::FullDisk,
+        FaultKind::Pause,
+        FaultKind::ClockRate,
+        FaultKind::Transfer,
+        FaultKind::Campaign,
+        FaultKind::Split,
+        FaultKind::Collect,
     ];
 
     /// The kinds that change the cluster for good.
-    pub const TOPOLOGY: [Kind; 7] =
-        [Kind::Lost, Kind::LateReturn, Kind::LostForGood, Kind::WipedDisk, Kind::Join, Kind::Move, Kind::SplitStorm];
+    pub const TOPOLOGY: [FaultKind; 7] = [
+        FaultKind::Lost,
+        FaultKind::LateReturn,
+        FaultKind::LostForGood,
+        FaultKind::WipedDisk,
+        FaultKind::Join,
+        FaultKind::Move,
+        FaultKind::SplitStorm,
+    ];
 
-    /// [`Kind::ALL`] and [`Kind::TOPOLOGY`].
-    pub const LASTING: [Kind; 29] = {
-        let mut kinds = [Kind::Lost; 29];
-        let (passing, lasting) = kinds.split_at_mut(Kind::ALL.len());
-        passing.copy_from_slice(&Kind::ALL);
-        lasting.copy_from_slice(&Kind::TOPOLOGY);
+    /// [`FaultKind::ALL`] and [`FaultKind::TOPOLOGY`].
+    pub const LASTING: [FaultKind; 29] = {
+        let mut kinds = [FaultKind::Lost; 29];
+        let (passing, lasting) = kinds.split_at_mut(FaultKind::ALL.len());
+        passing.copy_from_slice(&FaultKind::ALL);
+        lasting.copy_from_slice(&FaultKind::TOPOLOGY);
         kinds
     };
 
     /// Kinds that are added on top of a plan, each with its own random stream, so that enabling one does not change the
     /// other faults.
-    pub const ADDED: [Kind; 6] =
-        [Kind::SleeperRestart, Kind::OldCopy, Kind::StateLost, Kind::MergeStorm, Kind::BitRot, Kind::UnevenLinks];
+    pub const ADDED: [FaultKind; 6] = [
+        FaultKind::SleeperRestart,
+        FaultKind::OldCopy,
+        FaultKind::StateLost,
+        FaultKind::MergeStorm,
+        FaultKind::BitRot,
+        FaultKind::UnevenLinks,
+    ];
 
     /// The kinds during which a cluster must make progress ([`grey`]). A plan has one of them at most.
-    pub const GREY: [Kind; 6] =
-        [Kind::CutLink, Kind::CutOneWay, Kind::CutLinks, Kind::StarvedNode, Kind::SlowFsync, Kind::HungFsync];
+    pub const GREY: [FaultKind; 6] = [
+        FaultKind::CutLink,
+        FaultKind::CutOneWay,
+        FaultKind::CutLinks,
+        FaultKind::StarvedNode,
+        FaultKind::SlowFsync,
+        FaultKind::HungFsync,
+    ];
 
-    /// [`Kind::LASTING`], [`Kind::ADDED`], [`Kind::GREY`] and [`Kind::Load`].
+    /// [`FaultKind::LASTING`], [`FaultKind::ADDED`], [`FaultKind::GREY`] and [`FaultKind::Load`].
     #[must_use]
-    pub fn every() -> Vec<Kind> {
-        [&Kind::LASTING[..], &Kind::ADDED, &Kind::GREY, &[Kind::Load]].concat()
+    pub fn every() -> Vec<FaultKind> {
+        [&FaultKind::LASTING[..], &FaultKind::ADDED, &FaultKind::GREY, &[FaultKind::Load]].concat()
     }
 
-    /// The kinds without [`Kind::Collect`], for seeds that were found before it existed.
-    pub const SECOND: [Kind; 21] = {
-        let mut kinds = [Kind::Partition; 21];
+    /// The kinds without [`FaultKind::Collect`], for seeds that were found before it existed.
+    pub const SECOND: [FaultKind; 21] = {
+        let mut kinds = [FaultKind::Partition; 21];
         let mut at = 0;
         while at < kinds.len() {
-            kinds[at] = Kind::ALL[at];
+            kinds[at] = FaultKind::ALL[at];
             at += 1;
         }
         kinds
@@ -175,12 +194,12 @@ impl Kind {
 
     /// The kinds of the oldest plans, without kills at the steps of a commit. Seeds from before leases and one-round
     /// commits need these to reproduce their findings.
-    pub const FIRST: [Kind; 19] = {
-        let mut kinds = [Kind::Partition; 19];
+    pub const FIRST: [FaultKind; 19] = {
+        let mut kinds = [FaultKind::Partition; 19];
         let (mut from, mut to) = (0, 0);
-        while from < Kind::SECOND.len() {
-            if !matches!(Kind::SECOND[from], Kind::GatewayKill | Kind::ParticipantKill) {
-                kinds[to] = Kind::SECOND[from];
+        while from < FaultKind::SECOND.len() {
+            if !matches!(FaultKind::SECOND[from], FaultKind::GatewayKill | FaultKind::ParticipantKill) {
+                kinds[to] = FaultKind::SECOND[from];
                 to += 1;
             }
             from += 1;
@@ -192,55 +211,55 @@ impl Kind {
     #[must_use]
     pub fn name(self) -> &'static str {
         match self {
-            Kind::Partition => "partition",
-            Kind::OneWay => "one-way",
-            Kind::Loss => "loss",
-            Kind::Duplicate => "duplicate",
-            Kind::Reorder => "reorder",
-            Kind::SlowNode => "slow-node",
-            Kind::Crash => "crash",
-            Kind::GatewayKill => "gateway-kill",
-            Kind::ParticipantKill => "participant-kill",
-            Kind::Blackout => "blackout",
-            Kind::CrashLoop => "crash-loop",
-            Kind::DiskStall => "disk-stall",
-            Kind::SlowDisk => "slow-disk",
-            Kind::FsyncError => "fsync-error",
-            Kind::ReadError => "read-error",
-            Kind::FullDisk => "full-disk",
-            Kind::Pause => "pause",
-            Kind::ClockRate => "clock-rate",
-            Kind::Transfer => "transfer",
-            Kind::Campaign => "campaign",
-            Kind::Split => "split",
-            Kind::Collect => "collect",
-            Kind::Lost => "lost",
-            Kind::LateReturn => "late-return",
-            Kind::LostForGood => "lost-for-good",
-            Kind::WipedDisk => "wiped-disk",
-            Kind::Join => "join",
-            Kind::Move => "move",
-            Kind::SplitStorm => "split-storm",
-            Kind::SleeperRestart => "sleeper-restart",
-            Kind::MergeStorm => "merge-storm",
-            Kind::OldCopy => "old-copy",
-            Kind::StateLost => "state-lost",
-            Kind::BitRot => "bit-rot",
-            Kind::UnevenLinks => "uneven-links",
-            Kind::CutLink => "cut-link",
-            Kind::CutOneWay => "cut-one-way",
-            Kind::CutLinks => "cut-links",
-            Kind::StarvedNode => "starved-node",
-            Kind::SlowFsync => "slow-fsync",
-            Kind::HungFsync => "hung-fsync",
-            Kind::Load => "load",
+            FaultKind::Partition => "partition",
+            FaultKind::OneWay => "one-way",
+            FaultKind::Loss => "loss",
+            FaultKind::Duplicate => "duplicate",
+            FaultKind::Reorder => "reorder",
+            FaultKind::SlowNode => "slow-node",
+            FaultKind::Crash => "crash",
+            FaultKind::GatewayKill => "gateway-kill",
+            FaultKind::ParticipantKill => "participant-kill",
+            FaultKind::Blackout => "blackout",
+            FaultKind::CrashLoop => "crash-loop",
+            FaultKind::DiskStall => "disk-stall",
+            FaultKind::SlowDisk => "slow-disk",
+            FaultKind::FsyncError => "fsync-error",
+            FaultKind::ReadError => "read-error",
+            FaultKind::FullDisk => "full-disk",
+            FaultKind::Pause => "pause",
+            FaultKind::ClockRate => "clock-rate",
+            FaultKind::Transfer => "transfer",
+            FaultKind::Campaign => "campaign",
+            FaultKind::Split => "split",
+            FaultKind::Collect => "collect",
+            FaultKind::Lost => "lost",
+            FaultKind::LateReturn => "late-return",
+            FaultKind::LostForGood => "lost-for-good",
+            FaultKind::WipedDisk => "wiped-disk",
+            FaultKind::Join => "join",
+            FaultKind::Move => "move",
+            FaultKind::SplitStorm => "split-storm",
+            FaultKind::SleeperRestart => "sleeper-restart",
+            FaultKind::MergeStorm => "merge-storm",
+            FaultKind::OldCopy => "old-copy",
+            FaultKind::StateLost => "state-lost",
+            FaultKind::BitRot => "bit-rot",
+            FaultKind::UnevenLinks => "uneven-links",
+            FaultKind::CutLink => "cut-link",
+            FaultKind::CutOneWay => "cut-one-way",
+            FaultKind::CutLinks => "cut-links",
+            FaultKind::StarvedNode => "starved-node",
+            FaultKind::SlowFsync => "slow-fsync",
+            FaultKind::HungFsync => "hung-fsync",
+            FaultKind::Load => "load",
         }
     }
 
     /// The kind of this name.
     #[must_use]
-    pub fn named(name: &str) -> Option<Kind> {
-        Kind::every().into_iter().find(|kind| kind.name() == name)
+    pub fn named(name: &str) -> Option<FaultKind> {
+        FaultKind::every().into_iter().find(|kind| kind.name() == name)
     }
 }
 
@@ -248,7 +267,7 @@ impl Kind {
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
 pub struct Fault {
     /// The kind of the fault.
-    pub kind: Kind,
+    pub kind: FaultKind,
     /// Its start, counted from the start of the workload.
     pub at: Duration,
     /// Its duration.
@@ -266,10 +285,11 @@ impl fmt::Display for Fault {
 
 /// Draws a plan of faults of these kinds for a run of about this length.
 #[must_use]
-pub fn plan(seed: u64, kinds: &[Kind], length: Duration) -> Vec<Fault> {
-    let (load, kinds): (Vec<Kind>, Vec<Kind>) = kinds.iter().partition(|kind| **kind == Kind::Load);
-    let (grey, kinds): (Vec<Kind>, Vec<Kind>) = kinds.iter().partition(|kind| Kind::GREY.contains(kind));
-    let (added, others): (Vec<Kind>, Vec<Kind>) = kinds.iter().partition(|kind| Kind::ADDED.contains(kind));
+pub fn plan(seed: u64, kinds: &[FaultKind], length: Duration) -> Vec<Fault> {
+    let (load, kinds): (Vec<FaultKind>, Vec<FaultKind>) = kinds.iter().partition(|kind| **kind == FaultKind::Load);
+    let (grey, kinds): (Vec<FaultKind>, Vec<FaultKind>) = kinds.iter().partition(|kind| FaultKind::GREY.contains(kind));
+    let (added, others): (Vec<FaultKind>, Vec<FaultKind>) =
+        kinds.iter().partition(|kind| FaultKind::ADDED.contains(kind));
     let mut faults = draw(seed, &others, length, 1);
     for kind in added {
         let stream = kind.name().bytes().fold(seed, |stream, byte| stream.rotate_left(7) ^ u64::from(byte));
@@ -277,7 +297,7 @@ pub fn plan(seed: u64, kinds: &[Kind], length: Duration) -> Vec<Fault> {
     }
     // Damaged replicas on one node and lost ones on another may be a majority, which no repair can fix. So the seed
     // chooses one of the two.
-    let (rot, loss) = (&[Kind::BitRot][..], &[Kind::OldCopy, Kind::StateLost][..]);
+    let (rot, loss) = (&[FaultKind::BitRot][..], &[FaultKind::OldCopy, FaultKind::StateLost][..]);
     if [rot, loss].iter().all(|group| group.iter().any(|kind| kinds.contains(kind))) {
         let left_out = if StdRng::seed_from_u64(seed).random() { rot } else { loss };
         faults.retain(|fault| !left_out.contains(&fault.kind));
@@ -289,15 +309,15 @@ pub fn plan(seed: u64, kinds: &[Kind], length: Duration) -> Vec<Fault> {
         !load.is_empty() && (kinds.is_empty() || StdRng::seed_from_u64(seed ^ 0x6c6f_6164).random_bool(0.25));
     if is_loaded {
         // No range is cut for its load once a storm of merges has begun. Later, the storm meets the pieces and their copies.
-        faults.iter_mut().filter(|fault| fault.kind == Kind::MergeStorm).for_each(|storm| storm.at += length);
-        faults.push(Fault { kind: Kind::Load, at: Duration::ZERO, lasts: length, salt: seed });
+        faults.iter_mut().filter(|fault| fault.kind == FaultKind::MergeStorm).for_each(|storm| storm.at += length);
+        faults.push(Fault { kind: FaultKind::Load, at: Duration::ZERO, lasts: length, salt: seed });
     }
     faults.indirect_sort_by_key(|fault| fault.at);
     faults
 }
 
 /// One fault that outlasts the cluster's grace, for this share of the seeds.
-fn draw_grey(seed: u64, kinds: &[Kind], length: Duration, share: f64) -> Option<Fault> {
+fn draw_grey(seed: u64, kinds: &[FaultKind], length: Duration, share: f64) -> Option<Fault> {
     let mut rng = StdRng::seed_from_u64(seed ^ 0x6772_6579);
     let kind = *kinds.choose(&mut rng)?;
     let (at, lasts) = (length.mul_f64(rng.random_range(0.0..0.5)), Duration::from_secs(rng.random_range(30..=60)));
@@ -306,7 +326,7 @@ fn draw_grey(seed: u64, kinds: &[Kind], length: Duration, share: f64) -> Option<
 }
 
 /// Faults that lie `spacing` times further apart than usual.
-fn draw(seed: u64, kinds: &[Kind], length: Duration, spacing: u32) -> Vec<Fault> {
+fn draw(seed: u64, kinds: &[FaultKind], length: Duration, spacing: u32) -> Vec<Fault> {
     let mut rng = StdRng::seed_from_u64(seed ^ 0x6661_756c_7473);
     let mut faults = Vec::new();
     if kinds.is_empty() {
@@ -331,45 +351,45 @@ pub async fn inject(world: Arc<World>, fault: Fault) {
     let name = fault.kind.name();
     world.trace().event(name, [at as u64 + 1, 0], &[], || format!("n{}        fault    {fault}", at + 1));
     match fault.kind {
-        Kind::Partition => partition(&world, &mut rng, fault.lasts).await,
-        Kind::OneWay => {
+        FaultKind::Partition => partition(&world, &mut rng, fault.lasts).await,
+        FaultKind::OneWay => {
             let to = (at + rng.random_range(1..nodes.max(2))) % nodes;
             world.network().set(at as u64 + 1, to as u64 + 1, |weather| weather.cut = true);
             tokio::time::sleep(fault.lasts).await;
             world.network().set(at as u64 + 1, to as u64 + 1, |weather| weather.cut = false);
         }
-        Kind::Loss => {
+        FaultKind::Loss => {
             let share = rng.random_range(0.02..0.4);
             everywhere(&world, fault.lasts, |weather, on| weather.loss = if on { share } else { 0.0 }).await;
         }
-        Kind::Duplicate => {
+        FaultKind::Duplicate => {
             let share = rng.random_range(0.05..0.5);
             everywhere(&world, fault.lasts, |weather, on| weather.duplicates = if on { share } else { 0.0 }).await;
         }
-        Kind::Reorder => {
+        FaultKind::Reorder => {
             let share = rng.random_range(0.02..0.4);
             everywhere(&world, fault.lasts, |weather, on| weather.reorder = if on { share } else { 0.0 }).await;
         }
-        Kind::SlowNode => {
+        FaultKind::SlowNode => {
             let slow = Duration::from_millis(rng.random_range(10..400));
             links_of(&world, at, slow);
             tokio::time::sleep(fault.lasts).await;
             links_of(&world, at, Duration::ZERO);
         }
-        Kind::Crash => {
+        FaultKind::Crash => {
             world.crash(at).await;
             tokio::time::sleep(fault.lasts).await;
             restart(&world, at).await;
         }
-        Kind::GatewayKill => {
-            let side = if rng.random_bool(0.5) { Side::Sends } else { Side::Hears };
+        FaultKind::GatewayKill => {
+            let side = if rng.random_bool(0.5) { StepSide::Sends } else { StepSide::Hears };
             kill_at(&world, at, side, &mut rng, fault.lasts).await;
         }
-        Kind::ParticipantKill => {
-            let side = if rng.random_bool(0.5) { Side::Receives } else { Side::Answers };
+        FaultKind::ParticipantKill => {
+            let side = if rng.random_bool(0.5) { StepSide::Receives } else { StepSide::Answers };
             kill_at(&world, at, side, &mut rng, fault.lasts).await;
         }
-        Kind::Blackout => {
+        FaultKind::Blackout => {
             for at in 0..nodes {
                 world.crash(at).await;
             }
@@ -378,7 +398,7 @@ pub async fn inject(world: Arc<World>, fault: Fault) {
                 restart(&world, at).await;
             }
         }
-        Kind::CrashLoop => {
+        FaultKind::CrashLoop => {
             for _ in 0..rng.random_range(2..6) {
                 world.crash(at).await;
                 tokio::time::sleep(Duration::from_millis(rng.random_range(0..200))).await;
@@ -386,47 +406,47 @@ pub async fn inject(world: Arc<World>, fault: Fault) {
                 tokio::time::sleep(Duration::from_millis(rng.random_range(1..1_500))).await;
             }
         }
-        Kind::DiskStall => {
+        FaultKind::DiskStall => {
             let until = tokio::time::Instant::now() + fault.lasts;
             world.disk(at).set(|trouble| trouble.stalls_until = Some(until));
             tokio::time::sleep(fault.lasts).await;
         }
-        Kind::SlowDisk => {
+        FaultKind::SlowDisk => {
             let slow = Duration::from_millis(rng.random_range(5..300));
             world.disk(at).set(|trouble| trouble.slow = slow);
             tokio::time::sleep(fault.lasts).await;
             world.disk(at).set(|trouble| trouble.slow = Duration::ZERO);
         }
-        Kind::FsyncError => {
+        FaultKind::FsyncError => {
             world.disk(at).set(|trouble| trouble.fsync_fails = true);
             fails(&world, at, fault.lasts).await;
         }
-        Kind::ReadError => {
+        FaultKind::ReadError => {
             let one_of = rng.random_range(1..200);
             world.disk(at).set(|trouble| trouble.read_fails = Some(one_of));
             fails(&world, at, fault.lasts).await;
         }
-        Kind::FullDisk => {
+        FaultKind::FullDisk => {
             world.disk(at).set(|trouble| trouble.full = true);
             tokio::time::sleep(fault.lasts).await;
             world.disk(at).set(|trouble| trouble.full = false);
             fails(&world, at, Duration::ZERO).await;
         }
-        Kind::Pause => {
+        FaultKind::Pause => {
             if let Some(process) = world.process(at) {
                 process.pause();
                 tokio::time::sleep(fault.lasts * 3).await;
                 process.resume();
             }
         }
-        Kind::ClockRate => {
+        FaultKind::ClockRate => {
             if let Some(process) = world.process(at) {
                 process.set_rate(*[0.5, 0.9, 1.1, 2.0, 4.0].get(rng.random_range(0..5)).unwrap_or(&1.0));
                 tokio::time::sleep(fault.lasts).await;
                 process.set_rate(1.0);
             }
         }
-        Kind::Transfer => {
+        FaultKind::Transfer => {
             for (at, range) in leaders(&world) {
                 if rng.random_bool(0.5) {
                     let to = NodeId(rng.random_range(0..nodes) as u64 + 1);
@@ -436,47 +456,52 @@ pub async fn inject(world: Arc<World>, fault: Fault) {
                 }
             }
         }
-        Kind::Campaign => {
+        FaultKind::Campaign => {
             if let Some((node, _)) = world.running(at) {
                 for view in node.store().all_views() {
                     if rng.random_bool(0.5) {
-                        world.tell(at, Event::Campaign { range: view.descriptor.id });
+                        world.tell(at, StoreEvent::Campaign { range: view.descriptor.id });
                     }
                 }
             }
         }
-        Kind::Collect => {
+        FaultKind::Collect => {
             let retention = Duration::from_millis(rng.random_range(300..4_000));
             retain(&world, Some(retention));
             tokio::time::sleep(fault.lasts * 3).await;
             retain(&world, None);
         }
-        Kind::Lost => topology::lose(&world, at).await,
-        Kind::LateReturn => topology::return_late(&world, at, fault.lasts / 2).await,
-        Kind::LostForGood => topology::lose_for_good(&world, at).await,
-        Kind::WipedDisk => {
+        FaultKind::Lost => topology::lose(&world, at).await,
+        FaultKind::LateReturn => topology::return_late(&world, at, fault.lasts / 2).await,
+        FaultKind::LostForGood => topology::lose_for_good(&world, at).await,
+        FaultKind::WipedDisk => {
             topology::lose_for_good(&world, at).await;
             tokio::time::sleep(fault.lasts).await;
             topology::join(&world, at + 1).await;
         }
-        Kind::Join => topology::join(&world, at).await,
-        Kind::Move => topology::keep_moving(&world, &mut rng, fault.lasts * 3).await,
-        Kind::OldCopy => forgetting::old_copy(&world, at, fault.lasts).await,
-        Kind::StateLost => forgetting::lose_state(&world, at, fault.lasts).await,
-        Kind::BitRot => rot::strike(&world, &mut rng, fault.lasts).await,
-        Kind::UnevenLinks => geography::scatter(world.network(), &mut rng),
-        Kind::CutLink | Kind::CutOneWay | Kind::CutLinks | Kind::StarvedNode | Kind::SlowFsync | Kind::HungFsync => {
+        FaultKind::Join => topology::join(&world, at).await,
+        FaultKind::Move => topology::keep_moving(&world, &mut rng, fault.lasts * 3).await,
+        FaultKind::OldCopy => forgetting::old_copy(&world, at, fault.lasts).await,
+        FaultKind::StateLost => forgetting::lose_state(&world, at, fault.lasts).await,
+        FaultKind::BitRot => rot::strike(&world, &mut rng, fault.lasts).await,
+        FaultKind::UnevenLinks => geography::scatter(world.network(), &mut rng),
+        FaultKind::CutLink
+        | FaultKind::CutOneWay
+        | FaultKind::CutLinks
+        | FaultKind::StarvedNode
+        | FaultKind::SlowFsync
+        | FaultKind::HungFsync => {
             grey::strike(&world, fault).await;
         }
         // Carried out by the workload, which knows where its tables can be cut.
-        Kind::Split | Kind::SplitStorm | Kind::MergeStorm => {}
+        FaultKind::Split | FaultKind::SplitStorm | FaultKind::MergeStorm => {}
         // Carried out by the run, which knows the other faults.
-        Kind::SleeperRestart | Kind::Load => {}
+        FaultKind::SleeperRestart | FaultKind::Load => {}
     }
 }
 
 /// Kills a node at a step of the commit protocol, if one comes in time.
-async fn kill_at(world: &World, at: usize, side: Side, rng: &mut StdRng, lasts: Duration) {
+async fn kill_at(world: &World, at: usize, side: StepSide, rng: &mut StdRng, lasts: Duration) {
     let step = world.network().step(at as u64 + 1, side, rng.random_range(0..20));
     if tokio::time::timeout(lasts * 2, step).await.is_ok() {
         world.crash(at).await;
@@ -500,7 +525,7 @@ async fn partition(world: &World, rng: &mut StdRng, lasts: Duration) {
     cut(false);
 }
 
-async fn everywhere(world: &World, lasts: Duration, change: impl Fn(&mut super::network::Weather, bool)) {
+async fn everywhere(world: &World, lasts: Duration, change: impl Fn(&mut super::network::LinkFaults, bool)) {
     let all = |on: bool| {
         for from in 1..=world.len() as u64 {
             for to in (1..=world.len() as u64).filter(|to| *to != from) {

@@ -3,7 +3,7 @@
 //! An old copy can only be found by a peer with a newer mark. So the fault waits until a member has stored one, and the
 //! supervisor kills the copy before its wait for that member is over. Other members may lag, and other faults go on.
 
-use super::disk::Snapshot;
+use super::disk::DiskSnapshot;
 use super::fault::restart;
 use super::world::World;
 use quorate::node::MemoryStorage;
@@ -13,13 +13,13 @@ use std::time::Duration;
 use tokio::time::{sleep, timeout};
 
 /// How often the supervisor looks at its node.
-const LOOK: Duration = Duration::from_millis(50);
+const POLL_INTERVAL: Duration = Duration::from_millis(50);
 /// Time, by its own clock, for which an undetected old copy runs before it is killed: less than its wait for members.
-const SPELL: Duration = Duration::from_millis(2_800);
+const UNDETECTED_TIME: Duration = Duration::from_millis(2_800);
 
 /// A snapshot of a node's machine.
-pub(super) struct Machine {
-    pub(super) disk: Snapshot,
+pub(super) struct MachineSnapshot {
+    pub(super) disk: DiskSnapshot,
     pub(super) files: MemoryStorage,
 }
 
@@ -43,7 +43,7 @@ pub(super) async fn lose_state(world: &Arc<World>, at: usize, lasts: Duration) {
     world.crash(at).await;
     let machine = world.snapshot(at);
     if !machine.files.members().is_empty() && world.disk(at).has_groups() && world.doom(at) {
-        world.put_back(at, Machine { disk: machine.disk.without_state(), ..machine }).await;
+        world.put_back(at, MachineSnapshot { disk: machine.disk.without_state(), ..machine }).await;
         drop(tokio::spawn(supervise(world.clone(), at)));
     } else {
         restart(world, at).await;
@@ -58,26 +58,28 @@ pub(super) async fn supervise(world: Arc<World>, at: usize) {
         }
         restart(&world, at).await;
         let Some((node, runtime)) = world.running(at) else {
-            sleep(LOOK).await;
+            sleep(POLL_INTERVAL).await;
             continue;
         };
         let (store, clock) = (node.store().clone(), runtime.clone());
-        let is_gateway = store.marks().chain().mark().is_none();
+        let is_gateway = store.positions().history().position().is_none();
         // The task ends with the process, too.
         drop(
             runtime
-                .spawn(async move { clock.timeout(if is_gateway { LOOK } else { SPELL }, store.failed()).await })
+                .spawn(async move {
+                    clock.timeout(if is_gateway { POLL_INTERVAL } else { UNDETECTED_TIME }, store.failed()).await
+                })
                 .await,
         );
         if node.wants_restart() || !is_gateway {
             world.crash(at).await;
-            sleep(LOOK).await;
+            sleep(POLL_INTERVAL).await;
         }
     }
 }
 
 /// Waits until a node that has forgotten has its successor, and the cluster has removed its id.
-pub(super) async fn rejoined(world: &World, patience: Duration) -> Result<(), String> {
+pub(super) async fn rejoined(world: &World, limit: Duration) -> Result<(), String> {
     let Some(at) = (0..world.len()).find(|at| world.disk(*at).was_put_back()) else { return Ok(()) };
     let is_removed = async || {
         let Some((node, runtime)) = (0..world.len()).rev().find_map(|at| world.running(at)) else { return false };
@@ -86,17 +88,17 @@ pub(super) async fn rejoined(world: &World, patience: Duration) -> Result<(), St
     };
     let removed = async {
         while !is_removed().await {
-            sleep(LOOK * 10).await;
+            sleep(POLL_INTERVAL * 10).await;
         }
     };
-    timeout(patience, removed).await.map_err(|_| format!("n{} has lost data, and was not replaced", at + 1))
+    timeout(limit, removed).await.map_err(|_| format!("n{} has lost data, and was not replaced", at + 1))
 }
 
 #[cfg(test)]
 mod tests {
     use super::*;
-    use crate::simulation::fault::Kind;
-    use crate::simulation::{Nodes, Plan, run};
+    use crate::simulation::fault::FaultKind;
+    use crate::simulation::{RunPlan, WorldTarget, run};
     use quorate_bench::target::Target;
     use quorate_storage::mutation::assert_noticed;
     use quorate_storage::{Error, Role};
@@ -108,12 +110,12 @@ mod tests {
     const LAGGARD: usize = 2;
 
     async fn ask(world: &Arc<World>, at: usize, sql: &str) -> Vec<quorate_bench::target::Row> {
-        Nodes::new(world.clone()).connect(at).await.unwrap().query(sql).await.unwrap()
+        WorldTarget::new(world.clone()).connect(at).await.unwrap().query(sql).await.unwrap()
     }
 
     /// Three nodes that are down. The first two have acknowledged rows; the first was then put back to before them.
     async fn scene(rows: usize) -> Arc<World> {
-        let world = World::form(&Plan::of(1, "counter", 3, 0, &[])).await.unwrap();
+        let world = World::form(&RunPlan::of(1, "counter", 3, 0, &[])).await.unwrap();
         ask(&world, WITNESS, "CREATE TABLE t (id int PRIMARY KEY)").await;
         sleep(Duration::from_secs(3)).await;
         world.crash(LAGGARD).await;
@@ -143,9 +145,9 @@ mod tests {
 
     #[test]
     fn nodes_forget_beside_other_faults() {
-        for (seed, kind) in [(0, Kind::OldCopy), (1, Kind::StateLost), (2, Kind::OldCopy)] {
-            let kinds = [&Kind::ALL[..], &[kind]].concat();
-            let report = run(&Plan { tells: true, ..Plan::of(seed, "set", 3, 200, &kinds) }).unwrap();
+        for (seed, kind) in [(0, FaultKind::OldCopy), (1, FaultKind::StateLost), (2, FaultKind::OldCopy)] {
+            let kinds = [&FaultKind::ALL[..], &[kind]].concat();
+            let report = run(&RunPlan { tells: true, ..RunPlan::of(seed, "set", 3, 200, &kinds) }).unwrap();
             assert_eq!(report.violations, Vec::<String>::new(), "seed {seed}");
             assert!(report.story.iter().any(|line| line.ends_with("is put back")), "seed {seed}");
         }
@@ -156,9 +158,9 @@ mod tests {
         let world = scene(20).await;
         world.start(COPY).await.unwrap();
         world.start(LAGGARD).await.unwrap();
-        sleep(SPELL).await;
+        sleep(UNDETECTED_TIME).await;
         world.start(WITNESS).await.unwrap();
-        sleep(LOOK * 2).await;
+        sleep(POLL_INTERVAL * 2).await;
         heals(world, 20).await;
     }
 
@@ -173,15 +175,15 @@ mod tests {
         let remembered = world.disk(WITNESS).durable_mark_of(NodeId(1)).unwrap();
         loop {
             world.start(COPY).await.unwrap();
-            sleep(LOOK).await;
-            if world.running(COPY).unwrap().0.store().marks().own().unwrap().count > remembered.count {
+            sleep(POLL_INTERVAL).await;
+            if world.running(COPY).unwrap().0.store().positions().own().unwrap().count > remembered.count {
                 break;
             }
             world.crash(COPY).await;
         }
         world.start(WITNESS).await.unwrap();
         world.start(LAGGARD).await.unwrap();
-        sleep(LOOK * 2).await;
+        sleep(POLL_INTERVAL * 2).await;
         heals(world, 1).await;
     }
 
@@ -197,7 +199,7 @@ mod tests {
         world.start(LAGGARD).await.unwrap();
         sleep(MINUTE / 6).await;
         assert_eq!(ask(&world, LAGGARD, "SELECT count(*) FROM t").await[0][0].int(), 0, "no node that runs can know");
-        // A log entry from the lagging node would reveal the loss too, but an image would not. The copy would relay it.
+        // A log entry from the lagging node would reveal the loss too, but a snapshot would not. The copy would relay it.
         for other in [WITNESS, COPY] {
             world.network().set(LAGGARD as u64 + 1, other as u64 + 1, |weather| weather.cut = true);
         }
@@ -218,12 +220,12 @@ mod tests {
     }
 
     /// Three nodes that have met, and their machines at that moment.
-    async fn copied() -> (Arc<World>, Vec<Machine>) {
-        let world = World::form(&Plan::of(1, "counter", 3, 0, &[])).await.unwrap();
-        sleep(SPELL).await;
+    async fn copied() -> (Arc<World>, Vec<MachineSnapshot>) {
+        let world = World::form(&RunPlan::of(1, "counter", 3, 0, &[])).await.unwrap();
+        sleep(UNDETECTED_TIME).await;
         let machines = (0..3).map(|at| world.snapshot(at)).collect();
         ask(&world, 0, "CREATE TABLE t (id int PRIMARY KEY)").await;
-        sleep(SPELL).await;
+        sleep(UNDETECTED_TIME).await;
         (world, machines)
     }
 
@@ -238,11 +240,11 @@ mod tests {
         for at in 0..3 {
             world.start(at).await.unwrap();
         }
-        sleep(SPELL * 2).await;
+        sleep(UNDETECTED_TIME * 2).await;
         ask(&world, 1, "CREATE TABLE t (id int PRIMARY KEY)").await;
         world.put_back(0, original).await;
         world.start(0).await.unwrap();
-        sleep(SPELL * 2).await;
+        sleep(UNDETECTED_TIME * 2).await;
         assert!((0..3).all(|at| world.running(at).unwrap().0.failure().is_none()));
         let views = world.running(0).unwrap().0.store().all_views();
         assert!(views.iter().all(|view| view.role == Role::Follower(None)), "it follows a clone: {views:?}");
@@ -265,11 +267,11 @@ mod tests {
         world.put_back(0, original).await;
         world.start(0).await.unwrap();
         world.grow_to(4).await;
-        world.put_back(3, Machine { files, ..world.snapshot(3) }).await;
+        world.put_back(3, MachineSnapshot { files, ..world.snapshot(3) }).await;
         world.start(3).await.unwrap();
         let why = world.running(3).unwrap().0.failed().await;
         assert!(why.message().ends_with("which still runs"), "{why}");
-        sleep(SPELL).await;
+        sleep(UNDETECTED_TIME).await;
         let sound = "SELECT sum(node_id)::int FROM quorate.nodes WHERE status = 'live' AND standing = 'member'";
         assert_eq!(ask(&world, 1, sound).await[0][0].int(), 1 + 2 + 3);
         world.end().await;
@@ -281,7 +283,7 @@ mod tests {
         let (asked, stalled) = (0, 1);
         let lagging = "SELECT lagging::text FROM quorate.ranges WHERE table_name = 't'";
         world.disk(stalled).set(|trouble| trouble.stalls_until = Some(tokio::time::Instant::now() + MINUTE / 2));
-        sleep(SPELL * 3).await;
+        sleep(UNDETECTED_TIME * 3).await;
         ask(&world, asked, "INSERT INTO t VALUES (1)").await;
         assert_eq!(ask(&world, asked, lagging).await[0][0].text(), format!("{{{}}}", stalled + 1));
         sleep(MINUTE / 2).await;

@@ -10,8 +10,8 @@
 //!
 //! A probe updates rows of its own in a table that no workload uses. Each sound node has one for each range, and one for two ranges.
 
-use super::client::Nodes;
-use super::fault::{Fault, Kind, leaders};
+use super::client::WorldTarget;
+use super::fault::{Fault, FaultKind, leaders};
 use super::world::World;
 use futures::future::join_all;
 use quorate_bench::target::{Connection, Target, TargetError};
@@ -25,11 +25,11 @@ use std::time::Duration;
 use tokio::time::{Instant, sleep, sleep_until, timeout};
 
 /// The time that a cluster has to notice a sickness and to work around it.
-pub const GRACE: Duration = Duration::from_secs(20);
+pub const GRACE_PERIOD: Duration = Duration::from_secs(20);
 /// The time that an fsync of a slow disk takes.
 const SLOW_FSYNC: Duration = Duration::from_millis(500);
 /// A starved node runs for one part in so many of each period.
-const STARVED: u32 = 5;
+const STARVED_FRACTION: u32 = 5;
 
 /// The database of the probes.
 const DATABASE: &str = "probes";
@@ -39,17 +39,17 @@ const ROWS: usize = 100;
 /// The ranges that each probe of a node writes.
 const PROBES: [&[usize]; 4] = [&[0], &[1], &[2], &[0, 2]];
 /// The pause of a node between two probes.
-const PAUSE: Duration = Duration::from_millis(200);
+const PROBE_PAUSE: Duration = Duration::from_millis(200);
 /// A commit is prompt within this time, and so many round trips of the longest path.
-const PROMPT: (Duration, u32) = (Duration::from_millis(60), 12);
+const PROMPT_COMMIT: (Duration, u32) = (Duration::from_millis(60), 12);
 /// A probe that takes this long has stalled.
-const STALL: Duration = Duration::from_secs(5);
+const STALL_THRESHOLD: Duration = Duration::from_secs(5);
 /// How often the leaders are looked at.
-const LOOK: Duration = Duration::from_millis(250);
+const POLL_INTERVAL: Duration = Duration::from_millis(250);
 
 /// A grey fault with its targets. Nodes are given by their places.
 #[derive(Clone, Debug, PartialEq, Eq)]
-pub enum Sickness {
+pub enum GreyFault {
     /// Nothing arrives from the first node of a pair at the second.
     Cut(Vec<(usize, usize)>),
     /// A node runs for a fifth of each period.
@@ -60,10 +60,10 @@ pub enum Sickness {
     HungFsync(usize),
 }
 
-impl Sickness {
+impl GreyFault {
     /// Draws the targets of a fault among the nodes that run. An even salt strikes the leader of the oracle, an odd one that of any
     /// range. `None` if the other nodes could not do without it.
-    fn of(world: &World, fault: Fault) -> Option<Sickness> {
+    fn of(world: &World, fault: Fault) -> Option<GreyFault> {
         let mut rng = StdRng::seed_from_u64(fault.salt);
         let mut nodes = running(world);
         nodes.shuffle(&mut rng);
@@ -76,29 +76,29 @@ impl Sickness {
         let [at, other, _, ..] = nodes[..] else { return None };
         let both_ways = |links: Vec<(usize, usize)>| links.into_iter().flat_map(|(a, b)| [(a, b), (b, a)]).collect();
         Some(match fault.kind {
-            Kind::CutLink => Sickness::Cut(both_ways(vec![(at, other)])),
-            Kind::CutOneWay => Sickness::Cut(vec![if rng.random() { (at, other) } else { (other, at) }]),
-            Kind::CutLinks => Sickness::Cut(both_ways(tangle(&nodes, rng.random()))),
-            Kind::StarvedNode => Sickness::Starved(at, Duration::from_millis(rng.random_range(100..=1_000))),
-            Kind::SlowFsync => Sickness::SlowFsync(at, SLOW_FSYNC),
-            Kind::HungFsync => Sickness::HungFsync(at),
+            FaultKind::CutLink => GreyFault::Cut(both_ways(vec![(at, other)])),
+            FaultKind::CutOneWay => GreyFault::Cut(vec![if rng.random() { (at, other) } else { (other, at) }]),
+            FaultKind::CutLinks => GreyFault::Cut(both_ways(tangle(&nodes, rng.random()))),
+            FaultKind::StarvedNode => GreyFault::Starved(at, Duration::from_millis(rng.random_range(100..=1_000))),
+            FaultKind::SlowFsync => GreyFault::SlowFsync(at, SLOW_FSYNC),
+            FaultKind::HungFsync => GreyFault::HungFsync(at),
             _ => return None,
         })
     }
 
     /// The node that is not sound. The nodes at the ends of a cut link are.
-    fn patient(&self) -> Option<usize> {
+    fn sick_node(&self) -> Option<usize> {
         match *self {
-            Sickness::Cut(_) => None,
-            Sickness::Starved(at, _) | Sickness::SlowFsync(at, _) | Sickness::HungFsync(at) => Some(at),
+            GreyFault::Cut(_) => None,
+            GreyFault::Starved(at, _) | GreyFault::SlowFsync(at, _) | GreyFault::HungFsync(at) => Some(at),
         }
     }
 
     /// Whether the node is to lead nothing, in a cluster of so many. Of three, only one is reached by all beside a cut link.
     fn unseats(&self, at: usize, nodes: usize) -> bool {
         match self {
-            Sickness::Cut(links) => nodes == 3 && links.iter().any(|(from, to)| at == *from || at == *to),
-            _ => self.patient() == Some(at),
+            GreyFault::Cut(links) => nodes == 3 && links.iter().any(|(from, to)| at == *from || at == *to),
+            _ => self.sick_node() == Some(at),
         }
     }
 
@@ -107,7 +107,7 @@ impl Sickness {
         let end = Instant::now() + lasts;
         world.trace().event("sickness", [0, 0], &[], || format!("          sick     {self}"));
         match *self {
-            Sickness::Cut(ref links) => {
+            GreyFault::Cut(ref links) => {
                 let cut = |on| {
                     for (from, to) in links {
                         world.network().set(*from as u64 + 1, *to as u64 + 1, |weather| weather.cut = on);
@@ -117,20 +117,20 @@ impl Sickness {
                 sleep_until(end).await;
                 cut(false);
             }
-            Sickness::Starved(at, period) => {
+            GreyFault::Starved(at, period) => {
                 while Instant::now() < end {
-                    let process = world.process(at).inspect(quorate_net::process::Process::pause);
-                    sleep(period - period / STARVED).await;
-                    process.inspect(quorate_net::process::Process::resume);
-                    sleep(period / STARVED).await;
+                    let process = world.process(at).inspect(quorate_net::process::SimulatedProcess::pause);
+                    sleep(period - period / STARVED_FRACTION).await;
+                    process.inspect(quorate_net::process::SimulatedProcess::resume);
+                    sleep(period / STARVED_FRACTION).await;
                 }
             }
-            Sickness::SlowFsync(at, slow) => {
+            GreyFault::SlowFsync(at, slow) => {
                 world.disk(at).set(|trouble| trouble.slow_fsync = slow);
                 sleep_until(end).await;
                 world.disk(at).set(|trouble| trouble.slow_fsync = Duration::ZERO);
             }
-            Sickness::HungFsync(at) => {
+            GreyFault::HungFsync(at) => {
                 world.disk(at).set(|trouble| trouble.fsync_hangs_until = Some(end));
                 sleep_until(end).await;
             }
@@ -139,16 +139,18 @@ impl Sickness {
     }
 }
 
-impl std::fmt::Display for Sickness {
+impl std::fmt::Display for GreyFault {
     fn fmt(&self, f: &mut std::fmt::Formatter<'_>) -> std::fmt::Result {
         match self {
-            Sickness::Cut(links) => {
+            GreyFault::Cut(links) => {
                 let links = Vec::from_iter(links.iter().map(|(from, to)| format!("n{} to n{}", from + 1, to + 1)));
                 write!(f, "nothing gets from {}", links.join(", "))
             }
-            Sickness::Starved(at, period) => write!(f, "n{} runs for {:?} in {period:?}", at + 1, *period / STARVED),
-            Sickness::SlowFsync(at, slow) => write!(f, "each fsync of n{} takes {slow:?}", at + 1),
-            Sickness::HungFsync(at) => write!(f, "the fsync of n{} hangs", at + 1),
+            GreyFault::Starved(at, period) => {
+                write!(f, "n{} runs for {:?} in {period:?}", at + 1, *period / STARVED_FRACTION)
+            }
+            GreyFault::SlowFsync(at, slow) => write!(f, "each fsync of n{} takes {slow:?}", at + 1),
+            GreyFault::HungFsync(at) => write!(f, "the fsync of n{} hangs", at + 1),
         }
     }
 }
@@ -170,22 +172,22 @@ fn running(world: &World) -> Vec<usize> {
 
 /// Injects a grey fault amid others, for a third of its time.
 pub(super) async fn strike(world: &World, fault: Fault) {
-    if let Some(sickness) = Sickness::of(world, fault) {
+    if let Some(sickness) = GreyFault::of(world, fault) {
         sickness.afflict(world, fault.lasts / 3).await;
     }
 }
 
-/// Injects a grey fault into a sound cluster. Returns the ways in which the cluster fails to make progress after [`GRACE`].
+/// Injects a grey fault into a sound cluster. Returns the ways in which the cluster fails to make progress after [`GRACE_PERIOD`].
 pub async fn endure(world: &Arc<World>, fault: Fault) -> Vec<String> {
-    match timeout(GRACE * 10, set_up(world)).await {
+    match timeout(GRACE_PERIOD * 10, set_up(world)).await {
         Ok(Ok(())) => {}
         failed => return vec![format!("the table of the probes was not made: {failed:?}")],
     }
-    let Some(sickness) = Sickness::of(world, fault) else { return Vec::new() };
+    let Some(sickness) = GreyFault::of(world, fault) else { return Vec::new() };
     let (mut sound, mut leading) = (running(world), running(world));
     leading.retain(|at| !sickness.unseats(*at, world.len()));
-    sound.retain(|at| Some(*at) != sickness.patient());
-    let (judged, end) = (Instant::now() + GRACE, Instant::now() + fault.lasts);
+    sound.retain(|at| Some(*at) != sickness.sick_node());
+    let (judged, end) = (Instant::now() + GRACE_PERIOD, Instant::now() + fault.lasts);
     let probes = join_all(sound.iter().map(|at| probe(world, *at, judged, end)));
     let ((), found, is_led) =
         tokio::join!(biased; sickness.afflict(world, fault.lasts), probes, come_to_lead(world, &leading, judged, end));
@@ -195,7 +197,7 @@ pub async fn endure(world: &Arc<World>, fault: Fault) -> Vec<String> {
 }
 
 async fn set_up(world: &Arc<World>) -> Result<(), TargetError> {
-    let (nodes, at) = (Nodes::new(world.clone()), running(world).first().copied().unwrap_or(0));
+    let (nodes, at) = (WorldTarget::new(world.clone()), running(world).first().copied().unwrap_or(0));
     nodes.connect(at).await?.batch(&format!("CREATE DATABASE {DATABASE}")).await?;
     let mut connection = nodes.connect_to(at, DATABASE).await?;
     connection.batch("CREATE TABLE probe (id INT PRIMARY KEY, commits INT NOT NULL DEFAULT 0)").await?;
@@ -223,7 +225,7 @@ impl Tally {
         let all = self.prompt + self.late;
         let error = self.error.as_ref().map(|error| format!(" ({error})")).unwrap_or_default();
         if self.has_stalled || all == 0 {
-            return Some(format!("has no answer for {STALL:?}"));
+            return Some(format!("has no answer for {STALL_THRESHOLD:?}"));
         }
         (self.late * 4 > all).then(|| format!("commits only {} of {all} times within {prompt:?}{error}", self.prompt))
     }
@@ -231,14 +233,14 @@ impl Tally {
 
 /// Runs one probe after the other until `end`, through the node at `at`. Describes each lack of progress.
 async fn probe(world: &Arc<World>, at: usize, judged: Instant, end: Instant) -> Vec<String> {
-    let prompt = PROMPT.0 + PROMPT.1 * world.network().longest_round_trip();
-    let (nodes, mut connection) = (Nodes::new(world.clone()), None);
+    let prompt = PROMPT_COMMIT.0 + PROMPT_COMMIT.1 * world.network().longest_round_trip();
+    let (nodes, mut connection) = (WorldTarget::new(world.clone()), None);
     let rows =
         PROBES.map(|ranges| Vec::from_iter(ranges.iter().map(|range| (range * ROWS + at).to_string())).join(", "));
     let (mut tallies, mut lost) = (vec![Tally::default(); PROBES.len()], Duration::ZERO);
     for turn in (0..PROBES.len()).cycle().take_while(|_| Instant::now() < end) {
         let began = Instant::now();
-        let outcome = timeout(STALL, commit(&nodes, at, &mut connection, &rows[turn])).await;
+        let outcome = timeout(STALL_THRESHOLD, commit(&nodes, at, &mut connection, &rows[turn])).await;
         lost += began.max(judged).elapsed().saturating_sub(prompt);
         let tally = &mut tallies[turn];
         match outcome {
@@ -248,7 +250,7 @@ async fn probe(world: &Arc<World>, at: usize, judged: Instant, end: Instant) -> 
             Ok(Err(error)) => (tally.late, tally.error) = (tally.late + 1, Some(error.to_string())),
             Err(_) => tally.has_stalled = true,
         }
-        sleep(PAUSE).await;
+        sleep(PROBE_PAUSE).await;
     }
     let found =
         tallies.iter().zip(&rows).filter_map(|(tally, rows)| Some(format!("{} for rows {rows}", tally.judge(prompt)?)));
@@ -259,7 +261,7 @@ async fn probe(world: &Arc<World>, at: usize, judged: Instant, end: Instant) -> 
 
 /// Updates some rows. The connection is kept only after a success, since a statement that has stalled still occupies it.
 async fn commit(
-    nodes: &Nodes,
+    nodes: &WorldTarget,
     at: usize,
     kept: &mut Option<Box<dyn Connection>>,
     rows: &str,
@@ -287,7 +289,7 @@ async fn come_to_lead(world: &World, sound: &[usize], from: Instant, until: Inst
         if reached == [END_PREFIX] {
             return true;
         }
-        sleep(LOOK).await;
+        sleep(POLL_INTERVAL).await;
     }
     false
 }

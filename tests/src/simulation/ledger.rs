@@ -34,7 +34,7 @@ const TICK: Duration = Duration::from_millis(1);
 
 /// A unit of work.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
-pub(super) enum Unit {
+pub(super) enum WorkUnit {
     /// A statement, at its gateway.
     Statement,
     /// A request that a leader evaluates.
@@ -46,49 +46,50 @@ pub(super) enum Unit {
     Fsync,
 }
 
-impl Unit {
-    pub(super) const ALL: [Unit; 5] = [Unit::Statement, Unit::Request, Unit::Message, Unit::Entry, Unit::Fsync];
+impl WorkUnit {
+    pub(super) const ALL: [WorkUnit; 5] =
+        [WorkUnit::Statement, WorkUnit::Request, WorkUnit::Message, WorkUnit::Entry, WorkUnit::Fsync];
 
     /// The CPU time of a unit; see the head of this file.
     fn price(self) -> Duration {
         Duration::from_micros(match self {
-            Unit::Statement => 130,
-            Unit::Request => 10,
-            Unit::Message => 10,
-            Unit::Entry => 20,
-            Unit::Fsync => 500,
+            WorkUnit::Statement => 130,
+            WorkUnit::Request => 10,
+            WorkUnit::Message => 10,
+            WorkUnit::Entry => 20,
+            WorkUnit::Fsync => 500,
         })
     }
 }
 
 /// Reads the totals of the units that a node or its disk counts.
-pub(super) type Counters = Box<dyn Fn() -> [(Unit, u64); 3] + Send>;
+pub(super) type UnitCounters = Box<dyn Fn() -> [(WorkUnit, u64); 3] + Send>;
 
-/// The units that a node was charged, in the order of `Unit::ALL`.
+/// The units that a node was charged, in the order of `WorkUnit::ALL`.
 #[derive(Clone, Copy, Debug, Default, PartialEq, Eq)]
-pub struct Bill(pub [u64; 5]);
+pub struct ChargedUnits(pub [u64; 5]);
 
-impl Bill {
+impl ChargedUnits {
     /// The CPU time of this work on a real node.
     #[must_use]
     pub fn cost(&self) -> Duration {
-        Unit::ALL.iter().zip(self.0).map(|(unit, count)| unit.price().mul_f64(count as f64)).sum()
+        WorkUnit::ALL.iter().zip(self.0).map(|(unit, count)| unit.price().mul_f64(count as f64)).sum()
     }
 }
 
 struct Account {
-    bill: Bill,
+    bill: ChargedUnits,
     /// How many times slower the processor is than a real one.
     slowdown: u32,
     /// The moment at which the processor has done all that was charged.
     idle_at: Instant,
-    counters: Counters,
+    counters: UnitCounters,
     /// The last reading of the counters.
-    read: [(Unit, u64); 3],
+    read: [(WorkUnit, u64); 3],
 }
 
 impl Account {
-    fn charge(&mut self, unit: Unit, count: u64) {
+    fn charge(&mut self, unit: WorkUnit, count: u64) {
         self.bill.0[unit as usize] += count;
         self.idle_at = self.idle_at.max(Instant::now()) + (unit.price() * self.slowdown).mul_f64(count as f64);
     }
@@ -103,25 +104,26 @@ impl Account {
 
 /// The accounts of the nodes. Clones are handles on the same ones.
 #[derive(Clone, Default)]
-pub(super) struct Ledger(Arc<Mutex<BTreeMap<u64, Account>>>);
+pub(super) struct WorkLedger(Arc<Mutex<BTreeMap<u64, Account>>>);
 
-impl Ledger {
+impl WorkLedger {
     /// Charges a node from now on. A processor that is `slowdown` times slower than a real one is busy with that much less work,
     /// which makes the simulation that much cheaper.
-    pub(super) fn open(&self, node: u64, slowdown: u32, counters: Counters) {
-        let account = Account { bill: Bill::default(), slowdown, idle_at: Instant::now(), read: counters(), counters };
+    pub(super) fn open(&self, node: u64, slowdown: u32, counters: UnitCounters) {
+        let account =
+            Account { bill: ChargedUnits::default(), slowdown, idle_at: Instant::now(), read: counters(), counters };
         self.0.lock().insert(node, account);
     }
 
     /// Ends the charges of a node, and returns their sum.
-    pub(super) fn close(&self, node: u64) -> Bill {
-        let Some(mut account) = self.0.lock().remove(&node) else { return Bill::default() };
+    pub(super) fn close(&self, node: u64) -> ChargedUnits {
+        let Some(mut account) = self.0.lock().remove(&node) else { return ChargedUnits::default() };
         account.read_counters();
         account.bill
     }
 
     /// Charges a node for one unit. Returns the moment at which it is done, if that is after the present tick.
-    pub(super) fn charge(&self, node: u64, unit: Unit) -> Option<Instant> {
+    pub(super) fn charge(&self, node: u64, unit: WorkUnit) -> Option<Instant> {
         let mut accounts = self.0.lock();
         let account = accounts.get_mut(&node)?;
         account.read_counters();
@@ -130,7 +132,7 @@ impl Ledger {
     }
 
     /// Charges a node for one unit, and waits until its processor has got to it.
-    pub(super) async fn work(&self, node: u64, unit: Unit) {
+    pub(super) async fn work(&self, node: u64, unit: WorkUnit) {
         if let Some(done) = self.charge(node, unit) {
             sleep_until(done).await;
         }

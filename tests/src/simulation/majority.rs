@@ -4,10 +4,10 @@
 //! `quorate cluster recover` must make a database of the remaining disks in which every key can be read. Every other
 //! run must heal.
 
-use super::client::Nodes;
+use super::client::WorldTarget;
 use super::world::World;
 use quorate::node::{Health, Node, NodeOptions, Recovery, Storage, Voters};
-use quorate_bench::target::{Connection, Embedded, Row, Target, TargetError};
+use quorate_bench::target::{Connection, EmbeddedTarget, Row, Target, TargetError};
 use quorate_storage::keys::END_PREFIX;
 use quorate_storage::store::ReplicaView;
 use quorate_storage::{NodeId, RangeDescriptor, RangeId, ReplicaRole, Role, Span};
@@ -16,14 +16,14 @@ use std::sync::Arc;
 use std::time::Duration;
 
 /// Virtual time that the queries of a status may take.
-const ASKING: Duration = Duration::from_secs(60);
+const REQUEST_TIMEOUT: Duration = Duration::from_secs(60);
 /// Real time that a recovery may take, which needs about a second.
-const RECOVERING: Duration = Duration::from_secs(300);
+const RECOVERY_TIMEOUT: Duration = Duration::from_secs(300);
 const NODES: &str = "SELECT node_id, (status = 'live')::int FROM quorate.nodes";
 const RANGES: &str = "SELECT replicas::text, lagging::text, (lease_holder IS NOT NULL)::int FROM quorate.ranges";
 
 /// The remains of a cluster that has lost a majority.
-pub(super) struct Wreck {
+pub(super) struct BrokenCluster {
     /// The ranges that have stopped.
     ranges: Vec<RangeId>,
     disks: Vec<Storage>,
@@ -94,14 +94,14 @@ fn destroyed(world: &World) -> Vec<RangeId> {
 ///
 /// # Errors
 /// `why`, if the world should have healed; otherwise a description of the error in the status.
-pub(super) async fn examine(world: &Arc<World>, why: String) -> Result<Wreck, String> {
+pub(super) async fn examine(world: &Arc<World>, why: String) -> Result<BrokenCluster, String> {
     let ranges = destroyed(world);
     if ranges.is_empty() || !world.has_rotted(&Span::all()) {
         return Err(why);
     }
     let running = || (0..world.len()).filter_map(|at| Some((at, world.running(at)?.0)));
     for (at, node) in running() {
-        match tokio::time::timeout(ASKING, health(world, at)).await {
+        match tokio::time::timeout(REQUEST_TIMEOUT, health(world, at)).await {
             Ok(Ok(health)) if health.without_majority == 0 => {
                 return Err(format!("{ranges:?} have stopped, and n{} says: {}", at + 1, health.sentence()));
             }
@@ -116,12 +116,12 @@ pub(super) async fn examine(world: &Arc<World>, why: String) -> Result<Wreck, St
         let machine = world.snapshot(at);
         Storage::Held(Arc::new(machine.disk.beside(&machine.files, at as u64 + 1)))
     });
-    Ok(Wreck { ranges, disks: disks.collect() })
+    Ok(BrokenCluster { ranges, disks: disks.collect() })
 }
 
 /// The health as `quorate cluster status` sums it up.
 async fn health(world: &Arc<World>, at: usize) -> Result<Health, TargetError> {
-    let mut connection = Nodes::new(world.clone()).connect(at).await?;
+    let mut connection = WorldTarget::new(world.clone()).connect(at).await?;
     let member = |row: &Row| (row[0].int().unsigned_abs(), row[1].int() == 1);
     let nodes: Vec<_> = connection.query(NODES).await?.iter().map(member).collect();
     let ids = |list: &str| list.trim_matches(['{', '}']).split(',').filter_map(|id| id.parse().ok()).collect();
@@ -130,14 +130,14 @@ async fn health(world: &Arc<World>, at: usize) -> Result<Health, TargetError> {
     Ok(Health::of(&nodes, connection.query(RANGES).await?.iter().map(voters), 3))
 }
 
-impl Wreck {
+impl BrokenCluster {
     /// Recovers onto the disk that `seed` chooses, in real time as the command does, and uses the result.
     ///
     /// # Errors
     /// Describes the step that failed.
     pub(super) fn recover(self, seed: u64) -> Result<(), String> {
         let real = tokio::runtime::Builder::new_multi_thread().worker_threads(1).enable_all().build();
-        let recovered = async { tokio::time::timeout(RECOVERING, self.recover_and_use(seed)).await };
+        let recovered = async { tokio::time::timeout(RECOVERY_TIMEOUT, self.recover_and_use(seed)).await };
         real.map_err(|error| error.to_string())?.block_on(recovered).map_err(|_| "it does not end")?
     }
 
@@ -152,7 +152,8 @@ impl Wreck {
         let node = Node::start(NodeOptions { storage: target, ..NodeOptions::memory() }).await;
         let node = node.map_err(|error| error.to_string())?;
         let used = async {
-            read_and_write(Embedded::new(std::slice::from_ref(&node), "recovered").connect(0).await?.as_mut()).await
+            read_and_write(EmbeddedTarget::new(std::slice::from_ref(&node), "recovered").connect(0).await?.as_mut())
+                .await
         };
         let used = used.await.map_err(|error| error.to_string());
         node.shutdown().await.map_err(|error| error.to_string())?;
@@ -180,26 +181,27 @@ async fn read_and_write(connection: &mut dyn Connection) -> Result<(), TargetErr
 #[cfg(test)]
 mod tests {
     use super::*;
-    use crate::simulation::Plan;
-    use quorate_storage::engine::Damage;
+    use crate::simulation::RunPlan;
+    use quorate_storage::engine::TableDamage;
     use quorate_storage::keys::DIRECTORY_PREFIX;
     use quorate_storage::range::local;
     use quorate_storage::{Engine, FIRST_USER_RANGE, Keyspace, Op};
     use tokio::time::sleep;
 
-    /// Stops `range`: one voter misses so many `writes` that it needs an image, one is lost, and the third is damaged.
+    /// Stops `range`: one voter misses so many `writes` that it needs a snapshot, one is lost, and the third is damaged.
     /// Unless `keeps_replicas`, the two that remain have no data of it, as if they had missed its split.
-    async fn stop(range: RangeId, writes: fn(usize) -> String, keeps_replicas: bool) -> Wreck {
-        let world = World::form(&Plan::of(1, "counter", 4, 0, &[])).await.unwrap();
-        let ask = async |at, sql: &str| Nodes::new(world.clone()).connect(at).await.unwrap().batch(sql).await.unwrap();
+    async fn stop(range: RangeId, writes: fn(usize) -> String, keeps_replicas: bool) -> BrokenCluster {
+        let world = World::form(&RunPlan::of(1, "counter", 4, 0, &[])).await.unwrap();
+        let ask =
+            async |at, sql: &str| WorldTarget::new(world.clone()).connect(at).await.unwrap().batch(sql).await.unwrap();
         ask(0, "CREATE TABLE t (id int PRIMARY KEY, filler text)").await;
         ask(0, "ALTER TABLE t SPLIT AT VALUES (1000)").await;
-        sleep(ASKING / 6).await;
+        sleep(REQUEST_TIMEOUT / 6).await;
         assert_eq!(examine(&world, "no excuse".to_owned()).await.err().unwrap(), "no excuse");
         let held = (0..4).find_map(|at| world.running(at)?.0.store().view(range)).unwrap().descriptor;
         let [absent, damaged, lost] = [0, 1, 2].map(|at| held.replicas[at].node.0 as usize - 1);
         world.crash(absent).await;
-        sleep(ASKING / 6).await;
+        sleep(REQUEST_TIMEOUT / 6).await;
         for number in 0..300 {
             ask(damaged, &writes(number)).await;
         }
@@ -207,11 +209,12 @@ mod tests {
         world.crash(lost).await;
         let engine = world.disk(damaged).state();
         let (key, _) = engine.scan_reverse(Keyspace::Data, &held.span).nth(5).unwrap().unwrap();
-        engine.rot(Damage { table: 1, keyspace: Keyspace::Data, spans: vec![held.span.clone()] }, Span::point(&key));
+        engine
+            .rot(TableDamage { table: 1, keyspace: Keyspace::Data, spans: vec![held.span.clone()] }, Span::point(&key));
         engine.begin_scrub(0);
         world.note_rot(held.span.clone());
         world.start(absent).await.unwrap();
-        sleep(ASKING / 2).await;
+        sleep(REQUEST_TIMEOUT / 2).await;
         for at in [absent, damaged].into_iter().filter(|_| !keeps_replicas) {
             world.crash(at).await;
             let engine = world.disk(at).state();
@@ -219,14 +222,14 @@ mod tests {
             engine.write(vec![local::delete_replica(range), local::put_tombstone(range, held.next_replica)]).unwrap();
             engine.persist().unwrap();
             world.start(at).await.unwrap();
-            sleep(ASKING / 6).await;
+            sleep(REQUEST_TIMEOUT / 6).await;
         }
         // The directory lacks a range that stops right after its split.
         let entry = [&[DIRECTORY_PREFIX, b'd'], held.span.end.as_slice()].concat();
         for at in (0..4).filter(|at| *at != lost) {
             world.disk(at).state().write(vec![Op::Delete { keyspace: Keyspace::Data, key: entry.clone() }]).unwrap();
         }
-        sleep(ASKING / 2).await;
+        sleep(REQUEST_TIMEOUT / 2).await;
         let wreck = examine(&world, "it has healed".to_owned()).await.unwrap();
         assert_eq!(wreck.ranges, [if keeps_replicas { range } else { RangeId(0) }]);
         world.end().await;

@@ -12,21 +12,21 @@ use std::time::Duration;
 use tokio::time::{Instant, sleep, timeout};
 
 /// Nodes take some seconds to learn of the setting.
-const SPREADING: Duration = Duration::from_secs(3);
+const SETTING_DELAY: Duration = Duration::from_secs(3);
 /// How long the operator waits for a node that may be down or paused.
-const PATIENCE: Duration = Duration::from_secs(3);
+const OPERATOR_TIMEOUT: Duration = Duration::from_secs(3);
 
 /// Lets ranges merge however busy they are, and keeps making boundaries for them to remove.
 pub(super) async fn storm(world: Arc<World>, workload: Arc<dyn Workload>, target: Arc<dyn Target>, fault: Fault) {
     sleep(fault.at).await;
-    let lasts = SPREADING + fault.lasts * 2;
+    let lasts = SETTING_DELAY + fault.lasts * 2;
     let [mut splits, mut moves, mut crash] = [0, 1, 2].map(|stream| StdRng::seed_from_u64(fault.salt ^ stream));
     let splitting = async {
         let until = Instant::now() + lasts;
         while Instant::now() < until {
             let node = splits.random_range(0..1_000);
-            drop(timeout(PATIENCE, workload.split(target.as_ref(), node, splits.random())).await);
-            drop(timeout(PATIENCE, unpin_all(target.as_ref(), node)).await);
+            drop(timeout(OPERATOR_TIMEOUT, workload.split(target.as_ref(), node, splits.random())).await);
+            drop(timeout(OPERATOR_TIMEOUT, unpin_all(target.as_ref(), node)).await);
             sleep(Duration::from_millis(splits.random_range(1..600))).await;
         }
     };

@@ -5,25 +5,25 @@
 //!   call   the same, then on_call, then the same way back; a lost half ends in the caller's deadline
 //!   bulk   likewise, chunk by chunk
 //! ```
-//! A link has a lasting [`Path`] and passing [`Weather`]. Where its bandwidth is limited, a message waits for those of its own and
+//! A link has a lasting [`NetworkPath`] and passing [`LinkFaults`]. Where its bandwidth is limited, a message waits for those of its own and
 //! of higher priority. A message is in order among those of its priority unless reordering is on.
 //!
 //! The work of a receiver runs as a task of its process: a paused node takes messages when it goes on, a killed one never.
-//! A busy one takes them when its processor is free ([`Ledger`]).
+//! A busy one takes them when its processor is free ([`WorkLedger`]).
 //!
 //! Invariant: every draw comes from the network's own generator, in the order of sending.
 
-use super::geography::{Path, Wire};
-use super::ledger::{Ledger, Unit};
+use super::geography::{LinkQueue, NetworkPath};
+use super::ledger::{WorkLedger, WorkUnit};
 use super::observer::MessageObserver;
 use super::trace::Trace;
-use super::trip::{Side, Trips};
+use super::trip::{StepSide, Tripwires};
 use async_trait::async_trait;
 use bytes::Bytes;
 use parking_lot::Mutex;
 use quorate_net::runtime::{Instant, Runtime};
-use quorate_net::transport::{LARGE, LINGER, LONGEST_TRANSFER};
-use quorate_net::{ChunkSource, Handler, Message, NetError, PeerId, Priority, Relay, Transport};
+use quorate_net::transport::{LARGE_MESSAGE_BYTES, LINGER, MAX_TRANSFER};
+use quorate_net::{ChunkSource, Handler, Message, NetError, PeerId, Priority, RelayTransport, Transport};
 use rand::rngs::StdRng;
 use rand::{RngExt, SeedableRng};
 use std::collections::{BTreeMap, BTreeSet};
@@ -39,7 +39,7 @@ const GIVEN_UP: Duration = Duration::from_secs(6);
 
 /// The faults of a link, in one direction.
 #[derive(Clone, Copy, Debug, Default, PartialEq)]
-pub struct Weather {
+pub struct LinkFaults {
     /// Nothing arrives.
     pub cut: bool,
     /// Share of one-way messages lost; calls take a retransmission's time longer instead.
@@ -61,19 +61,19 @@ pub struct Network {
 struct Shared {
     trace: Trace,
     message_observer: Arc<MessageObserver>,
-    ledger: Ledger,
+    ledger: WorkLedger,
     state: Mutex<State>,
 }
 
 struct State {
     rng: StdRng,
     nodes: BTreeMap<PeerId, Member>,
-    weather: BTreeMap<(PeerId, PeerId), Weather>,
-    wires: BTreeMap<(PeerId, PeerId), Wire>,
+    weather: BTreeMap<(PeerId, PeerId), LinkFaults>,
+    wires: BTreeMap<(PeerId, PeerId), LinkQueue>,
     /// The arrival time of the newest in-order message of each link and priority.
     last: BTreeMap<(PeerId, PeerId, Priority), Instant>,
     sent: u64,
-    trips: Trips,
+    trips: Tripwires,
 }
 
 #[derive(Clone)]
@@ -123,9 +123,9 @@ impl Network {
             wires: BTreeMap::new(),
             last: BTreeMap::new(),
             sent: 0,
-            trips: Trips::default(),
+            trips: Tripwires::default(),
         };
-        let shared = Shared { trace, message_observer, ledger: Ledger::default(), state: Mutex::new(state) };
+        let shared = Shared { trace, message_observer, ledger: WorkLedger::default(), state: Mutex::new(state) };
         Network { shared: Arc::new(shared) }
     }
 
@@ -144,18 +144,18 @@ impl Network {
     }
 
     /// Changes the faults of the link from one node to another.
-    pub fn set(&self, from: u64, to: u64, change: impl FnOnce(&mut Weather)) {
+    pub fn set(&self, from: u64, to: u64, change: impl FnOnce(&mut LinkFaults)) {
         change(self.shared.state.lock().weather.entry((PeerId(from), PeerId(to))).or_default());
     }
 
     /// The faults of the link from one node to another.
     #[must_use]
-    pub fn weather(&self, from: u64, to: u64) -> Weather {
+    pub fn weather(&self, from: u64, to: u64) -> LinkFaults {
         self.shared.state.lock().weather.get(&(PeerId(from), PeerId(to))).copied().unwrap_or_default()
     }
 
     /// Lays the link between two nodes, in both directions.
-    pub fn lay(&self, one: u64, other: u64, path: Path) {
+    pub fn lay(&self, one: u64, other: u64, path: NetworkPath) {
         let mut state = self.shared.state.lock();
         for ends in [(PeerId(one), PeerId(other)), (PeerId(other), PeerId(one))] {
             state.wires.entry(ends).or_default().path = path;
@@ -167,7 +167,7 @@ impl Network {
         self.shared.state.lock().wires.values().map(|wire| wire.path.round_trip).max().unwrap_or_default()
     }
 
-    pub(super) fn ledger(&self) -> &Ledger {
+    pub(super) fn ledger(&self) -> &WorkLedger {
         &self.shared.ledger
     }
 
@@ -177,7 +177,7 @@ impl Network {
     }
 
     /// Resolves when a step of the commit protocol passes this side of a node, after `left` steps have been skipped.
-    pub fn step(&self, node: u64, side: Side, left: u32) -> oneshot::Receiver<()> {
+    pub fn step(&self, node: u64, side: StepSide, left: u32) -> oneshot::Receiver<()> {
         self.shared.state.lock().trips.wait(PeerId(node), side, left)
     }
 
@@ -189,7 +189,7 @@ impl Network {
 }
 
 impl State {
-    fn weather(&self, from: PeerId, to: PeerId) -> Weather {
+    fn weather(&self, from: PeerId, to: PeerId) -> LinkFaults {
         self.weather.get(&(from, to)).copied().unwrap_or_default()
     }
 
@@ -197,7 +197,9 @@ impl State {
     fn priority(&self, from: PeerId, load: Load) -> (Priority, bool) {
         let of = |kind| self.nodes.get(&from).and_then(|member| member.handler.priority(kind));
         match load {
-            Load::Call(kind, bytes) if bytes >= LARGE && of(kind) == Some(Priority::Ordinary) => (Priority::Bulk, true),
+            Load::Call(kind, bytes) if bytes >= LARGE_MESSAGE_BYTES && of(kind) == Some(Priority::Ordinary) => {
+                (Priority::Bulk, true)
+            }
             Load::Message(kind, _) | Load::Call(kind, _) => (of(kind).unwrap_or(Priority::Ordinary), false),
             Load::Chunk(_) => (Priority::Bulk, false),
         }
@@ -234,26 +236,26 @@ impl State {
         }
         let twice = weather.duplicates > 0.0 && self.rng.random_bool(weather.duplicates);
         let again = twice.then(|| at + Duration::from_millis(self.rng.random_range(0..300)));
-        let excused = if is_large { on_wire.min(LONGEST_TRANSFER) } else { Duration::ZERO };
+        let excused = if is_large { on_wire.min(MAX_TRANSFER) } else { Duration::ZERO };
         Ok(Arrival { to: member, at, again, excused })
     }
 }
 
 impl Shared {
-    fn passes(&self, node: PeerId, side: Side, request: &Message) {
+    fn passes(&self, node: PeerId, side: StepSide, request: &Message) {
         self.state.lock().trips.passes(node, side, request);
     }
 
     /// Charges the sender of a message, and decides its fate.
     fn route(&self, from: PeerId, to: PeerId, load: Load) -> Result<Arrival, Loss> {
-        self.ledger.charge(from.0, Unit::Message);
+        self.ledger.charge(from.0, WorkUnit::Message);
         self.state.lock().route(from, to, load)
     }
 
     /// Waits until a message has come to a node, and the node has time for it.
     async fn receive(&self, node: PeerId, at: Instant) {
         until(at).await;
-        self.ledger.work(node.0, Unit::Message).await;
+        self.ledger.work(node.0, WorkUnit::Message).await;
     }
 
     /// Whether a message in flight may still arrive: the link was not cut meanwhile, and the receiver is the same
@@ -322,19 +324,20 @@ impl Link {
                 return;
             }
             shared.trace.event("call", [from.0, to.0], &message.payload, || story("call", from, to, &message));
-            let (kind, sent, question) = (message.kind, Relay::as_sent(&message), Relay::as_received(&message));
-            shared.passes(to, Side::Receives, &question);
+            let (kind, sent, question) =
+                (message.kind, RelayTransport::as_sent(&message), RelayTransport::as_received(&message));
+            shared.passes(to, StepSide::Receives, &question);
             let answer = callee.timeout(deadline + LINGER, handler.on_call(from, message)).await;
             let Some(answer) = answer else { return };
             shared.message_observer.answers(to, &question, &answer);
-            shared.passes(to, Side::Answers, &question);
+            shared.passes(to, StepSide::Answers, &question);
             let back = shared.route(to, from, Load::Call(kind, answer.len()));
             let Ok(back) = back else { return };
             *excused.lock() = back.excused;
             drop(caller.spawn(async move {
                 shared.receive(from, back.at).await;
                 if shared.arrives(to, from, back.to.life) {
-                    shared.passes(from, Side::Hears, &sent);
+                    shared.passes(from, StepSide::Hears, &sent);
                     let message = Message { kind, payload: answer };
                     shared
                         .trace
@@ -361,7 +364,7 @@ fn story(what: &str, from: PeerId, to: PeerId, message: &Message) -> String {
 #[async_trait]
 impl Transport for Link {
     fn send(&self, to: PeerId, message: Message) {
-        self.shared.message_observer.says(self.id, &Relay::as_sent(&message));
+        self.shared.message_observer.says(self.id, &RelayTransport::as_sent(&message));
         let Ok(arrival) = self.route(to, Load::Message(message.kind, message.payload.len())) else {
             return self.shared.trace.note(|| format!("n{} ─✕ n{to}  message lost", self.id));
         };
@@ -372,7 +375,7 @@ impl Transport for Link {
     }
 
     async fn call(&self, to: PeerId, message: Message, deadline: Duration) -> Result<Bytes, NetError> {
-        self.shared.passes(self.id, Side::Sends, &Relay::as_sent(&message));
+        self.shared.passes(self.id, StepSide::Sends, &RelayTransport::as_sent(&message));
         let ((reply, mut answer), excused) = (oneshot::channel(), Arc::<Mutex<Duration>>::default());
         let sending = match self.route(to, Load::Call(message.kind, message.payload.len())) {
             Err(Loss::Unreachable) => {

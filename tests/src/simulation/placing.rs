@@ -16,16 +16,16 @@ use tokio::time::{Instant, sleep, timeout};
 /// The requests per second from which on a range is placed for its load.
 pub(super) const RATE: u64 = 2;
 /// How many times longer the workload's clients think, so that they outlast the measurements.
-pub(super) const SLOWER: u32 = 4;
+pub(super) const THINK_TIME_FACTOR: u32 = 4;
 
 const DATABASE: &str = "shop";
 const PRICES: u32 = 20;
-const LASTS: Duration = Duration::from_secs(45);
+const LOAD_DURATION: Duration = Duration::from_secs(45);
 const PAUSE: Duration = Duration::from_millis(400);
 /// The share of transactions that change a price.
-const CHANGES: f64 = 0.005;
+const PRICE_CHANGE_SHARE: f64 = 0.005;
 /// How long a client waits for a node that may be down or paused.
-const PATIENCE: Duration = Duration::from_secs(3);
+const CLIENT_TIMEOUT: Duration = Duration::from_secs(3);
 
 pub(super) async fn set_up(target: &dyn Target) -> Result<(), TargetError> {
     target.connect(0).await?.batch(&format!("CREATE DATABASE {DATABASE}")).await?;
@@ -41,10 +41,10 @@ pub(super) async fn shop(world: Arc<World>, target: Arc<dyn Target>, fault: Faul
     let (began, nodes) = (Instant::now(), world.len());
     let client = async |at: usize| {
         let (mut rng, mut connection) = (StdRng::seed_from_u64(fault.salt ^ at as u64), None);
-        while began.elapsed() < LASTS {
-            let account = (at + usize::from(began.elapsed() > LASTS / 2)) % nodes;
+        while began.elapsed() < LOAD_DURATION {
+            let account = (at + usize::from(began.elapsed() > LOAD_DURATION / 2)) % nodes;
             let sql = transaction(&mut rng, account);
-            connection = timeout(PATIENCE, send(target.as_ref(), at, connection, sql)).await.ok().flatten();
+            connection = timeout(CLIENT_TIMEOUT, send(target.as_ref(), at, connection, sql)).await.ok().flatten();
             sleep(PAUSE).await;
         }
     };
@@ -53,7 +53,7 @@ pub(super) async fn shop(world: Arc<World>, target: Arc<dyn Target>, fault: Faul
 
 fn transaction(rng: &mut StdRng, account: usize) -> String {
     let [one, two, three] = [(); 3].map(|()| rng.random_range(0..PRICES));
-    if rng.random_bool(CHANGES) {
+    if rng.random_bool(PRICE_CHANGE_SHARE) {
         return format!("UPDATE price SET cents = cents + 1 WHERE id = {one}");
     }
     let price = |id| format!("SELECT cents FROM price WHERE id = {id}");

@@ -4,7 +4,7 @@
 
 use super::fault::{leaders, restart};
 use super::world::World;
-use quorate_storage::engine::Damage;
+use quorate_storage::engine::TableDamage;
 use quorate_storage::keys::{DIRECTORY_PREFIX, END_PREFIX};
 use quorate_storage::{Engine, FIRST_USER_RANGE, Keyspace, RangeDescriptor, Span};
 use rand::RngExt;
@@ -15,7 +15,7 @@ use std::time::Duration;
 use tokio::time::sleep;
 
 /// Time for a store to find out which of its replicas overlap a damaged table.
-const NOTICING: Duration = Duration::from_millis(1_500);
+const DETECTION_TIME: Duration = Duration::from_millis(1_500);
 
 /// Damages a replica; a read finds that, or else a scrub after `lasts`. Half of the time, another replica of the range
 /// is down meanwhile, and returns when only the damaged one has the entries that it has missed.
@@ -30,18 +30,18 @@ pub(super) async fn strike(world: &World, rng: &mut StdRng, lasts: Duration) {
         return world.disk(victim).state().begin_scrub(0);
     }
     world.crash(absent).await;
-    sleep(NOTICING).await;
+    sleep(DETECTION_TIME).await;
     damage(world, victim, &range.span, rng);
     sleep(lasts / 2).await;
     world.disk(victim).state().begin_scrub(0);
-    sleep(NOTICING).await;
+    sleep(DETECTION_TIME).await;
     for at in [sound, victim] {
         world.crash(at).await;
     }
     for at in [victim, absent] {
         restart(world, at).await;
     }
-    sleep(NOTICING + lasts).await;
+    sleep(DETECTION_TIME + lasts).await;
     restart(world, sound).await;
 }
 
@@ -72,5 +72,5 @@ fn damage(world: &World, at: usize, range: &Span, rng: &mut StdRng) {
     let table = if rng.random_bool(0.5) { own } else { Span::new([DIRECTORY_PREFIX], [END_PREFIX]) };
     world.trace().note(|| format!("n{}        rot      {keyspace:?} {block:?}", at + 1));
     world.note_rot(range.clone());
-    engine.rot(Damage { table: rng.random_range(1..1_000), keyspace, spans: vec![table] }, block);
+    engine.rot(TableDamage { table: rng.random_range(1..1_000), keyspace, spans: vec![table] }, block);
 }

@@ -6,17 +6,17 @@
 //! ```
 //! A [grey] fault returns between the healing and the rest, beside further clients.
 
-use super::client::Nodes;
-use super::fault::{self, Fault, Kind};
+use super::client::WorldTarget;
+use super::fault::{self, Fault, FaultKind};
 use super::grey;
-use super::majority::{self, Wreck};
-use super::state::State;
+use super::majority::{self, BrokenCluster};
+use super::state::ClusterState;
 use super::world::World;
 use super::{placing, sleepers};
 use crate::checker::{replicas, witness};
 use crate::workload::{self, Clients, PROTOCOLS};
 use quorate_bench::target::Target;
-use quorate_txn::transaction::End;
+use quorate_txn::transaction::TransactionEnd;
 use rand::rngs::StdRng;
 use rand::{RngExt, SeedableRng};
 use std::collections::BTreeMap;
@@ -25,28 +25,28 @@ use std::time::Duration;
 use tokio::task::JoinSet;
 
 /// Virtual time that setting up may take, and clients after all faults are over.
-const PATIENCE: Duration = Duration::from_secs(300);
+const PHASE_TIMEOUT: Duration = Duration::from_secs(300);
 /// Virtual time that a healed cluster may take to come to rest.
-const REST: Duration = Duration::from_secs(120);
+const REST_TIMEOUT: Duration = Duration::from_secs(120);
 /// Virtual time after which the cluster is healed even if a fault has not ended.
-const HEALING: Duration = Duration::from_secs(600);
+const HEAL_DEADLINE: Duration = Duration::from_secs(600);
 /// Virtual time of a whole run, which is far above the sum of its steps' limits.
-const LONGEST: Duration = Duration::from_secs(3_600);
+const RUN_TIMEOUT: Duration = Duration::from_secs(3_600);
 /// Splits of one storm.
-const STORM: usize = 12;
+const STORM_SPLITS: usize = 12;
 /// Sessions of one run.
 const CLIENTS: usize = 5;
 /// Further sessions while a grey fault is alone. They are fewer, so that their transactions outlast its grace.
 const LATE_CLIENTS: usize = 2;
 /// Virtual time of a run in which faults begin.
-const FAULTS: Duration = Duration::from_secs(25);
+const FAULT_PERIOD: Duration = Duration::from_secs(25);
 
 /// The workloads that write strings. Every fourth seed stores all of those as large values.
 const WITH_STRINGS: [&str; 7] = ["backup", "changes", "large", "list-append", "search", "tpcc", "vectors"];
 
 /// The parameters of a run.
 #[derive(Clone, Debug)]
-pub struct Plan {
+pub struct RunPlan {
     /// The source of all randomness.
     pub seed: u64,
     /// Name of the workload.
@@ -71,19 +71,19 @@ pub struct Plan {
     pub mutation: &'static str,
 }
 
-impl Plan {
+impl RunPlan {
     fn is_loaded(&self) -> bool {
-        self.faults.iter().any(|fault| fault.kind == Kind::Load)
+        self.faults.iter().any(|fault| fault.kind == FaultKind::Load)
     }
 
     /// The plan of a seed.
     #[must_use]
-    pub fn of(seed: u64, workload: &'static str, nodes: usize, steps: u64, kinds: &[Kind]) -> Plan {
-        let faults = fault::plan(seed, kinds, FAULTS);
-        let protocols: &[&str] = if kinds == Kind::FIRST { &["three_phase"] } else { &PROTOCOLS };
+    pub fn of(seed: u64, workload: &'static str, nodes: usize, steps: u64, kinds: &[FaultKind]) -> RunPlan {
+        let faults = fault::plan(seed, kinds, FAULT_PERIOD);
+        let protocols: &[&str] = if kinds == FaultKind::FIRST { &["three_phase"] } else { &PROTOCOLS };
         let think = Duration::from_millis(300);
-        let leases = kinds != Kind::FIRST;
-        Plan {
+        let leases = kinds != FaultKind::FIRST;
+        RunPlan {
             seed,
             workload,
             nodes,
@@ -101,7 +101,7 @@ impl Plan {
 
 /// The result of a run.
 #[derive(Clone, Debug, Default)]
-pub struct Report {
+pub struct RunReport {
     /// Everything that contradicts a rule; empty is good.
     pub violations: Vec<String>,
     /// Transactions of the cluster: committed, aborted, unknown to their clients.
@@ -127,12 +127,12 @@ pub struct Report {
 ///
 /// # Errors
 /// The runtime cannot be made.
-pub fn run(plan: &Plan) -> std::io::Result<Report> {
+pub fn run(plan: &RunPlan) -> std::io::Result<RunReport> {
     let ended = std::thread::scope(|scope| scope.spawn(|| run_here(plan)).join());
     ended.unwrap_or_else(|panic| std::panic::resume_unwind(panic))
 }
 
-fn run_here(plan: &Plan) -> std::io::Result<Report> {
+fn run_here(plan: &RunPlan) -> std::io::Result<RunReport> {
     let runtime = tokio::runtime::Builder::new_current_thread().enable_time().start_paused(true).build()?;
     #[cfg(feature = "mutations")]
     quorate_storage::mutation::plant(plan.mutation);
@@ -145,8 +145,8 @@ fn run_here(plan: &Plan) -> std::io::Result<Report> {
     Ok(report)
 }
 
-async fn drive(plan: &Plan) -> (Report, Option<Wreck>) {
-    let (mut report, mut wreck) = (Report::default(), None);
+async fn drive(plan: &RunPlan) -> (RunReport, Option<BrokenCluster>) {
+    let (mut report, mut wreck) = (RunReport::default(), None);
     let world = match World::form(plan).await {
         Ok(world) => world,
         Err(why) => {
@@ -154,7 +154,7 @@ async fn drive(plan: &Plan) -> (Report, Option<Wreck>) {
             return (report, None);
         }
     };
-    let target: Arc<dyn Target> = Arc::new(Nodes::new(world.clone()));
+    let target: Arc<dyn Target> = Arc::new(WorldTarget::new(world.clone()));
     let workload = workload::named(plan.workload);
     let set_up = async {
         if plan.seed % 4 == 3 && WITH_STRINGS.contains(&plan.workload) {
@@ -166,9 +166,9 @@ async fn drive(plan: &Plan) -> (Report, Option<Wreck>) {
         }
         workload.set_up(target.as_ref()).await
     };
-    match tokio::time::timeout(PATIENCE, set_up).await {
+    match tokio::time::timeout(PHASE_TIMEOUT, set_up).await {
         Ok(Ok(())) => {
-            let played = tokio::time::timeout(LONGEST, play(plan, &world, &target, &workload, &mut report)).await;
+            let played = tokio::time::timeout(RUN_TIMEOUT, play(plan, &world, &target, &workload, &mut report)).await;
             if let Err(why) = played.unwrap_or_else(|_| Err("the run does not end".to_owned())) {
                 wreck = majority::examine(&world, why).await.map_err(|why| report.violations.push(why)).ok();
             }
@@ -188,13 +188,13 @@ async fn drive(plan: &Plan) -> (Report, Option<Wreck>) {
 
 /// Fails if the cluster does not heal; other violations are added to the report.
 async fn play(
-    plan: &Plan,
+    plan: &RunPlan,
     world: &Arc<World>,
     target: &Arc<dyn Target>,
     workload: &Arc<dyn workload::Workload>,
-    report: &mut Report,
+    report: &mut RunReport,
 ) -> Result<(), String> {
-    let think = if plan.is_loaded() { plan.think * placing::SLOWER } else { plan.think };
+    let think = if plan.is_loaded() { plan.think * placing::THINK_TIME_FACTOR } else { plan.think };
     let clients = Arc::new(Clients::new(plan.steps, think, plan.protocols));
     let start = |numbers: std::ops::Range<usize>| {
         let seed = |at: usize| plan.seed.wrapping_mul(31) ^ at as u64;
@@ -204,39 +204,39 @@ async fn play(
     let (mut faults, mut restarts) = (JoinSet::new(), Vec::new());
     for fault in &plan.faults {
         *report.faults.entry(fault.kind.name()).or_default() += 1;
-        if matches!(fault.kind, Kind::Split | Kind::SplitStorm) {
+        if matches!(fault.kind, FaultKind::Split | FaultKind::SplitStorm) {
             let (workload, target, fault) = (workload.clone(), target.clone(), *fault);
             faults.spawn(async move {
                 tokio::time::sleep(fault.at).await;
                 let mut rng = StdRng::seed_from_u64(fault.salt);
-                for _ in 0..if fault.kind == Kind::Split { 1 } else { STORM } {
+                for _ in 0..if fault.kind == FaultKind::Split { 1 } else { STORM_SPLITS } {
                     let at = rng.random_range(0..1_000);
                     workload.split(target.as_ref(), at, rng.random()).await;
                 }
             });
-        } else if fault.kind == Kind::SleeperRestart {
+        } else if fault.kind == FaultKind::SleeperRestart {
             restarts.push(tokio::spawn(sleepers::restart_leader(world.clone(), *fault, plan.faults.clone())));
-        } else if fault.kind == Kind::Load {
+        } else if fault.kind == FaultKind::Load {
             faults.spawn(placing::shop(world.clone(), target.clone(), *fault));
-        } else if fault.kind == Kind::MergeStorm {
+        } else if fault.kind == FaultKind::MergeStorm {
             faults.spawn(super::merging::storm(world.clone(), workload.clone(), target.clone(), *fault));
         } else {
             faults.spawn(fault::inject(world.clone(), *fault));
         }
-        if fault.kind == Kind::Collect {
+        if fault.kind == FaultKind::Collect {
             faults.spawn(look_back(workload.clone(), target.clone(), *fault));
         }
     }
     // A split is a client's statement, and may wait for a node that only the healing starts.
-    drop(tokio::time::timeout(HEALING, join(&mut faults, &mut report.violations)).await);
+    drop(tokio::time::timeout(HEAL_DEADLINE, join(&mut faults, &mut report.violations)).await);
     for restart in restarts {
         report.violations.extend(restart.await.unwrap_or_else(|error| vec![format!("a restart panicked: {error}")]));
     }
     heal(world).await;
-    super::forgetting::rejoined(world, REST).await?;
+    super::forgetting::rejoined(world, REST_TIMEOUT).await?;
     finish("clients", &mut playing, &mut report.violations).await?;
     finish("faults", &mut faults, &mut report.violations).await?;
-    if let Some(fault) = plan.faults.iter().find(|fault| Kind::GREY.contains(&fault.kind)) {
+    if let Some(fault) = plan.faults.iter().find(|fault| FaultKind::GREY.contains(&fault.kind)) {
         // Prepared transactions stay undecided until the workload is wound up.
         rest(world, Attempts::MayBeOpen).await?;
         clients.resume(plan.steps);
@@ -244,27 +244,27 @@ async fn play(
         report.violations.extend(grey::endure(world, *fault).await);
         finish("clients", &mut playing, &mut report.violations).await?;
     }
-    let ended = tokio::time::timeout(PATIENCE, workload.wind_up(target.as_ref())).await;
+    let ended = tokio::time::timeout(PHASE_TIMEOUT, workload.wind_up(target.as_ref())).await;
     let ended = ended.map_err(|_| "what clients left open waits for ever")?;
     ended.map_err(|error| format!("what clients left open was not ended: {error}"))?;
     rest(world, Attempts::Decided).await?;
-    match tokio::time::timeout(PATIENCE, workload.check(target.as_ref())).await {
+    match tokio::time::timeout(PHASE_TIMEOUT, workload.check(target.as_ref())).await {
         Ok(Ok(found)) => report.violations.extend(found),
         Ok(Err(error)) => report.violations.push(format!("the check could not be made: {error}")),
         Err(_) => report.violations.push("the check waits for ever".to_owned()),
     }
     rest(world, Attempts::Decided).await?;
     report.violations.extend(sleepers::all_asleep(world).await.err());
-    match State::read(&world.states()) {
+    match ClusterState::read(&world.states()) {
         Ok(mut state) => {
             world.complete(&mut state);
             report.violations.extend(state.contradictions.iter().cloned());
             let transactions = world.witnessed().take();
             for witness in &transactions {
                 let kind = match witness.seen.end {
-                    End::Committed(_) => 0,
-                    End::Aborted => 1,
-                    End::Unknown => 2,
+                    TransactionEnd::Committed(_) => 0,
+                    TransactionEnd::Aborted => 1,
+                    TransactionEnd::Unknown => 2,
                 };
                 report.transactions[kind] += 1;
             }
@@ -308,15 +308,15 @@ async fn join(tasks: &mut JoinSet<()>, violations: &mut Vec<String>) {
 
 /// Waits for tasks that no fault holds up any more.
 async fn finish(who: &str, tasks: &mut JoinSet<()>, violations: &mut Vec<String>) -> Result<(), String> {
-    let ended = tokio::time::timeout(PATIENCE, join(tasks, violations)).await;
-    ended.map_err(|_| format!("{who} still wait {} s after the healing", PATIENCE.as_secs()))
+    let ended = tokio::time::timeout(PHASE_TIMEOUT, join(tasks, violations)).await;
+    ended.map_err(|_| format!("{who} still wait {} s after the healing", PHASE_TIMEOUT.as_secs()))
 }
 
 /// Ends all faults of links and disks, and starts every node.
 async fn heal(world: &Arc<World>) {
     world.network().heal();
     for at in 0..world.len() {
-        world.disk(at).set(|trouble| *trouble = super::disk::Trouble::default());
+        world.disk(at).set(|trouble| *trouble = super::disk::DiskFaults::default());
         if let Some(process) = world.process(at) {
             process.resume();
             process.set_rate(1.0);
@@ -341,7 +341,7 @@ enum Attempts {
 async fn rest(world: &Arc<World>, attempts: Attempts) -> Result<(), String> {
     let began = tokio::time::Instant::now();
     let mut why = String::new();
-    while began.elapsed() < REST {
+    while began.elapsed() < REST_TIMEOUT {
         tokio::time::sleep(Duration::from_millis(500)).await;
         if let Some(at) = world.states().iter().position(|state| state.has_rot()) {
             let failure = world.running(at).and_then(|(node, _)| node.failure());
@@ -349,7 +349,7 @@ async fn rest(world: &Arc<World>, attempts: Attempts) -> Result<(), String> {
             why = format!("the damage on n{} is not repaired{stopped}", at + 1);
             continue;
         }
-        let state = State::read(&world.states()).map_err(|error| error.to_string())?;
+        let state = ClusterState::read(&world.states()).map_err(|error| error.to_string())?;
         if attempts == Attempts::Decided && !state.undecided().is_empty() {
             why = format!("attempts that nobody ends: {:?}", state.undecided());
             continue;
@@ -359,5 +359,5 @@ async fn rest(world: &Arc<World>, attempts: Attempts) -> Result<(), String> {
             Err(found) => why = found,
         }
     }
-    Err(format!("no rest {} s after all faults were over: {why}", REST.as_secs()))
+    Err(format!("no rest {} s after all faults were over: {why}", REST_TIMEOUT.as_secs()))
 }

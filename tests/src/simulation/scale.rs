@@ -1,8 +1,8 @@
 //! Three nodes with many ranges grow to many nodes: the cluster must even out within minutes, and then stand still.
 //! Then it serves clients (`capacity.rs`).
 
-use super::accounts::{self, Demand};
-use super::{Plan, World};
+use super::accounts::{self, ClosedLoopLoad};
+use super::{RunPlan, World};
 use futures::{StreamExt, TryStreamExt, stream};
 use quorate_storage::Role;
 use std::fmt;
@@ -12,8 +12,8 @@ use tokio::time::{Instant, sleep};
 const FOUNDERS: usize = 3;
 const SPLITS_AT_ONCE: usize = 512;
 /// Without a change for this long, the cluster is at rest.
-const REST: Duration = Duration::from_secs(25);
-const LIMIT: Duration = Duration::from_secs(600);
+const QUIET_TIME: Duration = Duration::from_secs(25);
+const RUN_TIMEOUT: Duration = Duration::from_secs(600);
 
 /// The distribution of replicas at one moment.
 #[derive(Debug, Default, PartialEq, Eq)]
@@ -81,12 +81,12 @@ pub fn settle(
     seed: u64,
     nodes: usize,
     ranges: usize,
-    demand: Demand,
+    demand: ClosedLoopLoad,
     report: impl Fn(String),
 ) -> Result<Duration, String> {
     let runtime = tokio::runtime::Builder::new_current_thread().enable_time().start_paused(true).build();
     runtime.map_err(|error| error.to_string())?.block_on(async {
-        let world = World::form(&Plan::of(seed, "counter", FOUNDERS, 0, &[])).await?;
+        let world = World::form(&RunPlan::of(seed, "counter", FOUNDERS, 0, &[])).await?;
         let first = world.running(0).ok_or("node 1 is down")?.0;
         fill(&first.db(), ranges, &report).await.map_err(|error| error.to_string())?;
         let began = Instant::now();
@@ -94,14 +94,14 @@ pub fn settle(
             world.grow_to(first.enrol().await.map_err(|error| error.to_string())?).await;
         }
         let (mut census, mut changed) = (Census::default(), Instant::now());
-        while changed.elapsed() < REST {
-            sleep(REST / 5).await;
+        while changed.elapsed() < QUIET_TIME {
+            sleep(QUIET_TIME / 5).await;
             let now = Census::of(&world);
             if now != census {
                 report(format!("{:>4} s  {now}", began.elapsed().as_secs()));
                 (census, changed) = (now, Instant::now());
             }
-            if began.elapsed() > LIMIT {
+            if began.elapsed() > RUN_TIMEOUT {
                 return Err(format!("no rest: {census}"));
             }
         }

@@ -1,6 +1,6 @@
 //! Sleeping ranges: a leader that restarts before it is missed, and the check that a cluster at rest falls asleep.
 
-use super::fault::{Fault, Kind, restart};
+use super::fault::{Fault, FaultKind, restart};
 use super::world::World;
 use quorate_storage::{FIRST_USER_RANGE, NodeId, RangeId, Role};
 use rand::rngs::StdRng;
@@ -9,13 +9,13 @@ use std::sync::Arc;
 use std::time::Duration;
 use tokio::time::{Instant, sleep};
 
-const LOOK: Duration = Duration::from_millis(50);
+const POLL_INTERVAL: Duration = Duration::from_millis(50);
 /// Time after the restart by which the leader's followers must be awake. Counted from the crash, it also suffices to
 /// notice a silence. It is shorter than most election timeouts, after which the restarted replicas would wake their
 /// followers themselves.
-const WAKING: Duration = Duration::from_millis(1300);
+const WAKE_TIMEOUT: Duration = Duration::from_millis(1300);
 /// How long a cluster without clients may take to fall asleep.
-const FALLING: Duration = Duration::from_secs(60);
+const SLEEP_TIMEOUT: Duration = Duration::from_secs(60);
 
 /// Waits for a sleeping leader and restarts its node within a second. Returns the followers that wrongly stay asleep.
 pub(super) async fn restart_leader(world: Arc<World>, fault: Fault, plan: Vec<Fault>) -> Vec<String> {
@@ -31,14 +31,14 @@ pub(super) async fn restart_leader(world: Arc<World>, fault: Fault, plan: Vec<Fa
         if began.elapsed() > fault.lasts {
             return Vec::new();
         }
-        sleep(LOOK).await;
+        sleep(POLL_INTERVAL).await;
     };
     world.trace().event(fault.kind.name(), [at as u64 + 1, 0], &[], || format!("n{}        fault    {fault}", at + 1));
     let crashed = fault.at + began.elapsed();
     world.crash(at).await;
     sleep(Duration::from_millis(rng.random_range(500..900))).await;
     restart(&world, at).await;
-    sleep(WAKING).await;
+    sleep(WAKE_TIMEOUT).await;
     if plan.iter().any(|other| delays(other, crashed, fault.at + began.elapsed())) {
         return Vec::new();
     }
@@ -50,11 +50,13 @@ pub(super) async fn restart_leader(world: Arc<World>, fault: Fault, plan: Vec<Fa
     late.collect()
 }
 
-/// Whether a fault may delay ticks or pulses at some time between `from` and `until`.
+/// Whether a fault may delay ticks or node heartbeats at some time between `from` and `until`.
 fn delays(fault: &Fault, from: Duration, until: Duration) -> bool {
-    use Kind::{ClockRate, DiskStall, Duplicate, Pause, Reorder, SlowDisk, SlowNode};
+    use FaultKind::{ClockRate, DiskStall, Duplicate, Pause, Reorder, SlowDisk, SlowNode};
     let is_passing = matches!(fault.kind, ClockRate | DiskStall | Duplicate | Pause | Reorder | SlowDisk | SlowNode);
-    (is_passing || Kind::GREY.contains(&fault.kind)) && fault.at < until && from < fault.at + fault.lasts * 3 + WAKING
+    (is_passing || FaultKind::GREY.contains(&fault.kind))
+        && fault.at < until
+        && from < fault.at + fault.lasts * 3 + WAKE_TIMEOUT
 }
 
 /// The ranges that sleep in `role` on a working node, with their terms.
@@ -81,10 +83,14 @@ pub(super) async fn all_asleep(world: &World) -> Result<(), String> {
         });
         match awake {
             None => return Ok(()),
-            Some((at, range)) if began.elapsed() > FALLING => {
-                return Err(format!("{range} is awake on n{} after {} s without clients", at + 1, FALLING.as_secs()));
+            Some((at, range)) if began.elapsed() > SLEEP_TIMEOUT => {
+                return Err(format!(
+                    "{range} is awake on n{} after {} s without clients",
+                    at + 1,
+                    SLEEP_TIMEOUT.as_secs()
+                ));
             }
-            Some(_) => sleep(5 * LOOK).await,
+            Some(_) => sleep(5 * POLL_INTERVAL).await,
         }
     }
 }

@@ -6,14 +6,14 @@ use quorate_storage::keys::{CATALOG_PREFIX, END_PREFIX, unescape_terminated};
 use quorate_storage::{Engine, Error, Keyspace, Span, large_value};
 use quorate_txn::api::RegisterState;
 use quorate_txn::mvcc::{decode_history, decode_newest, history_id};
-use quorate_txn::record::{Header, Intent, attempt_of_key};
+use quorate_txn::record::{Intent, RecordHeader, attempt_of_key};
 use quorate_txn::{Attempt, TxnId};
 use std::collections::{BTreeMap, BTreeSet};
 use std::sync::Arc;
 
 /// All versions and outcomes of a cluster.
 #[derive(Debug, Default)]
-pub struct State {
+pub struct ClusterState {
     versions: BTreeMap<Vec<u8>, BTreeMap<TxnId, Option<Bytes>>>,
     /// Outcomes by attempt: the commit ID, or `None` for an abort.
     decisions: BTreeMap<Attempt, BTreeSet<Option<TxnId>>>,
@@ -23,13 +23,13 @@ pub struct State {
     pub contradictions: Vec<String>,
 }
 
-impl State {
+impl ClusterState {
     /// Reads the states of all nodes, which must be at rest.
     ///
     /// # Errors
     /// Bytes that are no version or record.
-    pub fn read(engines: &[Arc<MemoryEngine>]) -> Result<State, Error> {
-        let mut state = State::default();
+    pub fn read(engines: &[Arc<MemoryEngine>]) -> Result<ClusterState, Error> {
+        let mut state = ClusterState::default();
         for engine in engines {
             state.add(engine)?;
         }
@@ -65,7 +65,7 @@ impl State {
         for pair in engine.scan(Keyspace::Record, &all.in_keyspace(Keyspace::Record)) {
             let (engine_key, stored) = pair?;
             let Some(attempt) = attempt_of_key(&engine_key) else { continue };
-            let core = Header::decode(&stored)?.core;
+            let core = RecordHeader::decode(&stored)?.core;
             match core.state {
                 RegisterState::Committed => {
                     self.decided(attempt, Some(core.commit_id));
@@ -83,8 +83,11 @@ impl State {
 
     /// Versions and outcomes made by hand.
     #[cfg(test)]
-    pub(crate) fn by_hand(versions: &[(&str, u64, Option<&str>)], decisions: &[(Attempt, Option<u64>)]) -> State {
-        let mut state = State::default();
+    pub(crate) fn by_hand(
+        versions: &[(&str, u64, Option<&str>)],
+        decisions: &[(Attempt, Option<u64>)],
+    ) -> ClusterState {
+        let mut state = ClusterState::default();
         for (key, id, value) in versions {
             state.version(key.as_bytes(), TxnId(*id), value.map(|value| Bytes::copy_from_slice(value.as_bytes())));
         }

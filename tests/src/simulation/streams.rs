@@ -8,7 +8,7 @@ use super::trace::Trace;
 use parking_lot::Mutex;
 use quorate::node::Node;
 use quorate_net::runtime::Runtime;
-use quorate_pgclient::{Dial, Stream};
+use quorate_pgclient::{ByteStream, SocketDialer};
 use rand::rngs::StdRng;
 use rand::{RngExt, SeedableRng};
 use std::collections::BTreeMap;
@@ -18,14 +18,14 @@ use std::time::Duration;
 use tokio::io::{AsyncReadExt, AsyncWriteExt, DuplexStream, ReadHalf, WriteHalf};
 
 /// The bytes that wait at each end. Few, so that a slow reader holds its writer up.
-const WINDOW: usize = 4 << 10;
+const WINDOW_BYTES: usize = 4 << 10;
 /// The number of connections that may break by themselves.
-const FRAGILE: u64 = 10;
+const FRAGILE_CONNECTIONS: u64 = 10;
 /// The longest time for which an end does not notice that the other is gone.
-const UNNOTICED: Duration = Duration::from_secs(20);
+const MAX_DETECTION_DELAY: Duration = Duration::from_secs(20);
 
 /// The SQL ports of a world.
-pub(super) struct Streams {
+pub(super) struct SqlPorts {
     network: Network,
     trace: Trace,
     has_faults: bool,
@@ -40,18 +40,18 @@ struct State {
 
 /// The way out of one node.
 struct Dialer {
-    streams: Arc<Streams>,
+    streams: Arc<SqlPorts>,
     from: u64,
 }
 
-impl Streams {
-    pub(super) fn new(seed: u64, network: Network, trace: Trace, has_faults: bool) -> Arc<Streams> {
+impl SqlPorts {
+    pub(super) fn new(seed: u64, network: Network, trace: Trace, has_faults: bool) -> Arc<SqlPorts> {
         let state = State { rng: StdRng::seed_from_u64(seed), listening: BTreeMap::new(), opened: 0 };
-        Arc::new(Streams { network, trace, has_faults, state: Mutex::new(state) })
+        Arc::new(SqlPorts { network, trace, has_faults, state: Mutex::new(state) })
     }
 
     /// Opens the port of a node that has started, and returns the means by which it reaches the others.
-    pub(super) fn attach(self: &Arc<Self>, id: u64, node: Node, runtime: Runtime) -> Arc<dyn Dial> {
+    pub(super) fn attach(self: &Arc<Self>, id: u64, node: Node, runtime: Runtime) -> Arc<dyn SocketDialer> {
         self.state.lock().listening.insert(id, (node, runtime));
         Arc::new(Dialer { streams: self.clone(), from: id })
     }
@@ -68,9 +68,9 @@ impl Streams {
         (read, write): (&mut ReadHalf<DuplexStream>, &mut WriteHalf<DuplexStream>),
         mut left: usize,
     ) -> io::Result<()> {
-        let mut buffer = vec![0; WINDOW];
+        let mut buffer = vec![0; WINDOW_BYTES];
         loop {
-            let count = read.read(&mut buffer[..left.min(WINDOW)]).await?;
+            let count = read.read(&mut buffer[..left.min(WINDOW_BYTES)]).await?;
             if count == 0 {
                 return Ok(());
             }
@@ -89,19 +89,19 @@ impl Streams {
 }
 
 #[async_trait::async_trait]
-impl Dial for Dialer {
-    async fn dial(&self, host: &str, _port: u16) -> io::Result<Box<dyn Stream>> {
+impl SocketDialer for Dialer {
+    async fn dial(&self, host: &str, _port: u16) -> io::Result<Box<dyn ByteStream>> {
         let (streams, from) = (self.streams.clone(), self.from);
         let to: u64 = host.strip_prefix('n').and_then(|id| id.parse().ok()).ok_or(io::ErrorKind::NotFound)?;
         let State { rng, listening, opened } = &mut *self.streams.state.lock();
         let (node, runtime) = listening.get(&to).ok_or(io::ErrorKind::ConnectionRefused)?;
         *opened += 1;
-        let breaks = streams.has_faults && *opened <= FRAGILE && rng.random_bool(0.5);
+        let breaks = streams.has_faults && *opened <= FRAGILE_CONNECTIONS && rng.random_bool(0.5);
         // Of all magnitudes, so that it breaks in the login, in a copy, and far into a stream.
         let magnitude = rng.random_range(8..17);
         let bytes = if breaks { rng.random_range(0..1 << magnitude) } else { usize::MAX };
-        let unnoticed = UNNOTICED.mul_f64(if rng.random_bool(0.25) { rng.random() } else { 0.0 });
-        let ((client, near), (server, far)) = (tokio::io::duplex(WINDOW), tokio::io::duplex(WINDOW));
+        let unnoticed = MAX_DETECTION_DELAY.mul_f64(if rng.random_bool(0.25) { rng.random() } else { 0.0 });
+        let ((client, near), (server, far)) = (tokio::io::duplex(WINDOW_BYTES), tokio::io::duplex(WINDOW_BYTES));
         drop(runtime.spawn(quorate::server::serve_simulated(node.gateway(), Box::new(server))));
         // The wire belongs to no process, so it outlives both ends.
         tokio::spawn(async move {

@@ -16,7 +16,7 @@ use tokio::time::{sleep, timeout};
 /// After how long silent nodes are replaced once a node was lost.
 const DEAD_AFTER: Duration = Duration::from_secs(3);
 /// How long an operator waits for a node.
-const PATIENCE: Duration = Duration::from_secs(15);
+const OPERATOR_TIMEOUT: Duration = Duration::from_secs(15);
 
 /// Kills a node, and has silent nodes replaced from now on.
 pub(super) async fn lose(world: &World, at: usize) {
@@ -43,7 +43,7 @@ pub(super) async fn join(world: &Arc<World>, at: usize) {
     let Some((node, runtime)) = world.running(at) else { return };
     // A lost answer leaves a member that never starts.
     world.replace_after(DEAD_AFTER);
-    if let Ok(Ok(Ok(id))) = timeout(PATIENCE, runtime.spawn(async move { node.enrol().await })).await {
+    if let Ok(Ok(Ok(id))) = timeout(OPERATOR_TIMEOUT, runtime.spawn(async move { node.enrol().await })).await {
         world.grow_to(id).await;
     }
 }

@@ -12,7 +12,7 @@ use tokio::sync::oneshot;
 
 /// Where a step passes a node.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
-pub enum Side {
+pub enum StepSide {
     /// The node is a gateway whose request has just left.
     Sends,
     /// The node is a gateway that is about to hear an answer.
@@ -25,29 +25,29 @@ pub enum Side {
 
 /// All faults that wait for a step.
 #[derive(Debug, Default)]
-pub struct Trips {
+pub struct Tripwires {
     waiting: Vec<Trip>,
 }
 
 #[derive(Debug)]
 struct Trip {
     node: PeerId,
-    side: Side,
+    side: StepSide,
     /// Steps that pass before it fires.
     left: u32,
     fires: oneshot::Sender<()>,
 }
 
-impl Trips {
+impl Tripwires {
     /// Resolves when a step passes this side of `node`, after `left` steps have been skipped.
-    pub fn wait(&mut self, node: PeerId, side: Side, left: u32) -> oneshot::Receiver<()> {
+    pub fn wait(&mut self, node: PeerId, side: StepSide, left: u32) -> oneshot::Receiver<()> {
         let (fires, fired) = oneshot::channel();
         self.waiting.push(Trip { node, side, left, fires });
         fired
     }
 
     /// A request, or the answer to one, passes.
-    pub fn passes(&mut self, node: PeerId, side: Side, request: &Message) {
+    pub fn passes(&mut self, node: PeerId, side: StepSide, request: &Message) {
         self.waiting.retain(|trip| !trip.fires.is_closed());
         let here = |trip: &Trip| trip.node == node && trip.side == side;
         if !self.waiting.iter().any(here) || !commits(request) {
@@ -76,7 +76,7 @@ fn commits(request: &Message) -> bool {
             request.request,
             Request::Read { .. }
                 | Request::ReadWithGaps { .. }
-                | Request::Promise { .. }
+                | Request::CloseTimestamp { .. }
                 | Request::Unlock { .. }
                 | Request::Refresh { .. }
                 | Request::Split { .. }
@@ -104,15 +104,16 @@ mod tests {
         let attempt = Attempt { gateway: 1, incarnation: 1, counter: 1, birth: TxnId(1) };
         let step = request(Request::DoAbort { record: RecordKey { part_key: b"k".to_vec(), attempt } });
         let other = request(Request::Unlock { attempt });
-        let mut trips = Trips::default();
-        let mut fired = trips.wait(PeerId(2), Side::Receives, 1);
-        trips.passes(PeerId(2), Side::Receives, &step);
-        for (node, side, message) in [(1, Side::Receives, &step), (2, Side::Sends, &step), (2, Side::Receives, &other)]
+        let mut trips = Tripwires::default();
+        let mut fired = trips.wait(PeerId(2), StepSide::Receives, 1);
+        trips.passes(PeerId(2), StepSide::Receives, &step);
+        for (node, side, message) in
+            [(1, StepSide::Receives, &step), (2, StepSide::Sends, &step), (2, StepSide::Receives, &other)]
         {
             trips.passes(PeerId(node), side, message);
         }
         assert_eq!(fired.try_recv(), Err(oneshot::error::TryRecvError::Empty));
-        trips.passes(PeerId(2), Side::Receives, &step);
+        trips.passes(PeerId(2), StepSide::Receives, &step);
         assert_eq!(fired.try_recv(), Ok(()));
     }
 }

@@ -1,11 +1,11 @@
 //! Every transaction of every node of a world, in the order in which they ended.
 
 use parking_lot::Mutex;
-use quorate_txn::transaction::{Observed, Observer};
+use quorate_txn::transaction::{ObservedTransaction, TransactionObserver};
 
 /// Collects transactions.
 #[derive(Default)]
-pub struct Witnessed {
+pub struct TransactionCollector {
     state: Mutex<State>,
 }
 
@@ -13,37 +13,37 @@ pub struct Witnessed {
 struct State {
     /// Counts beginnings and ends: the order of real time.
     moments: u64,
-    transactions: Vec<Witness>,
+    transactions: Vec<CollectedTransaction>,
 }
 
 /// A transaction and when it ended.
 #[derive(Clone, Debug)]
-pub struct Witness {
+pub struct CollectedTransaction {
     /// Its reads, writes and outcome. Its `began` is on the same scale as `ended`.
-    pub seen: Observed,
+    pub seen: ObservedTransaction,
     /// When its client was told, or its task was dropped.
     pub ended: u64,
 }
 
-impl Observer for Witnessed {
+impl TransactionObserver for TransactionCollector {
     fn begins(&self) -> u64 {
         let mut state = self.state.lock();
         state.moments += 1;
         state.moments
     }
 
-    fn ended(&self, seen: Observed) {
+    fn ended(&self, seen: ObservedTransaction) {
         let mut state = self.state.lock();
         state.moments += 1;
         let ended = state.moments;
-        state.transactions.push(Witness { seen, ended });
+        state.transactions.push(CollectedTransaction { seen, ended });
     }
 }
 
-impl Witnessed {
+impl TransactionCollector {
     /// All transactions that have ended.
     #[must_use]
-    pub fn take(&self) -> Vec<Witness> {
+    pub fn take(&self) -> Vec<CollectedTransaction> {
         std::mem::take(&mut self.state.lock().transactions)
     }
 

@@ -3,30 +3,30 @@
 //! ```text
 //!   World ── place 1: disk ── life 3: process, runtime, Node        what stays and what dies with a node
 //!     │      place 2: disk ── (down)
-//!     ├── Network       every link
-//!     ├── Trace         what happened
-//!     ├── Witnessed     every transaction of every node
-//!     └── ClusterObserver  every batch of every disk; MessageObserver: every message
+//!     ├── Network               every link
+//!     ├── Trace                 what happened
+//!     ├── TransactionCollector  every transaction of every node
+//!     └── ClusterObserver       every batch of every disk; MessageObserver: every message
 //! ```
 //! Everything random in a node follows from the seed, its id and the number of its life.
 
-use super::Plan;
+use super::RunPlan;
 use super::disk::Disk;
-use super::fault::Kind;
-use super::forgetting::Machine;
-use super::ledger::Unit;
+use super::fault::FaultKind;
+use super::forgetting::MachineSnapshot;
+use super::ledger::WorkUnit;
 use super::network::Network;
 use super::observer::{ClusterObserver, MessageObserver};
-use super::state::State;
-use super::streams::Streams;
+use super::state::ClusterState;
+use super::streams::SqlPorts;
 use super::trace::Trace;
-use super::witnessed::Witnessed;
+use super::witnessed::TransactionCollector;
 use parking_lot::Mutex;
 use quorate::node::{ClusterSettings, MemoryStorage, Node, Simulated};
-use quorate_net::process::Process;
+use quorate_net::process::SimulatedProcess;
 use quorate_net::runtime::Runtime;
 use quorate_storage::engine::MemoryEngine;
-use quorate_storage::store::{Event, StoreSettings};
+use quorate_storage::store::{StoreEvent, StoreSettings};
 use quorate_storage::version::NEWEST;
 use quorate_storage::{Error, Span, invariant};
 use std::sync::{Arc, OnceLock};
@@ -35,7 +35,7 @@ use std::time::Duration;
 /// How many replicas a range has.
 const REPLICATION_FACTOR: usize = 3;
 /// Virtual time until a whole cluster must have its replicas.
-const FORMATION: Duration = Duration::from_secs(120);
+const FORMATION_TIMEOUT: Duration = Duration::from_secs(120);
 
 /// The size of ranges in runs with split storms.
 const SMALL_RANGES: u64 = 16 << 10;
@@ -45,11 +45,11 @@ pub struct World {
     seed: u64,
     settings: StoreSettings,
     network: Network,
-    streams: Arc<Streams>,
+    streams: Arc<SqlPorts>,
     /// Without jobs, the look for them at a start would find none, and only move the pinned seeds.
     has_jobs: bool,
     trace: Trace,
-    witnessed: Arc<Witnessed>,
+    witnessed: Arc<TransactionCollector>,
     observer: Arc<ClusterObserver>,
     message_observer: Arc<MessageObserver>,
     places: Mutex<Vec<NodeSlot>>,
@@ -83,15 +83,15 @@ struct NodeSlot {
 }
 
 struct Life {
-    process: Process,
+    process: SimulatedProcess,
     runtime: Runtime,
     node: Node,
 }
 
-/// Small enough that checkpoints, truncations and images happen within a short run.
-fn settings(plan: &Plan) -> StoreSettings {
+/// Small enough that checkpoints, truncations and snapshots happen within a short run.
+fn settings(plan: &RunPlan) -> StoreSettings {
     // Clients leave few ranges idle for seconds, so this fault needs ranges that fall asleep sooner.
-    let naps = plan.faults.iter().any(|fault| fault.kind == Kind::SleeperRestart);
+    let naps = plan.faults.iter().any(|fault| fault.kind == FaultKind::SleeperRestart);
     StoreSettings {
         leases: plan.leases,
         sleep_ticks: if naps { plan.seed % 8 } else { StoreSettings::default().sleep_ticks },
@@ -108,7 +108,7 @@ impl World {
     ///
     /// # Errors
     /// The cluster did not form in time: a failure of its own.
-    pub async fn form(plan: &Plan) -> Result<Arc<World>, String> {
+    pub async fn form(plan: &RunPlan) -> Result<Arc<World>, String> {
         World::form_of(plan, NEWEST).await
     }
 
@@ -116,7 +116,7 @@ impl World {
     ///
     /// # Errors
     /// As [`World::form`].
-    pub async fn form_of(plan: &Plan, release: u16) -> Result<Arc<World>, String> {
+    pub async fn form_of(plan: &RunPlan, release: u16) -> Result<Arc<World>, String> {
         let (world, nodes) = (World::unformed(plan), plan.nodes);
         world.clone().add(release).await?;
         for _ in 1..nodes {
@@ -131,10 +131,10 @@ impl World {
     }
 
     /// The world of a plan, without nodes.
-    pub(super) fn unformed(plan: &Plan) -> Arc<World> {
-        let Plan { seed, tells, .. } = *plan;
+    pub(super) fn unformed(plan: &RunPlan) -> Arc<World> {
+        let RunPlan { seed, tells, .. } = *plan;
         invariant::watch();
-        let storms = plan.faults.iter().any(|fault| fault.kind == Kind::SplitStorm);
+        let storms = plan.faults.iter().any(|fault| fault.kind == FaultKind::SplitStorm);
         let trace = Trace::new(tells);
         let observer = Arc::new(ClusterObserver::new(trace.clone()));
         let message_observer = Arc::new(MessageObserver::new(observer.clone()));
@@ -142,11 +142,11 @@ impl World {
         Arc::new(World {
             seed,
             settings: settings(plan),
-            streams: Streams::new(seed ^ 0x0074_6370, network.clone(), trace.clone(), !plan.faults.is_empty()),
+            streams: SqlPorts::new(seed ^ 0x0074_6370, network.clone(), trace.clone(), !plan.faults.is_empty()),
             has_jobs: crate::workload::named(plan.workload).has_jobs(),
             network,
             trace,
-            witnessed: Arc::new(Witnessed::default()),
+            witnessed: Arc::new(TransactionCollector::default()),
             observer,
             message_observer,
             places: Mutex::default(),
@@ -195,12 +195,12 @@ impl World {
         self.places.lock()[at].files.clone()
     }
 
-    pub(super) fn snapshot(&self, at: usize) -> Machine {
-        Machine { disk: self.disk(at).snapshot(), files: self.files(at).copy_of_files() }
+    pub(super) fn snapshot(&self, at: usize) -> MachineSnapshot {
+        MachineSnapshot { disk: self.disk(at).snapshot(), files: self.files(at).copy_of_files() }
     }
 
     /// Kills the node at `at`, and puts its machine back.
-    pub(super) async fn put_back(&self, at: usize, machine: Machine) {
+    pub(super) async fn put_back(&self, at: usize, machine: MachineSnapshot) {
         let _turn = self.turn(at).await;
         self.kill(at).await;
         self.trace.event("put-back", [at as u64 + 1, 0], &[], || format!("n{}        is put back", at + 1));
@@ -270,7 +270,7 @@ impl World {
             place.lives += 1;
             (place.disk.clone(), place.files.clone(), place.release, place.lives)
         };
-        let process = Process::start();
+        let process = SimulatedProcess::start();
         let runtime = Runtime::simulated(self.seed.wrapping_mul(1_000_003) ^ id << 40 ^ lives, process.clone());
         let (network, own) = (self.network.clone(), runtime.clone());
         let simulated = Simulated {
@@ -375,7 +375,7 @@ impl World {
         let everything = Span::new([0x00], [0xff]);
         let began = tokio::time::Instant::now();
         let mut state = String::new();
-        while began.elapsed() < FORMATION {
+        while began.elapsed() < FORMATION_TIMEOUT {
             if let Some((node, _)) = (0..self.len()).find_map(|at| self.running(at)) {
                 match node.gateway().cluster.ranges(&everything).await {
                     Ok(ranges) if ranges.len() >= 4 && ranges.iter().all(|range| range.voters.len() >= voters) => {
@@ -412,7 +412,7 @@ impl World {
 
     /// The process of the node at `at`, if it has not died.
     #[must_use]
-    pub fn process(&self, at: usize) -> Option<Process> {
+    pub fn process(&self, at: usize) -> Option<SimulatedProcess> {
         self.places.lock()[at].life.as_ref().map(|life| life.process.clone())
     }
 
@@ -434,7 +434,7 @@ impl World {
         let (id, disk, ledger, counted) = (node.id(), self.disk(at), self.network.ledger().clone(), node.clone());
         let counters = move || {
             let (entries, fsyncs) = disk.counts();
-            [(Unit::Request, counted.evaluated_requests()), (Unit::Entry, entries), (Unit::Fsync, fsyncs)]
+            [(WorkUnit::Request, counted.evaluated_requests()), (WorkUnit::Entry, entries), (WorkUnit::Fsync, fsyncs)]
         };
         ledger.open(id, slowdown, Box::new(counters));
         node.watch_load(move || ledger.busy_time(id));
@@ -447,7 +447,7 @@ impl World {
     }
 
     /// Gives the store of the node at `at` an event, if it has not died.
-    pub fn tell(&self, at: usize, event: Event) {
+    pub fn tell(&self, at: usize, event: StoreEvent) {
         if let Some(life) = &self.places.lock()[at].life {
             life.node.store().send(event);
         }
@@ -474,7 +474,7 @@ impl World {
 
     /// Every transaction.
     #[must_use]
-    pub fn witnessed(&self) -> &Witnessed {
+    pub fn witnessed(&self) -> &TransactionCollector {
         &self.witnessed
     }
 
@@ -503,7 +503,7 @@ impl World {
     }
 
     /// Adds the collected versions and decisions to the final state.
-    pub fn complete(&self, state: &mut State) {
+    pub fn complete(&self, state: &mut ClusterState) {
         self.observer.complete(state);
     }
 
@@ -531,7 +531,7 @@ mod tests {
 
     #[tokio::test(start_paused = true)]
     async fn faults_that_meet_take_turns_at_a_node() {
-        let world = World::form(&Plan::of(1, "counter", 3, 0, &[])).await.unwrap();
+        let world = World::form(&RunPlan::of(1, "counter", 3, 0, &[])).await.unwrap();
         let ((), one, other) = tokio::join!(biased; world.crash(1), world.start(1), world.start(1));
         assert_eq!((one, other), (Ok(()), Ok(())));
         assert_eq!(world.places.lock()[1].lives, 2);

@@ -1,7 +1,7 @@
 //! Every bug that the code can plant is listed, and has a finder that exists.
 
 use super::{Finding, crate_folders, sources};
-use crate::simulation::{Finder, Mutation};
+use crate::simulation::{BugDetector, Mutation};
 use crate::workload;
 use std::collections::BTreeMap;
 use std::fs;
@@ -56,10 +56,10 @@ fn flaw(bug: &Mutation, naming: &[&Source], files: &[Source]) -> Option<String> 
         return Some("is asked for nowhere in the code".to_owned());
     }
     match bug.finder {
-        Finder::Seed { workload, .. } => {
+        BugDetector::Seed { workload, .. } => {
             (!workload::NAMES.contains(&workload)).then(|| format!("has the unknown workload {workload}"))
         }
-        Finder::Test(test) => {
+        BugDetector::Test(test) => {
             let signature = format!("fn {test}()");
             let exists = naming.iter().copied().chain(files).any(|(_, text)| text.contains(&signature));
             // A model plants the bug for the test that runs it.

@@ -13,7 +13,7 @@ const LOCKS: i64 = 3;
 
 /// The workload.
 #[derive(Default)]
-pub struct Advisory {
+pub struct AdvisoryWorkload {
     /// Acknowledged increments, and those of unknown outcome.
     counts: Mutex<BTreeMap<i64, [i64; 2]>>,
     findings: Mutex<Vec<String>>,
@@ -85,7 +85,7 @@ impl Visit {
 }
 
 #[async_trait::async_trait]
-impl Workload for Advisory {
+impl Workload for AdvisoryWorkload {
     async fn set_up(&self, target: &dyn Target) -> Result<(), TargetError> {
         let mut connection = target.connect(0).await?;
         for (table, first, last) in [("guarded", 0, LOCKS - 1), ("ledger", LOCKS, LOCKS)] {

@@ -10,7 +10,7 @@ const KEYS: i64 = 8;
 
 /// The workload.
 #[derive(Default)]
-pub struct Append {
+pub struct AppendWorkload {
     state: Mutex<State>,
 }
 
@@ -21,7 +21,7 @@ struct State {
 }
 
 #[async_trait::async_trait]
-impl Workload for Append {
+impl Workload for AppendWorkload {
     async fn set_up(&self, target: &dyn Target) -> Result<(), TargetError> {
         let mut connection = target.connect(0).await?;
         connection.batch("CREATE TABLE list (key INT PRIMARY KEY, items TEXT NOT NULL)").await?;
@@ -68,7 +68,7 @@ impl Workload for Append {
     }
 }
 
-impl Append {
+impl AppendWorkload {
     fn draw(&self, client: &mut Client) -> Step {
         let key = client.rng.random_range(0..KEYS.unsigned_abs());
         if client.rng.random_bool(0.5) {

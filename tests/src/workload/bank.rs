@@ -12,7 +12,7 @@ const OPENING: i64 = 1_000;
 
 /// The workload.
 #[derive(Default)]
-pub struct Bank {
+pub struct BankWorkload {
     ledger: Mutex<Ledger>,
 }
 
@@ -25,7 +25,7 @@ struct Ledger {
 }
 
 #[async_trait::async_trait]
-impl Workload for Bank {
+impl Workload for BankWorkload {
     async fn set_up(&self, target: &dyn Target) -> Result<(), TargetError> {
         bank::load(target, ACCOUNTS, OPENING).await?;
         split_at(target, 0, "account", ACCOUNTS / 2).await;
@@ -73,7 +73,7 @@ impl Workload for Bank {
     }
 }
 
-impl Bank {
+impl BankWorkload {
     async fn transfer(&self, client: &mut Client) {
         let id = {
             let mut ledger = self.ledger.lock();

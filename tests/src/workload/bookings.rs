@@ -30,7 +30,7 @@ fn broken(table: &str) -> [(&'static str, String); 2] {
 
 /// The workload.
 #[derive(Default)]
-pub struct Bookings {
+pub struct BookingsWorkload {
     found: parking_lot::Mutex<Vec<String>>,
 }
 
@@ -70,7 +70,7 @@ fn action(client: &mut Client, table: &str, is_deferred: bool) -> Vec<String> {
 }
 
 #[async_trait::async_trait]
-impl Workload for Bookings {
+impl Workload for BookingsWorkload {
     async fn set_up(&self, target: &dyn Target) -> Result<(), TargetError> {
         let mut connection = target.connect(0).await?;
         connection.batch("CREATE EXTENSION btree_gist").await?;

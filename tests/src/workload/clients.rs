@@ -10,13 +10,13 @@ use std::time::Duration;
 use tokio::time::Instant;
 
 /// How long a client waits before it looks for another node.
-const RECONNECT: Duration = Duration::from_millis(50);
+const RECONNECT_PAUSE: Duration = Duration::from_millis(50);
 
 /// The share of COMMITs for which a client stops waiting. The next constant is its longest wait then, in microseconds.
-const IMPATIENT: f64 = 0.05;
-const PATIENCE: u64 = 50_000;
+const ABANDONED_COMMIT_SHARE: f64 = 0.05;
+const COMMIT_TIMEOUT: u64 = 50_000;
 /// How often a client asks how a COMMIT ended before it gives up.
-const ASKS: usize = 20;
+const MAX_OUTCOME_QUERIES: usize = 20;
 
 /// The values from which clients choose `commit_protocol` when they connect, so that all commit paths meet each other.
 pub const PROTOCOLS: [&str; 4] = ["auto", "auto", "one_round", "three_phase"];
@@ -131,7 +131,7 @@ impl Client {
             self.token = LastToken::default();
             match connect(self.target.as_ref(), node, protocol, self.token.clone()).await {
                 Ok(connection) => self.connection = Some(connection),
-                Err(_) => tokio::time::sleep(RECONNECT).await,
+                Err(_) => tokio::time::sleep(RECONNECT_PAUSE).await,
             }
         }
     }
@@ -164,7 +164,7 @@ impl Client {
     /// Goes on in a new session, after a pause.
     pub async fn reconnect(&mut self) {
         self.disconnect();
-        tokio::time::sleep(RECONNECT).await;
+        tokio::time::sleep(RECONNECT_PAUSE).await;
         self.connect().await;
     }
 
@@ -201,9 +201,9 @@ impl Client {
     /// Commits. A client that has no answer, or does not wait for one, asks by the token how the commit ended.
     async fn commit(&mut self) -> Outcome {
         *self.token.lock() = None;
-        let outcome = if self.rng.random_bool(IMPATIENT) {
-            let patience = Duration::from_micros(self.rng.random_range(0..PATIENCE));
-            match tokio::time::timeout(patience, self.query("COMMIT")).await {
+        let outcome = if self.rng.random_bool(ABANDONED_COMMIT_SHARE) {
+            let timeout = Duration::from_micros(self.rng.random_range(0..COMMIT_TIMEOUT));
+            match tokio::time::timeout(timeout, self.query("COMMIT")).await {
                 Ok(answer) => self.outcome_of(answer).await,
                 Err(_) => {
                     self.connection = None;
@@ -230,7 +230,7 @@ impl Client {
 
     /// Asks any node for the outcome of a token. The commit may still be under way on another node.
     async fn ask_how_it_ended(&mut self, token: &str) -> Outcome {
-        for _ in 0..ASKS {
+        for _ in 0..MAX_OUTCOME_QUERIES {
             self.connect().await;
             match self.query(&format!("SELECT quorate.txn_status('{token}')")).await {
                 Ok(rows) => match rows[0][0].text() {
@@ -240,7 +240,7 @@ impl Client {
                 },
                 Err(error) => {
                     self.failed(&error).await;
-                    tokio::time::sleep(RECONNECT).await;
+                    tokio::time::sleep(RECONNECT_PAUSE).await;
                 }
             }
         }

@@ -11,7 +11,7 @@ const COUNTERS: i64 = 4;
 
 /// The workload.
 #[derive(Default)]
-pub struct Counter {
+pub struct CounterWorkload {
     state: Mutex<State>,
 }
 
@@ -25,7 +25,7 @@ struct State {
 }
 
 #[async_trait::async_trait]
-impl Workload for Counter {
+impl Workload for CounterWorkload {
     async fn set_up(&self, target: &dyn Target) -> Result<(), TargetError> {
         let mut connection = target.connect(0).await?;
         connection.batch("CREATE TABLE counter (id INT PRIMARY KEY, value BIGINT NOT NULL)").await?;
@@ -83,7 +83,7 @@ impl Workload for Counter {
     }
 }
 
-impl Counter {
+impl CounterWorkload {
     /// The lower bound of a counter, by the answers so far.
     fn least(&self, id: i64) -> i64 {
         let state = self.state.lock();

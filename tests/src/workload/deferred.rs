@@ -42,7 +42,7 @@ const BROKEN: [(&str, &str); 5] = [
 
 /// The workload.
 #[derive(Default)]
-pub struct Deferred {
+pub struct DeferredWorkload {
     found: parking_lot::Mutex<Vec<String>>,
 }
 
@@ -74,7 +74,7 @@ fn action(client: &mut Client) -> Vec<String> {
 }
 
 #[async_trait::async_trait]
-impl Workload for Deferred {
+impl Workload for DeferredWorkload {
     async fn set_up(&self, target: &dyn Target) -> Result<(), TargetError> {
         let mut connection = target.connect(0).await?;
         for statement in SCHEMA {

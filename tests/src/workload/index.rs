@@ -11,12 +11,12 @@ pub(super) const COLOURS: i64 = 3;
 
 /// The workload.
 #[derive(Default)]
-pub struct Index {
+pub struct IndexWorkload {
     found: Mutex<Vec<String>>,
 }
 
 #[async_trait::async_trait]
-impl Workload for Index {
+impl Workload for IndexWorkload {
     async fn set_up(&self, target: &dyn Target) -> Result<(), TargetError> {
         let mut connection = target.connect(0).await?;
         connection.batch("CREATE TABLE thing (id INT PRIMARY KEY, colour INT NOT NULL, weight INT NOT NULL)").await?;
@@ -64,7 +64,7 @@ impl Workload for Index {
     }
 }
 
-impl Index {
+impl IndexWorkload {
     async fn compare(&self, client: &mut Client, colour: i64) {
         let level = [Isolation::Serializable, Isolation::RepeatableRead][client.rng.random_range(0..2)];
         let done = match client.begin(level).await {

@@ -13,7 +13,7 @@ const LARGE: [u32; 3] = [350_000, 350_000, 180_000];
 
 /// The workload.
 #[derive(Default)]
-pub struct Large {
+pub struct LargeWorkload {
     state: Mutex<State>,
 }
 
@@ -28,7 +28,7 @@ struct State {
 }
 
 #[async_trait::async_trait]
-impl Workload for Large {
+impl Workload for LargeWorkload {
     async fn set_up(&self, target: &dyn Target) -> Result<(), TargetError> {
         let mut connection = target.connect(0).await?;
         connection
@@ -127,7 +127,7 @@ impl Workload for Large {
     }
 }
 
-impl Large {
+impl LargeWorkload {
     /// Writes a page and inserts a ticket. Another client usually takes the ticket first, which shows only after the
     /// first rows are written, so these must be undone.
     async fn write_with_ticket(&self, client: &mut Client, lines: &str) -> Result<(), TargetError> {

@@ -13,7 +13,7 @@ const DOORS: i64 = 4;
 
 /// The workload.
 #[derive(Default)]
-pub struct Doors {
+pub struct MutexWorkload {
     /// Acknowledged increments, and those of unknown outcome.
     counts: Mutex<BTreeMap<i64, [i64; 2]>>,
 }
@@ -30,7 +30,7 @@ async fn enter(client: &mut Client, id: i64, stays: Duration) -> Result<(), Targ
 }
 
 #[async_trait::async_trait]
-impl Workload for Doors {
+impl Workload for MutexWorkload {
     async fn set_up(&self, target: &dyn Target) -> Result<(), TargetError> {
         let mut connection = target.connect(0).await?;
         for (table, column) in [("door", "open"), ("room", "value")] {

@@ -15,7 +15,7 @@ const LISTEN: &str = "LISTEN turn_0; LISTEN turn_1; LISTEN turn_2";
 
 /// The workload.
 #[derive(Default)]
-pub struct Notify {
+pub struct NotifyWorkload {
     /// For each client that listens: its channels.
     listeners: Mutex<BTreeMap<u64, BTreeMap<String, Heard>>>,
     found: Mutex<Vec<String>>,
@@ -36,7 +36,7 @@ fn step_of(counter: i64) -> String {
 }
 
 #[async_trait::async_trait]
-impl Workload for Notify {
+impl Workload for NotifyWorkload {
     async fn set_up(&self, target: &dyn Target) -> Result<(), TargetError> {
         let mut connection = target.connect(0).await?;
         connection.batch("CREATE TABLE turn (id BIGINT PRIMARY KEY, n BIGINT NOT NULL)").await?;
@@ -85,7 +85,7 @@ impl Workload for Notify {
     }
 }
 
-impl Notify {
+impl NotifyWorkload {
     /// Takes the client's notifications; on a new connection it begins to listen.
     async fn listen(&self, client: &mut Client) -> Result<(), TargetError> {
         let is_new = client.query("SELECT * FROM pg_listening_channels()").await?.is_empty();

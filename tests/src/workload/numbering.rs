@@ -22,7 +22,7 @@ const SCHEMA: &str = "
 
 /// The workload.
 #[derive(Default)]
-pub struct Numbering {
+pub struct NumberingWorkload {
     outcomes: Mutex<BTreeMap<Bill, Outcome>>,
     stale_reads: Mutex<Vec<String>>,
 }
@@ -39,7 +39,7 @@ async fn last_number(client: &mut Client, series: i64) -> Result<i64, TargetErro
     Ok(rows.iter().map(|row| row[0].int()).max().unwrap_or(0))
 }
 
-impl Numbering {
+impl NumberingWorkload {
     /// Runs `lock`, reads the last number, and returns the INSERT of the bill with the next one.
     async fn draw(&self, client: &mut Client, Bill { series, id }: Bill, lock: &str) -> Result<String, TargetError> {
         let is_told = |(bill, outcome): &(&Bill, &Outcome)| bill.series == series && **outcome == Outcome::Committed;
@@ -81,7 +81,7 @@ impl Numbering {
 }
 
 #[async_trait::async_trait]
-impl Workload for Numbering {
+impl Workload for NumberingWorkload {
     async fn set_up(&self, target: &dyn Target) -> Result<(), TargetError> {
         target.connect(0).await?.batch(SCHEMA).await?;
         split_at(target, 0, "bill", 1).await;

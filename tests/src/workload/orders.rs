@@ -19,13 +19,13 @@ const ORDER_LASTS: u64 = 200_000;
 
 /// The workload.
 #[derive(Default)]
-pub struct Orders {
+pub struct OrdersWorkload {
     /// The lines whose commit was acknowledged: order, number and client.
     told: Mutex<Vec<[i64; 3]>>,
 }
 
 #[async_trait::async_trait]
-impl Workload for Orders {
+impl Workload for OrdersWorkload {
     async fn set_up(&self, target: &dyn Target) -> Result<(), TargetError> {
         let tables = format!(
             "CREATE TABLE line (ord BIGINT, number INT, client INT, item INT, price INT, PRIMARY KEY (ord, number));

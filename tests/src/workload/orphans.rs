@@ -24,7 +24,7 @@ const SCHEMA: &str = "
 
 /// The workload.
 #[derive(Default)]
-pub struct Orphans {
+pub struct OrphansWorkload {
     steps: AtomicI64,
     findings: Mutex<Vec<String>>,
 }
@@ -43,7 +43,7 @@ fn statement(client: &mut Client, parent: i64) -> String {
     }
 }
 
-impl Orphans {
+impl OrphansWorkload {
     /// Counts the children of a locked parent twice.
     async fn watch(&self, client: &mut Client, parent: i64) -> Result<(), TargetError> {
         let count = format!("SELECT count(*) FROM {} WHERE parent = {parent}", children_of(parent));
@@ -79,7 +79,7 @@ impl Orphans {
 }
 
 #[async_trait::async_trait]
-impl Workload for Orphans {
+impl Workload for OrphansWorkload {
     async fn set_up(&self, target: &dyn Target) -> Result<(), TargetError> {
         let mut connection = target.connect(0).await?;
         connection.batch(SCHEMA).await?;

@@ -14,15 +14,15 @@ use std::time::Duration;
 const ACCOUNTS: i64 = 24;
 const OPENING: i64 = 1_000;
 /// How long a transfer stays prepared at least, in microseconds.
-const HELD: u64 = 3_000_000;
+const MIN_PREPARED_MICROS: u64 = 3_000_000;
 /// Maximum prepared transfers at a time, so that other rows stay free.
-const MOST: usize = 3;
+const MAX_PREPARED: usize = 3;
 /// Maximum rounds of ending the transfers that clients have left prepared.
-const ROUNDS: usize = 30;
+const MAX_ROUNDS: usize = 30;
 
 /// The workload.
 #[derive(Default)]
-pub struct Prepared {
+pub struct PreparedWorkload {
     ledger: Mutex<Ledger>,
 }
 
@@ -45,7 +45,7 @@ struct Open {
 }
 
 #[async_trait::async_trait]
-impl Workload for Prepared {
+impl Workload for PreparedWorkload {
     async fn set_up(&self, target: &dyn Target) -> Result<(), TargetError> {
         bank::load(target, ACCOUNTS, OPENING).await?;
         split_at(target, 0, "account", ACCOUNTS / 3).await;
@@ -62,7 +62,9 @@ impl Workload for Prepared {
         }
         match self.due(client.now()) {
             Some(open) => self.end(client, open).await,
-            None if self.ledger.lock().open.len() < MOST && client.rng.random_bool(0.3) => self.prepare(client).await,
+            None if self.ledger.lock().open.len() < MAX_PREPARED && client.rng.random_bool(0.3) => {
+                self.prepare(client).await
+            }
             None if client.rng.random_bool(0.2) => self.look(client).await,
             None => self.transfer(client).await,
         }
@@ -78,7 +80,7 @@ impl Workload for Prepared {
 
     async fn wind_up(&self, target: &dyn Target) -> Result<(), TargetError> {
         let mut connection = target.connect(0).await?;
-        for _ in 0..ROUNDS {
+        for _ in 0..MAX_ROUNDS {
             let open = std::mem::take(&mut self.ledger.lock().open);
             for open in open {
                 let ended = connection.query(&ending(&open)).await.map(drop);
@@ -124,7 +126,7 @@ fn ending(open: &Open) -> String {
     format!("{} PREPARED 't{}'", if open.commit { "COMMIT" } else { "ROLLBACK" }, open.id)
 }
 
-impl Prepared {
+impl PreparedWorkload {
     fn next_id(&self) -> i64 {
         let mut ledger = self.ledger.lock();
         ledger.next += 1;
@@ -133,7 +135,7 @@ impl Prepared {
 
     fn due(&self, now: u64) -> Option<Open> {
         let open = &mut self.ledger.lock().open;
-        let at = open.iter().position(|open| now.saturating_sub(open.since) >= HELD)?;
+        let at = open.iter().position(|open| now.saturating_sub(open.since) >= MIN_PREPARED_MICROS)?;
         Some(open.swap_remove(at))
     }
 

@@ -11,12 +11,12 @@ const VALUES: i64 = 5;
 
 /// The workload.
 #[derive(Default)]
-pub struct Registers {
+pub struct RegisterWorkload {
     history: Mutex<Vec<Operation>>,
 }
 
 #[async_trait::async_trait]
-impl Workload for Registers {
+impl Workload for RegisterWorkload {
     async fn set_up(&self, target: &dyn Target) -> Result<(), TargetError> {
         let mut connection = target.connect(0).await?;
         connection.batch("CREATE TABLE register (key INT PRIMARY KEY, value INT NOT NULL)").await?;

@@ -1,13 +1,13 @@
 //! Indexes, checks and columns that come and go under concurrent writes. Those that exist must hold for every row.
 
-use super::index::{COLOURS, Index};
+use super::index::{COLOURS, IndexWorkload};
 use super::{Client, Workload};
 use quorate_bench::target::{Isolation, Target, TargetError};
 use rand::RngExt;
 use std::time::Duration;
 
 /// One in so many transactions changes the table as a whole.
-const RARELY: u32 = 12;
+const TABLE_CHANGE_EVERY: u32 = 12;
 
 /// The schema changes that clients try now and then. Half of them fail, because they are already done.
 const CHANGES: [&str; 8] = [
@@ -23,8 +23,8 @@ const CHANGES: [&str; 8] = [
 
 /// The workload.
 #[derive(Default)]
-pub struct Schema {
-    things: Index,
+pub struct SchemaWorkload {
+    things: IndexWorkload,
 }
 
 /// Writes two rows, after a while.
@@ -39,13 +39,13 @@ async fn weigh(client: &mut Client, weight: i64, pause: Duration) -> Result<(), 
 }
 
 #[async_trait::async_trait]
-impl Workload for Schema {
+impl Workload for SchemaWorkload {
     async fn set_up(&self, target: &dyn Target) -> Result<(), TargetError> {
         self.things.set_up(target).await
     }
 
     async fn step(&self, client: &mut Client) {
-        if client.rng.random_ratio(1, RARELY) {
+        if client.rng.random_ratio(1, TABLE_CHANGE_EVERY) {
             let change = CHANGES[client.rng.random_range(0..CHANGES.len())];
             client.single(change).await;
         } else if client.rng.random_bool(0.3) {

@@ -30,12 +30,12 @@ const CHANGES: [&str; 6] = [
 
 /// The workload.
 #[derive(Default)]
-pub struct Search {
+pub struct SearchWorkload {
     found: Mutex<Vec<String>>,
 }
 
 #[async_trait::async_trait]
-impl Workload for Search {
+impl Workload for SearchWorkload {
     async fn set_up(&self, target: &dyn Target) -> Result<(), TargetError> {
         let mut connection = target.connect(0).await?;
         connection.batch("CREATE TABLE note (id INT PRIMARY KEY, tags INT[] NOT NULL, body TEXT NOT NULL)").await?;
@@ -77,7 +77,7 @@ impl Workload for Search {
     async fn check(&self, target: &dyn Target) -> Result<Vec<String>, TargetError> {
         let mut found = self.found.lock().clone();
         let mut connection = target.connect(0).await?;
-        found.extend(overfull(&connection.query(&most_tagged()).await?));
+        found.extend(overfull(&connection.query(&max_tagged()).await?));
         let findings = connection.query("CHECK TABLE note").await?;
         found.extend(
             findings.iter().filter(|it| it[2].text() == "failed").map(|finding| format!("CHECK TABLE: {finding:?}")),
@@ -86,7 +86,7 @@ impl Workload for Search {
     }
 }
 
-fn most_tagged() -> String {
+fn max_tagged() -> String {
     format!("SELECT tag FROM note, unnest(tags) tag GROUP BY tag HAVING count(*) > {CAPACITY}")
 }
 
@@ -145,5 +145,5 @@ async fn compare(client: &mut Client) -> Result<Option<String>, TargetError> {
     let scanned =
         ids(&client.query(&format!("SELECT id FROM note WHERE coalesce({condition}, false) ORDER BY id")).await?);
     let difference = (searched != scanned).then(|| format!("{condition}: {searched:?}, not {scanned:?}"));
-    Ok(difference.or(overfull(&client.query(&most_tagged()).await?)))
+    Ok(difference.or(overfull(&client.query(&max_tagged()).await?)))
 }

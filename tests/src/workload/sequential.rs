@@ -11,7 +11,7 @@ const PARTS: i64 = 4;
 
 /// The workload.
 #[derive(Default)]
-pub struct Sequential {
+pub struct SequentialWorkload {
     state: Mutex<State>,
 }
 
@@ -24,7 +24,7 @@ struct State {
 }
 
 #[async_trait::async_trait]
-impl Workload for Sequential {
+impl Workload for SequentialWorkload {
     async fn set_up(&self, target: &dyn Target) -> Result<(), TargetError> {
         let sql = "CREATE TABLE comment (part INT, id BIGINT, PRIMARY KEY (part, id))";
         target.connect(0).await?.batch(sql).await?;

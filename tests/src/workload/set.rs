@@ -8,7 +8,7 @@ use std::collections::BTreeSet;
 
 /// The workload.
 #[derive(Default)]
-pub struct Set {
+pub struct SetWorkload {
     state: Mutex<State>,
 }
 
@@ -21,7 +21,7 @@ struct State {
 }
 
 #[async_trait::async_trait]
-impl Workload for Set {
+impl Workload for SetWorkload {
     async fn set_up(&self, target: &dyn Target) -> Result<(), TargetError> {
         target.connect(0).await?.batch("CREATE TABLE element (id BIGINT PRIMARY KEY)").await?;
         split_at(target, 0, "element", 500_000).await;
@@ -74,7 +74,7 @@ impl Workload for Set {
     }
 }
 
-impl Set {
+impl SetWorkload {
     /// A read must return every insert that was acknowledged before it began.
     async fn read(&self, client: &mut Client) {
         let before = self.state.lock().told.clone();

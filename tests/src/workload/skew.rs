@@ -16,12 +16,12 @@ const PAIRS: i64 = 4;
 
 /// The workload.
 #[derive(Default)]
-pub struct Skew {
+pub struct WriteSkewWorkload {
     found: Mutex<Vec<String>>,
 }
 
 #[async_trait::async_trait]
-impl Workload for Skew {
+impl Workload for WriteSkewWorkload {
     async fn set_up(&self, target: &dyn Target) -> Result<(), TargetError> {
         let mut connection = target.connect(0).await?;
         for table in ["red", "blue"] {
@@ -78,7 +78,7 @@ impl Workload for Skew {
     }
 }
 
-impl Skew {
+impl WriteSkewWorkload {
     /// The rules hold at every moment, not only in the end.
     async fn look(&self, client: &mut Client) -> Result<(), TargetError> {
         let pair = client.rng.random_range(0..PAIRS);

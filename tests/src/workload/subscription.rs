@@ -20,7 +20,7 @@ const COPY: &str = "copy";
 /// The nodes that a world may come to have.
 const SOURCE: &str = "host=n1,n2,n3,n4,n5,n6,n7 user=root dbname=postgres connect_timeout=5";
 /// How often the end waits a second for the copy.
-const PATIENCE: usize = 200;
+const TIMEOUT_SECONDS: usize = 200;
 
 const SCHEMA: &str = "
     CREATE TABLE account (id BIGINT PRIMARY KEY, balance BIGINT NOT NULL, seat BIGINT UNIQUE);
@@ -48,7 +48,7 @@ const STATE: &str = "SELECT state, coalesce(error, ''), \
 
 /// The workload.
 #[derive(Default)]
-pub struct Subscription {
+pub struct SubscriptionWorkload {
     /// Attempts to create it. One that fails may leave its slot, so each has another.
     attempts: AtomicU64,
     /// Whether all tables are copied, so that each later post comes through the stream.
@@ -111,7 +111,7 @@ fn action(client: &mut Client) -> Vec<String> {
     }
 }
 
-impl Subscription {
+impl SubscriptionWorkload {
     /// Creates the subscription if there is none, and otherwise checks it and the copy. Returns whether it is streaming.
     async fn tend(&self, copy: &mut dyn Connection) -> Result<bool, TargetError> {
         let Some(row) = copy.query(STATE).await?.pop() else {
@@ -153,7 +153,7 @@ impl Subscription {
 }
 
 #[async_trait::async_trait]
-impl Workload for Subscription {
+impl Workload for SubscriptionWorkload {
     async fn set_up(&self, target: &dyn Target) -> Result<(), TargetError> {
         let mut source = target.connect(0).await?;
         source.batch(&format!("CREATE DATABASE {COPY}")).await?;
@@ -213,7 +213,7 @@ impl Workload for Subscription {
     async fn wind_up(&self, target: &dyn Target) -> Result<(), TargetError> {
         let end = target.connect(0).await?.query("SELECT pg_current_wal_lsn()::text").await?.concat();
         let mut last = Ok(false);
-        for _ in 0..PATIENCE {
+        for _ in 0..TIMEOUT_SECONDS {
             last = self.has_caught_up(target, end[0].text()).await;
             if matches!(last, Ok(true)) || !self.found.lock().is_empty() {
                 break;

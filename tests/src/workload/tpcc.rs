@@ -15,7 +15,7 @@ const ITEMS: i64 = 10;
 
 /// The workload.
 #[derive(Default)]
-pub struct Tpcc;
+pub struct TpccWorkload;
 
 const TABLES: [&str; 7] = [
     "CREATE TABLE warehouse (w INT PRIMARY KEY, ytd BIGINT NOT NULL)",
@@ -65,7 +65,7 @@ const CONDITIONS: [(&str, &str); 7] = [
 ];
 
 #[async_trait::async_trait]
-impl Workload for Tpcc {
+impl Workload for TpccWorkload {
     async fn set_up(&self, target: &dyn Target) -> Result<(), TargetError> {
         let mut connection = target.connect(0).await?;
         for table in TABLES {

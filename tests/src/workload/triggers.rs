@@ -45,14 +45,14 @@ const INVARIANTS: [(&str, &str); 2] = [
 
 /// The workload.
 #[derive(Default)]
-pub struct Triggers {
+pub struct TriggersWorkload {
     /// By number; unknown while it is under way.
     payments: Mutex<BTreeMap<i64, Outcome>>,
     found: Mutex<Vec<String>>,
 }
 
 #[async_trait::async_trait]
-impl Workload for Triggers {
+impl Workload for TriggersWorkload {
     async fn set_up(&self, target: &dyn Target) -> Result<(), TargetError> {
         let mut connection = target.connect(0).await?;
         connection.batch(SCHEMA).await?;

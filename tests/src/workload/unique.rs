@@ -8,7 +8,7 @@ use std::collections::BTreeMap;
 
 /// The workload.
 #[derive(Default)]
-pub struct Unique {
+pub struct UniqueWorkload {
     state: Mutex<State>,
 }
 
@@ -20,7 +20,7 @@ struct State {
 }
 
 #[async_trait::async_trait]
-impl Workload for Unique {
+impl Workload for UniqueWorkload {
     async fn set_up(&self, target: &dyn Target) -> Result<(), TargetError> {
         let sql = "CREATE TABLE member (id BIGINT PRIMARY KEY, name INT NOT NULL UNIQUE)";
         target.connect(0).await?.batch(sql).await?;

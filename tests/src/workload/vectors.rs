@@ -15,10 +15,10 @@ use std::time::Duration;
 
 const POINTS: i64 = 160;
 /// Most writes go to the ids below this one, so that a row has several notes at a time.
-const HOT: i64 = 6;
+const HOT_IDS: i64 = 6;
 const CLOUDS: i64 = 16;
 /// The distance between neighbouring clouds, and the width of each.
-const APART: i64 = 400;
+const CLOUD_GEOMETRY: i64 = 400;
 const WIDTH: i64 = 41;
 const KINDS: i64 = 3;
 const ALL_CELLS: i64 = 32_768;
@@ -30,12 +30,12 @@ const ANGLE: &str =
 
 /// The workload.
 #[derive(Default)]
-pub struct Vectors {
+pub struct VectorsWorkload {
     found: Mutex<Vec<String>>,
 }
 
 #[async_trait::async_trait]
-impl Workload for Vectors {
+impl Workload for VectorsWorkload {
     async fn set_up(&self, target: &dyn Target) -> Result<(), TargetError> {
         let mut connection = target.connect(0).await?;
         connection.batch("CREATE EXTENSION vector").await?;
@@ -106,8 +106,9 @@ fn failures(findings: &[Row]) -> Vec<String> {
 
 /// SQL for a point of a cloud; `spot` chooses its place there. The clouds are the corners of a cube around the origin.
 fn point(cloud: &str, spot: &str) -> String {
-    let element =
-        |(bit, factor)| format!("(({cloud}) >> {bit} & 1) * {APART} - {} + ({spot}) * {factor} % {WIDTH}", APART / 2);
+    let element = |(bit, factor)| {
+        format!("(({cloud}) >> {bit} & 1) * {CLOUD_GEOMETRY} - {} + ({spot}) * {factor} % {WIDTH}", CLOUD_GEOMETRY / 2)
+    };
     format!("ARRAY[{}]::vector", Vec::from_iter((0..).zip([1, 7, 13, 29]).map(element)).join(", "))
 }
 
@@ -125,7 +126,7 @@ fn fill(first: i64, end: i64, cloud: &str, shift: i64) -> String {
 }
 
 fn any_id(client: &mut Client) -> i64 {
-    let end = if client.rng.random_bool(0.7) { HOT } else { POINTS };
+    let end = if client.rng.random_bool(0.7) { HOT_IDS } else { POINTS };
     client.rng.random_range(0..end)
 }
 

@@ -9,13 +9,13 @@ use rand::RngExt;
 const ROWS: i64 = 18;
 
 #[derive(Default)]
-pub struct Wide {
+pub struct WideWorkload {
     /// Rounds that were acknowledged, and rounds whose outcome is unknown.
     rounds: Mutex<[i64; 2]>,
 }
 
 #[async_trait::async_trait]
-impl Workload for Wide {
+impl Workload for WideWorkload {
     async fn set_up(&self, target: &dyn Target) -> Result<(), TargetError> {
         let mut connection = target.connect(0).await?;
         connection.batch("CREATE TABLE stop (id BIGINT PRIMARY KEY, rounds INT NOT NULL, visits INT NOT NULL)").await?;

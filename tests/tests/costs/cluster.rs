@@ -5,11 +5,11 @@
 use async_trait::async_trait;
 use quorate::node::{ClusterSettings, Node, Simulated};
 use quorate::server::{Listener, ServerOptions};
-use quorate_net::{Hub, PeerId, Process, Runtime};
+use quorate_net::{LoopbackHub, PeerId, Runtime, SimulatedProcess};
 use quorate_storage::engine::{EngineSettings, LsmEngine};
 use quorate_storage::log::MemoryLog;
 use quorate_storage::store::StoreSettings;
-use quorate_storage::store::driver::Pace;
+use quorate_storage::store::driver::DiskDelays;
 use quorate_storage::version::NEWEST;
 use std::net::SocketAddr;
 use std::sync::Arc;
@@ -19,7 +19,7 @@ use tempfile::TempDir;
 struct Instantly;
 
 #[async_trait]
-impl Pace for Instantly {
+impl DiskDelays for Instantly {
     async fn appended(&mut self) {}
 
     async fn gathered(&mut self) {
@@ -35,7 +35,7 @@ impl Pace for Instantly {
 pub struct Cluster {
     pub nodes: Vec<Node>,
     pub listener: Listener,
-    process: Process,
+    process: SimulatedProcess,
     _directory: TempDir,
 }
 
@@ -46,8 +46,8 @@ impl Cluster {
 
     /// A cluster of the release that knows this cluster version.
     pub async fn of_release(count: u64, release: u16) -> Cluster {
-        let (directory, process) = (tempfile::tempdir().unwrap(), Process::start());
-        let hub = Hub::new(Runtime::simulated(0, process.clone()));
+        let (directory, process) = (tempfile::tempdir().unwrap(), SimulatedProcess::start());
+        let hub = LoopbackHub::new(Runtime::simulated(0, process.clone()));
         let mut nodes: Vec<Node> = Vec::new();
         for id in 1..=count {
             if let Some(first) = nodes.first() {

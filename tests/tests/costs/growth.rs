@@ -17,7 +17,7 @@ use std::fmt::Write as _;
 use tokio::runtime::{Builder, Runtime};
 
 /// The most that a measure may grow by for ten times the input; trees and sorting take a logarithm more than ten.
-const MOST_GROWTH: f64 = 16.0;
+const MAX_GROWTH: f64 = 16.0;
 /// Steps are counted in batches, so fewer than these tell nothing.
 const FEW_STEPS: u64 = 4_096;
 
@@ -356,12 +356,12 @@ fn counted_work(bench: &mut Bench, texts: &[String]) -> allocation_counter::Allo
 fn assert_linear(workloads: &[Workload]) {
     let (mut bench, mut found) = (Bench::start(NEWEST), String::new());
     for workload in workloads {
-        for (measure, factor) in bench.growth(workload).into_iter().filter(|(_, factor)| *factor > MOST_GROWTH) {
+        for (measure, factor) in bench.growth(workload).into_iter().filter(|(_, factor)| *factor > MAX_GROWTH) {
             writeln!(found, "{}: {factor:.1} times the {measure}", workload.name).unwrap();
         }
     }
     bench.stop();
-    assert!(found.is_empty(), "ten times the input takes more than {MOST_GROWTH} times the work:\n{found}");
+    assert!(found.is_empty(), "ten times the input takes more than {MAX_GROWTH} times the work:\n{found}");
 }
 
 #[test]
@@ -420,12 +420,12 @@ fn definitions_are_linear() {
 /// parts them: a split that took off one row at a time would end a cell for each row.
 #[test]
 fn equal_vectors_cost_about_as_much_as_scattered_ones() {
-    const MOST: u64 = 5;
+    const MAX_GROWTH: u64 = 5;
     let mut bench = Bench::start(NEWEST);
     let [scattered, equal] = [of_vectors!("ARRAY[k * 37 % 101, k * 53 % 103]"), of_vectors!("ARRAY[1, 2]")]
         .map(|workload| bench.measure(&workload, workload.size));
     bench.stop();
-    let is_near = equal.iter().zip(&scattered).all(|(equal, scattered)| equal.1 <= MOST * scattered.1);
+    let is_near = equal.iter().zip(&scattered).all(|(equal, scattered)| equal.1 <= MAX_GROWTH * scattered.1);
     assert!(is_near, "{equal:?} against {scattered:?}");
 }
 
@@ -435,7 +435,7 @@ fn the_measures_see_quadratic_work() {
     let mut bench = Bench::start(Feature::DerivedLinks.since() - 1);
     for (workload, measure) in CONTROLS.iter().chain([&(PARTITIONS, "allocations")]) {
         let growth = bench.growth(workload);
-        let is_seen = growth.iter().any(|(name, factor)| name == measure && *factor > MOST_GROWTH);
+        let is_seen = growth.iter().any(|(name, factor)| name == measure && *factor > MAX_GROWTH);
         assert!(is_seen, "{}: {growth:?}", workload.name);
     }
     bench.stop();
@@ -454,10 +454,5 @@ fn one_text_is_linear_in_instructions() {
     }
     let names = ["short_text", "long_text"];
     let counts = crate::profiles("growth::one_text_is_linear_in_allocations", "costs::growth::counted_work", &names);
-    assert!(
-        counts[1] as f64 <= MOST_GROWTH * counts[0] as f64,
-        "instructions grow from {} to {}",
-        counts[0],
-        counts[1]
-    );
+    assert!(counts[1] as f64 <= MAX_GROWTH * counts[0] as f64, "instructions grow from {} to {}", counts[0], counts[1]);
 }

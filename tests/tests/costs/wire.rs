@@ -11,7 +11,7 @@ use std::net::{SocketAddr, TcpStream};
 use std::time::Duration;
 
 /// Turns of the scheduler after which the server is taken to wait for a timer.
-const PATIENCE: u32 = 200;
+const MAX_IDLE_TURNS: u32 = 200;
 
 pub struct Wire {
     socket: TcpStream,
@@ -85,7 +85,7 @@ impl Wire {
             self.answer.resize(2 * at, 0);
         }
         loop {
-            for _ in 0..PATIENCE {
+            for _ in 0..MAX_IDLE_TURNS {
                 tokio::task::yield_now().await;
                 match self.socket.read(&mut self.answer[at..]) {
                     Ok(0) => panic!("the server has closed the connection"),

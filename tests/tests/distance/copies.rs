@@ -85,7 +85,7 @@ async fn crowd(regions: &Regions, sessions: u32, time: Duration) -> u64 {
 fn a_new_order_makes_one_request_for_its_lines_and_two_for_its_prices() {
     shop("", async |regions, mut near, mut far| {
         near.run(&take_stock(20)).await;
-        // A promise at S; ten locks of stock; the first line; a promise at C; the commit.
+        // A closed timestamp at S; ten locks of stock; the first line; a closed timestamp at C; the commit.
         assert_eq!(requests(regions, far.run(&new_order(3))).await, 14);
         near.run("SELECT quorate.set_cluster_setting('preferred_locality', 'auto')").await;
         regions.hand_over(TENANT, 2).await;
@@ -97,12 +97,12 @@ fn a_new_order_makes_one_request_for_its_lines_and_two_for_its_prices() {
 }
 
 #[test]
-fn concurrent_orders_share_their_promises() {
+fn concurrent_orders_share_their_closed_timestamps() {
     shop("", async |regions, _, _| {
         let mut orders = 0;
         let all = requests(regions, async { orders = crowd(regions, 12, Duration::from_millis(150)).await }).await;
         println!("{all} requests for {orders} orders");
-        // Each looks for two lines and commits. Its two promises are shared.
+        // Each looks for two lines and commits. Its two closed timestamps are shared.
         assert!(all < 4 * orders, "{all} for {orders}");
     });
 }
@@ -116,7 +116,7 @@ fn single_reads_and_written_ranges_are_left_to_the_leader() {
             near.run(&take_stock(1)).await;
             assert_eq!(requests(regions, far.run(&price(1))).await, 1);
         }
-        assert_eq!(requests(regions, far.run(&sold)).await, 11, "one promise is declined");
+        assert_eq!(requests(regions, far.run(&sold)).await, 11, "one closed timestamp is declined");
         assert_eq!(requests(regions, far.run(&sold)).await, 10);
         sleep(Duration::from_secs(3)).await;
         assert!(requests(regions, far.run(&sold)).await <= 2, "the range has come to rest");
@@ -161,7 +161,7 @@ fn a_copy_shows_a_price_that_was_acknowledged() {
             far.ask(&price(2)).await
         })
     };
-    assert_eq!(["copy-unpromised", ""].map(read), ["1", "5"]);
+    assert_eq!(["copy-unclosed", ""].map(read), ["1", "5"]);
 }
 
 #[test]

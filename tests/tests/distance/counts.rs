@@ -1,7 +1,7 @@
 //! No statement takes more round trips than the manual says.
 
 use super::{THREE_REGIONS, pinned, play, trips};
-use quorate_bench::distance::{self, CASES, Layout};
+use quorate_bench::distance::{self, CASES, LeaderLayout};
 use std::time::Duration;
 use tokio::time::{Instant, sleep};
 
@@ -11,7 +11,7 @@ fn statements_take_no_more_round_trips_than_their_aims() {
         regions.prefer("tier=data").await;
         let (mut near, mut far) = (regions.session(1).await, regions.session(2).await);
         distance::load(near.0.as_mut()).await.unwrap();
-        let (mut counts, mut numbers, mut layout) = (Vec::new(), 0, Layout::Together);
+        let (mut counts, mut numbers, mut layout) = (Vec::new(), 0, LeaderLayout::Together);
         for case in CASES {
             if std::mem::replace(&mut layout, case.layout) != case.layout {
                 for range in distance::spread(near.0.as_mut()).await.unwrap() {

@@ -51,7 +51,7 @@ fn a_write_in_flight_is_read_at_the_leader() {
             let (mut near, mut far) = sessions(regions).await;
             near.run("BEGIN; UPDATE t SET v = 5 WHERE k = 2").await;
             far.run("BEGIN").await;
-            // The commit draws its ID at once, and is applied a round trip later. The promise falls in between.
+            // The commit draws its ID at once, and is applied a round trip later. The closed timestamp falls in between.
             let (_, first) = tokio::join!(near.run("COMMIT"), far.ask(READ));
             assert_eq!(first, "1");
             far.ask(OTHER).await
@@ -61,7 +61,7 @@ fn a_write_in_flight_is_read_at_the_leader() {
 }
 
 #[test]
-fn no_commit_lands_below_a_promise_of_the_whole_range() {
+fn no_commit_lands_below_a_closed_timestamp() {
     let sum = |bug| {
         pinned(bug, async |regions| {
             let (mut near, mut far) = sessions(regions).await;
@@ -82,7 +82,7 @@ fn no_commit_lands_below_a_promise_of_the_whole_range() {
             [second, far.ask("SELECT v FROM t WHERE k = 3").await]
         })
     };
-    assert_eq!(["range-unpromised", ""].map(sum), [["2", "4"], ["2", "3"]]);
+    assert_eq!(["range-unclosed", ""].map(sum), [["2", "4"], ["2", "3"]]);
 }
 
 #[test]
@@ -127,7 +127,7 @@ fn a_stale_read_follows_locks_and_prepared_commits() {
             far.run("SET max_staleness = '1min'").await;
             far.run(READ).await;
             // Over a longer distance, a lock or a commit takes longer than a renewal.
-            regions.lay(super::THREE_REGIONS, quorate_tests::simulation::Path::of(10));
+            regions.lay(super::THREE_REGIONS, quorate_tests::simulation::NetworkPath::of(10));
             let mut has_missed = [false; 2];
             // The pauses cover the period in which the stale S is renewed.
             for pause in (700..1200).step_by(70) {

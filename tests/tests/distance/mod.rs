@@ -23,7 +23,7 @@ mod starts;
 use quorate_bench::target::{Cell, Connection, Target};
 use quorate_storage::mutation::plant;
 use quorate_storage::{RangeId, Role};
-use quorate_tests::simulation::{Nodes, Path, Plan, World};
+use quorate_tests::simulation::{NetworkPath, RunPlan, World, WorldTarget};
 use std::sync::Arc;
 use std::time::Duration;
 use tokio::time::{Instant, sleep};
@@ -43,9 +43,9 @@ fn play<T>(bug: &'static str, localities: &'static [&'static str], scene: impl A
     let runtime = tokio::runtime::Builder::new_current_thread().enable_time().start_paused(true).build().unwrap();
     runtime.block_on(async {
         let tells = std::env::var_os("STORY").is_some();
-        let plan = Plan { localities, tells, ..Plan::of(1, "counter", localities.len(), 0, &[]) };
+        let plan = RunPlan { localities, tells, ..RunPlan::of(1, "counter", localities.len(), 0, &[]) };
         let regions = Regions { world: World::form(&plan).await.unwrap() };
-        regions.lay(localities, Path::of(FAR));
+        regions.lay(localities, NetworkPath::of(FAR));
         sleep(Duration::from_secs(3)).await;
         plant(bug);
         let outcome = scene(&regions).await;
@@ -66,7 +66,7 @@ fn pinned<T>(bug: &'static str, scene: impl AsyncFnOnce(&Regions) -> T) -> T {
 }
 
 impl Regions {
-    fn lay(&self, localities: &[&str], path: Path) {
+    fn lay(&self, localities: &[&str], path: NetworkPath) {
         let region = |at: usize| localities[at].split(',').next();
         for one in 0..localities.len() {
             for other in (0..one).filter(|other| region(*other) != region(one)) {
@@ -76,7 +76,7 @@ impl Regions {
     }
 
     async fn session(&self, node: usize) -> Session {
-        Session(Nodes::new(self.world.clone()).connect(node - 1).await.unwrap())
+        Session(WorldTarget::new(self.world.clone()).connect(node - 1).await.unwrap())
     }
 
     async fn prefer(&self, locality: &str) {

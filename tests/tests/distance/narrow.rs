@@ -2,7 +2,7 @@
 
 use super::{FAR, THREE_REGIONS, pinned};
 use quorate_storage::RangeId;
-use quorate_tests::simulation::Path;
+use quorate_tests::simulation::NetworkPath;
 use std::time::Duration;
 use tokio::time::timeout;
 
@@ -12,7 +12,7 @@ fn load(bug: &'static str) -> (bool, u32) {
         let (mut loader, mut reader) = (regions.session(2).await, regions.session(2).await);
         loader.run("CREATE TABLE big (k int PRIMARY KEY, body text); CREATE TABLE t (k int PRIMARY KEY)").await;
         reader.run("SELECT k FROM t WHERE k = 1").await;
-        regions.lay(THREE_REGIONS, Path { loss: 0.01, bandwidth: Some(150_000), ..Path::of(FAR) });
+        regions.lay(THREE_REGIONS, NetworkPath { loss: 0.01, bandwidth: Some(150_000), ..NetworkPath::of(FAR) });
         let terms =
             || [1, 2, 3, 4].map(|range| regions.world.running(2).unwrap().0.store().view(RangeId(range)).unwrap().term);
         let before = terms();

@@ -4,8 +4,8 @@ use super::{READ_COMMITTED, Session, scene};
 use futures::StreamExt;
 use futures::future::join_all;
 use futures::stream::FuturesUnordered;
-use quorate_tests::simulation::{Path, World};
-use quorate_txn::admission::{Admission, Ticket};
+use quorate_tests::simulation::{NetworkPath, World};
+use quorate_txn::admission::{AdmissionControl, AdmissionTicket};
 use std::num::NonZero;
 use std::pin::pin;
 use std::sync::Arc;
@@ -16,15 +16,15 @@ const READ: &str = "SELECT n FROM t WHERE id = 1";
 const MILLISECOND: Duration = Duration::from_millis(1);
 
 /// Leaves the second node a single slot.
-fn narrowed(world: &World) -> Arc<Admission> {
+fn narrowed(world: &World) -> Arc<AdmissionControl> {
     let admission = world.running(1).unwrap().0.gateway().client.admission().clone();
     admission.set_limit(NonZero::new(1));
     admission
 }
 
 /// Plays while the slot is taken by a statement that waits for work again and again.
-async fn while_full<T>(admission: &Arc<Admission>, play: impl Future<Output = T>) -> T {
-    let mut ticket = Ticket::new(admission);
+async fn while_full<T>(admission: &Arc<AdmissionControl>, play: impl Future<Output = T>) -> T {
+    let mut ticket = AdmissionTicket::new(admission);
     assert!(ticket.wait_for_slot(0, None).await);
     let busy = pin!(async {
         loop {
@@ -143,7 +143,7 @@ fn statements_take_turns_for_a_near_node_and_not_for_a_distant_one() {
         // The first one comes before the crowd, and the second finds the slot free.
         assert_eq!(admission.totals().delayed - before.delayed, 6);
         assert!(admission.totals().waited > before.waited);
-        (1..=3).filter(|node| *node != 2).for_each(|node| world.network().lay(node, 2, Path::of(40)));
+        (1..=3).filter(|node| *node != 2).for_each(|node| world.network().lay(node, 2, NetworkPath::of(40)));
         sleep(Duration::from_secs(3)).await;
         let (one, all) = (time(1).await, time(8).await);
         assert!(one >= 40 * MILLISECOND && all < 3 * one, "{one:?} for one, {all:?} for all");
@@ -156,7 +156,7 @@ fn slots_last_longer_where_all_work_is_slow() {
     scene("", async |world, _, _| {
         let admission = narrowed(world);
         let transaction = async || {
-            let mut ticket = Ticket::new(&admission);
+            let mut ticket = AdmissionTicket::new(&admission);
             assert!(ticket.wait_for_slot(0, None).await);
             ticket.run(pin!(sleep(100 * MILLISECOND))).await;
             Instant::now()

@@ -1,7 +1,7 @@
 //! Large values: the statements that leave them alone, and the conflicts over them.
 
 use super::{Session, scene};
-use quorate_storage::large_value::Reference;
+use quorate_storage::large_value::LargeValueRef;
 use quorate_storage::{Engine, Keyspace, Op, Span};
 use quorate_tests::simulation::World;
 use std::time::Duration;
@@ -71,7 +71,7 @@ fn only_a_new_value_is_written_and_conflicts_with_its_readers() {
             assert_eq!(value_keys(world).await.len(), values, "{set}");
         }
         let (row_key, _) = quorate_storage::keys::unescape_terminated(&value_keys(world).await[0]).unwrap();
-        let key = Reference { column: 1, length: 0, token: 0 }.key(&row_key);
+        let key = LargeValueRef { column: 1, length: 0, token: 0 }.key(&row_key);
         let orphan = Op::Put { keyspace: Keyspace::Values, key, value: Vec::new() };
         world.states().iter().for_each(|engine| engine.write(vec![orphan.clone()]).unwrap());
         assert!(findings(&mut writer).await.contains("a large value belongs to no row"));

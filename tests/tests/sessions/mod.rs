@@ -42,7 +42,7 @@ mod vectors;
 
 use quorate_bench::target::{Connection, Target};
 use quorate_storage::mutation::plant;
-use quorate_tests::simulation::{Nodes, Plan, World};
+use quorate_tests::simulation::{RunPlan, World, WorldTarget};
 use std::sync::Arc;
 use std::time::Duration;
 use tokio::time::sleep;
@@ -53,7 +53,7 @@ struct Session(Box<dyn Connection>);
 
 impl Session {
     async fn on(world: &Arc<World>, node: usize) -> Session {
-        Session(Nodes::new(world.clone()).connect(node).await.unwrap())
+        Session(WorldTarget::new(world.clone()).connect(node).await.unwrap())
     }
 
     async fn run(&mut self, sql: &str) {
@@ -75,7 +75,7 @@ fn scene<T>(bug: &'static str, play: impl AsyncFnOnce(&Arc<World>, Session, Sess
     plant(bug);
     let runtime = tokio::runtime::Builder::new_current_thread().enable_time().start_paused(true).build().unwrap();
     runtime.block_on(async {
-        let world = World::form(&Plan::of(1, "advisory", 3, 0, &[])).await.unwrap();
+        let world = World::form(&RunPlan::of(1, "advisory", 3, 0, &[])).await.unwrap();
         let (mut second, third) = (Session::on(&world, 1).await, Session::on(&world, 2).await);
         second.run("CREATE TABLE t (id serial PRIMARY KEY, n INT); INSERT INTO t (n) VALUES (0)").await;
         assert_eq!(second.number("SELECT count(*) FROM quorate.ranges WHERE lease_holder <> 1").await, 0);

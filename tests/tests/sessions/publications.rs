@@ -2,7 +2,7 @@
 
 use super::{READ_COMMITTED, Session, scene};
 use quorate_pgclient::replication::{Change, Datum, FromSender, Lsn, Message, Tuple};
-use quorate_pgclient::{Config, Defaults, Dial, Stream};
+use quorate_pgclient::{ByteStream, Config, ConnectionDefaults, SocketDialer};
 use quorate_storage::{Engine, Keyspace, Span};
 use quorate_tests::simulation::World;
 use std::sync::Arc;
@@ -15,8 +15,8 @@ const SLOT: &str = "SELECT pg_create_logical_replication_slot('s', 'pgoutput')";
 struct Direct(Arc<World>);
 
 #[async_trait::async_trait]
-impl Dial for Direct {
-    async fn dial(&self, _: &str, _: u16) -> std::io::Result<Box<dyn Stream>> {
+impl SocketDialer for Direct {
+    async fn dial(&self, _: &str, _: u16) -> std::io::Result<Box<dyn ByteStream>> {
         let ((node, runtime), (client, server)) = (self.0.running(2).unwrap(), tokio::io::duplex(64 << 10));
         drop(runtime.spawn(quorate::server::serve_simulated(node.gateway(), Box::new(server))));
         Ok(Box::new(client))
@@ -54,7 +54,8 @@ fn change_text(change: Change) -> String {
 async fn stream_of(world: &Arc<World>, session: &mut Session, role: &str) -> Result<Vec<String>, String> {
     let end: Lsn = session.0.query("SELECT pg_current_wal_lsn()::text").await.unwrap()[0][0].text().parse().unwrap();
     let text = format!("host=n3 user={role} dbname=postgres sslmode=disable");
-    let config = Config::parse(&text, Defaults::POSTGRES, None).unwrap().with_parameter("replication", "database");
+    let config =
+        Config::parse(&text, ConnectionDefaults::POSTGRES, None).unwrap().with_parameter("replication", "database");
     let mut client = config.connect(&Direct(world.clone()), &world.running(2).unwrap().1).await.unwrap();
     client.copy_both("START_REPLICATION SLOT s LOGICAL 0/0 (proto_version '1', publication_names 'p')").await.unwrap();
     let (mut transactions, mut changes) = (Vec::new(), Vec::new());

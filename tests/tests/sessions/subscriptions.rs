@@ -2,7 +2,7 @@
 
 use super::{Session, scene};
 use quorate_bench::target::Target;
-use quorate_tests::simulation::Nodes;
+use quorate_tests::simulation::WorldTarget;
 use std::time::Duration;
 use tokio::time::sleep;
 
@@ -12,7 +12,7 @@ fn a_subscription_applies_a_commit_of_unknown_outcome_once() {
     // The rows of the copy when the cluster is back but the source is not, and at the end.
     let copies = |bug, takes_effect: bool| {
         scene(bug, async |world, mut source, _| {
-            let copy_on = async |node| Session(Nodes::new(world.clone()).connect_to(node, "copy").await.unwrap());
+            let copy_on = async |node| Session(WorldTarget::new(world.clone()).connect_to(node, "copy").await.unwrap());
             let cut = |one, other, is_cut| {
                 world.network().set(one, other, |weather| weather.cut = is_cut);
                 world.network().set(other, one, |weather| weather.cut = is_cut);
@@ -69,7 +69,7 @@ fn a_first_copy_that_keeps_lacking_memory_stops_until_it_is_enabled() {
     scene("", async |world, mut source, _| {
         source.run("CREATE DATABASE copy").await;
         source.run("CREATE PUBLICATION p FOR TABLE t").await;
-        let mut copy = Session(Nodes::new(world.clone()).connect_to(0, "copy").await.unwrap());
+        let mut copy = Session(WorldTarget::new(world.clone()).connect_to(0, "copy").await.unwrap());
         let greedy = "CREATE TABLE t (id INT PRIMARY KEY, n INT);
             CREATE FUNCTION greedy() RETURNS trigger LANGUAGE plpgsql AS 'BEGIN RAISE out_of_memory; END';
             CREATE TRIGGER greedy AFTER INSERT ON t FOR EACH ROW EXECUTE FUNCTION greedy();

@@ -1,22 +1,22 @@
 //! Clusters under clients on all nodes, with the ledger in place of real processors.
 
-use quorate_tests::simulation::accounts::{self, Demand};
-use quorate_tests::simulation::capacity::{Outcome, Trial};
-use quorate_tests::simulation::{Plan, World, scale};
+use quorate_tests::simulation::accounts::{self, ClosedLoopLoad};
+use quorate_tests::simulation::capacity::{CapacityTrial, TrialOutcome};
+use quorate_tests::simulation::{RunPlan, World, scale};
 use std::time::Duration;
 
 #[test]
 fn many_ranges_spread_over_new_nodes_and_stay() {
-    let demand = Demand { clients: 2, lasts: Duration::from_millis(200), slowdown: 20 };
+    let demand = ClosedLoopLoad { clients: 2, lasts: Duration::from_millis(200), slowdown: 20 };
     let time = scale::settle(1, 8, 200, demand, drop).unwrap();
     assert!(time < Duration::from_secs(60), "{time:?}");
 }
 
 #[test]
 fn a_trial_counts_the_work_of_each_transaction() {
-    let mut trial = Trial::new(quorate_bench::scale::Workload::Updates, 3);
+    let mut trial = CapacityTrial::new(quorate_bench::scale::ScaleWorkload::Updates, 3);
     (trial.setup.clients, trial.pace, trial.lasts) = (1, 1, Duration::from_millis(300));
-    let Outcome { cost, rest } = trial.run(drop).unwrap();
+    let TrialOutcome { cost, rest } = trial.run(drop).unwrap();
     let count = |name| cost.counts[quorate_bench::scale::COUNTS.iter().position(|count| count.0 == name).unwrap()];
     assert_eq!([count("written_ranges"), count("raft_entries")].map(f64::round), [1.0, 3.0], "{cost:?}");
     assert!(rest.is_some() && count("remote_requests") > 0.5 && cost.imbalance() > 1.0, "{cost:?}");
@@ -24,12 +24,13 @@ fn a_trial_counts_the_work_of_each_transaction() {
 
 #[tokio::test(start_paused = true)]
 async fn a_node_that_the_ledger_keeps_busy_splits_its_range() {
-    let world = World::form(&Plan::of(1, "counter", 5, 0, &[])).await.unwrap();
+    let world = World::form(&RunPlan::of(1, "counter", 5, 0, &[])).await.unwrap();
     let db = world.running(0).unwrap().0.db();
     db.batch("CREATE TABLE t (a BIGINT PRIMARY KEY, b BIGINT)").await.unwrap();
     db.batch("INSERT INTO t SELECT generate_series(0, 999), 0").await.unwrap();
     let ranges = async || db.query_one::<i64>("SELECT count(*) FROM quorate.ranges", ()).await.unwrap();
-    let (before, demand) = (ranges().await, Demand { clients: 2, lasts: Duration::from_secs(22), slowdown: 50 });
+    let (before, demand) =
+        (ranges().await, ClosedLoopLoad { clients: 2, lasts: Duration::from_secs(22), slowdown: 50 });
     let accounts = accounts::measure(&world, 1, 1_000, demand).await.unwrap();
     let busiest = accounts.bills.iter().map(|bill| bill.cost() * demand.slowdown).max().unwrap();
     assert!((0.7..1.05).contains(&busiest.div_duration_f64(demand.lasts)), "the clients wait for it:\n{accounts}");

@@ -2,7 +2,7 @@
 //! In each, node 1 asks node 3 to drain.
 
 use quorate::Node;
-use quorate_tests::simulation::{Plan, World};
+use quorate_tests::simulation::{RunPlan, World};
 use std::time::Duration;
 use tokio::time::sleep;
 
@@ -12,7 +12,7 @@ const UNANSWERED: &str = "node 3 did not answer the request to drain";
 fn drain_beside(fault: impl AsyncFnOnce(&World, &Node)) -> (Option<String>, bool) {
     let runtime = tokio::runtime::Builder::new_current_thread().enable_time().start_paused(true).build().unwrap();
     runtime.block_on(async {
-        let world = World::form(&Plan::of(1, "counter", 3, 0, &[])).await.unwrap();
+        let world = World::form(&RunPlan::of(1, "counter", 3, 0, &[])).await.unwrap();
         let (db, target) = (world.running(0).unwrap().0.db(), world.running(2).unwrap().0);
         let (called, ()) = tokio::join!(db.execute("SELECT quorate.drain_node(3)", ()), fault(&world, &target));
         let outcome = (called.err().map(|error| error.message().to_owned()), target.is_draining());

@@ -1,15 +1,15 @@
 //! Machines form one cluster from a list and a secret: under the faults of seeds, and in the scenes that planted bugs need.
 
 use quorate_tests::simulation::forming::{Event, Script, play};
-use quorate_tests::simulation::{Plan, Report};
+use quorate_tests::simulation::{RunPlan, RunReport};
 use std::ops::Range;
 use std::time::Duration;
 
 /// The machine on which inits run, beside three listed ones.
 const OPERATOR: usize = 3;
 
-fn report(script: &Script, seed: u64, mutation: &'static str) -> Report {
-    play(script, &Plan { mutation, ..Plan::of(seed, "counter", 0, 0, &[]) }).unwrap()
+fn report(script: &Script, seed: u64, mutation: &'static str) -> RunReport {
+    play(script, &RunPlan { mutation, ..RunPlan::of(seed, "counter", 0, 0, &[]) }).unwrap()
 }
 
 fn check_seeds(seeds: Range<u64>) {

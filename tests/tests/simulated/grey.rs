@@ -3,9 +3,9 @@
 use futures::future::join_all;
 use quorate_storage::mutation::assert_noticed;
 use quorate_storage::{FIRST_USER_RANGE, RangeId, Role};
-use quorate_tests::simulation::fault::{Fault, Kind};
-use quorate_tests::simulation::grey::{self, GRACE, Sickness};
-use quorate_tests::simulation::{Path, Plan, World};
+use quorate_tests::simulation::fault::{Fault, FaultKind};
+use quorate_tests::simulation::grey::{self, GRACE_PERIOD, GreyFault};
+use quorate_tests::simulation::{NetworkPath, RunPlan, World};
 use std::collections::BTreeMap;
 use std::sync::Arc;
 use std::time::Duration;
@@ -14,56 +14,57 @@ use tokio::time::{Instant, sleep};
 const SECOND: Duration = Duration::from_secs(1);
 
 async fn form(nodes: usize) -> Arc<World> {
-    World::form(&Plan::of(1, "counter", nodes, 0, &[])).await.unwrap()
+    World::form(&RunPlan::of(1, "counter", nodes, 0, &[])).await.unwrap()
 }
 
 /// The lack of progress while a fault strikes the leader of the oracle.
-async fn lack_of_progress(kind: Kind, nodes: usize) -> Vec<String> {
+async fn lack_of_progress(kind: FaultKind, nodes: usize) -> Vec<String> {
     let world = form(nodes).await;
-    let found = grey::endure(&world, Fault { kind, at: Duration::ZERO, lasts: GRACE + 8 * SECOND, salt: 0 }).await;
+    let found =
+        grey::endure(&world, Fault { kind, at: Duration::ZERO, lasts: GRACE_PERIOD + 8 * SECOND, salt: 0 }).await;
     assert_eq!(world.observed(), Vec::<String>::new());
     world.end().await;
     found
 }
 
-async fn endures(kind: Kind, nodes: usize) {
+async fn endures(kind: FaultKind, nodes: usize) {
     let found = lack_of_progress(kind, nodes).await;
     assert!(found.is_empty(), "{found:#?}");
 }
 
 #[tokio::test(start_paused = true)]
 async fn all_nodes_commit_beside_a_cut_link() {
-    endures(Kind::CutLink, 3).await;
+    endures(FaultKind::CutLink, 3).await;
 }
 
 #[tokio::test(start_paused = true)]
 async fn all_nodes_commit_beside_a_link_that_is_cut_one_way() {
-    endures(Kind::CutOneWay, 3).await;
+    endures(FaultKind::CutOneWay, 3).await;
 }
 
 #[tokio::test(start_paused = true)]
 async fn all_nodes_commit_though_none_is_reached_by_all() {
-    endures(Kind::CutLinks, 5).await;
+    endures(FaultKind::CutLinks, 5).await;
 }
 
 #[tokio::test(start_paused = true)]
 async fn the_others_commit_beside_a_starved_node() {
-    endures(Kind::StarvedNode, 3).await;
+    endures(FaultKind::StarvedNode, 3).await;
 }
 
 #[tokio::test(start_paused = true)]
 async fn the_others_commit_beside_a_slow_disk() {
-    endures(Kind::SlowFsync, 3).await;
+    endures(FaultKind::SlowFsync, 3).await;
 }
 
 #[tokio::test(start_paused = true)]
 async fn the_others_commit_beside_a_hung_disk() {
-    endures(Kind::HungFsync, 3).await;
+    endures(FaultKind::HungFsync, 3).await;
 }
 
 #[tokio::test(start_paused = true)]
 async fn nodes_without_a_replica_commit_beside_a_hung_disk() {
-    endures(Kind::HungFsync, 5).await;
+    endures(FaultKind::HungFsync, 5).await;
 }
 
 /// A range with very many locks is not handed over.
@@ -84,7 +85,7 @@ async fn a_sick_leader_that_cannot_hand_over_is_deposed() {
             sleep(SECOND / 4).await;
         }
     });
-    Sickness::SlowFsync(sick, SECOND / 2).afflict(&world, GRACE).await;
+    GreyFault::SlowFsync(sick, SECOND / 2).afflict(&world, GRACE_PERIOD).await;
     assert!(leaders(&world).values().all(|(at, _)| *at != sick), "{:?}", leaders(&world));
     writer.abort();
     drop(holder);
@@ -116,7 +117,7 @@ fn leaders(world: &World) -> BTreeMap<RangeId, (usize, u64)> {
 
 /// Asserts that no leader of three nodes moves while the first one serves a client, beside `change`.
 async fn no_leader_moves(change: impl AsyncFnOnce(&World, Duration)) {
-    let (world, lasts) = (form(3).await, GRACE + 10 * SECOND);
+    let (world, lasts) = (form(3).await, GRACE_PERIOD + 10 * SECOND);
     let (node, runtime) = world.running(0).unwrap();
     node.db().batch("CREATE TABLE t (a INT PRIMARY KEY, b INT); INSERT INTO t VALUES (1, 0)").await.unwrap();
     sleep(10 * SECOND).await;
@@ -134,26 +135,26 @@ async fn no_leader_moves(change: impl AsyncFnOnce(&World, Duration)) {
     world.end().await;
 }
 
-async fn afflict_all(world: &World, lasts: Duration, sickness: fn(usize) -> Sickness) {
+async fn afflict_all(world: &World, lasts: Duration, sickness: fn(usize) -> GreyFault) {
     join_all((0..world.len()).map(async |at| sickness(at).afflict(world, lasts).await)).await;
 }
 
 #[tokio::test(start_paused = true)]
 async fn no_leader_moves_when_all_disks_are_slow() {
-    no_leader_moves(async |world, lasts| afflict_all(world, lasts, |at| Sickness::SlowFsync(at, SECOND / 5)).await)
+    no_leader_moves(async |world, lasts| afflict_all(world, lasts, |at| GreyFault::SlowFsync(at, SECOND / 5)).await)
         .await;
 }
 
 #[tokio::test(start_paused = true)]
 async fn no_leader_moves_when_all_nodes_are_starved() {
-    let starved = |at| Sickness::Starved(at, Duration::from_millis(190 + 10 * at as u64));
+    let starved = |at| GreyFault::Starved(at, Duration::from_millis(190 + 10 * at as u64));
     no_leader_moves(async |world, lasts| afflict_all(world, lasts, starved).await).await;
 }
 
 #[tokio::test(start_paused = true)]
 async fn no_leader_moves_when_it_is_far_from_the_others() {
     no_leader_moves(async |world, lasts| {
-        (2..=3).for_each(|other| world.network().lay(1, other, Path::of(150)));
+        (2..=3).for_each(|other| world.network().lay(1, other, NetworkPath::of(150)));
         sleep(lasts).await;
     })
     .await;
@@ -161,23 +162,25 @@ async fn no_leader_moves_when_it_is_far_from_the_others() {
 
 #[test]
 fn grey_faults_leave_the_others_of_a_plan_as_they_are() {
-    let without_grey = Vec::from_iter(Kind::every().into_iter().filter(|kind| !Kind::GREY.contains(kind)));
+    let without_grey = Vec::from_iter(FaultKind::every().into_iter().filter(|kind| !FaultKind::GREY.contains(kind)));
     let mut kinds = Vec::new();
     for seed in 0..100 {
-        let (grey, others): (Vec<Fault>, Vec<Fault>) =
-            Plan::of(seed, "bank", 5, 0, &Kind::every()).faults.iter().partition(|it| Kind::GREY.contains(&it.kind));
-        assert_eq!(others, Plan::of(seed, "bank", 5, 0, &without_grey).faults);
+        let (grey, others): (Vec<Fault>, Vec<Fault>) = RunPlan::of(seed, "bank", 5, 0, &FaultKind::every())
+            .faults
+            .iter()
+            .partition(|it| FaultKind::GREY.contains(&it.kind));
+        assert_eq!(others, RunPlan::of(seed, "bank", 5, 0, &without_grey).faults);
         kinds.extend(grey.iter().map(|fault| fault.kind));
     }
-    assert!(Kind::GREY.iter().all(|kind| kinds.contains(kind)));
+    assert!(FaultKind::GREY.iter().all(|kind| kinds.contains(kind)));
 }
 
 #[test]
 #[ignore = "slow: .ci/run runs it"]
 fn nothing_is_violated_and_sound_nodes_commit_after_other_faults() {
-    let kinds = [&Kind::ALL[..], &Kind::GREY].concat();
+    let kinds = [&FaultKind::ALL[..], &FaultKind::GREY].concat();
     let plans = (0..).map(|seed| super::plan(seed, &kinds));
-    for plan in plans.filter(|plan| plan.faults.iter().any(|fault| Kind::GREY.contains(&fault.kind))).take(3) {
+    for plan in plans.filter(|plan| plan.faults.iter().any(|fault| FaultKind::GREY.contains(&fault.kind))).take(3) {
         super::check(&plan);
     }
 }

@@ -12,20 +12,20 @@ mod scenes;
 mod undecided;
 mod upgrade;
 
-use quorate_tests::simulation::fault::Kind;
-use quorate_tests::simulation::{Plan, Report, run};
+use quorate_tests::simulation::fault::FaultKind;
+use quorate_tests::simulation::{RunPlan, RunReport, run};
 use quorate_tests::workload;
 use std::ops::Range;
 
 /// The number of workloads that the fixed seeds play in turn. Later ones have their own tests, so that each seed keeps its run.
 const IN_TURN: usize = 27;
 
-fn plan(seed: u64, kinds: &[Kind]) -> Plan {
+fn plan(seed: u64, kinds: &[FaultKind]) -> RunPlan {
     let at = usize::try_from(seed).unwrap() % IN_TURN;
-    Plan::of(seed, workload::NAMES[at], 5, 200, kinds)
+    RunPlan::of(seed, workload::NAMES[at], 5, 200, kinds)
 }
 
-fn check(plan: &Plan) -> Report {
+fn check(plan: &RunPlan) -> RunReport {
     let report = run(plan).unwrap();
     assert!(report.violations.is_empty(), "seed {} {}: {:#?}", plan.seed, plan.workload, report.violations);
     assert!(report.transactions[0] > 50, "seed {} committed {:?}", plan.seed, report.transactions);
@@ -34,13 +34,13 @@ fn check(plan: &Plan) -> Report {
 
 fn check_all(seeds: Range<u64>) {
     for seed in seeds {
-        check(&plan(seed, &Kind::ALL));
+        check(&plan(seed, &FaultKind::ALL));
     }
 }
 
 fn check_replays(seeds: Range<u64>) {
     for seed in seeds {
-        let plan = plan(seed, &Kind::ALL);
+        let plan = plan(seed, &FaultKind::ALL);
         let (one, two) = (check(&plan), check(&plan));
         assert_eq!(one.hash, two.hash, "seed {seed}");
         assert_eq!(one.messages, two.messages, "seed {seed}");
@@ -49,8 +49,8 @@ fn check_replays(seeds: Range<u64>) {
 
 #[test]
 fn a_seed_decides_everything_that_happens() {
-    let silent = check(&plan(0, &Kind::ALL));
-    let told = check(&Plan { tells: true, ..plan(0, &Kind::ALL) });
+    let silent = check(&plan(0, &FaultKind::ALL));
+    let told = check(&RunPlan { tells: true, ..plan(0, &FaultKind::ALL) });
     assert_eq!((told.hash, told.messages), (silent.hash, silent.messages), "a run repeats, also with a story");
     assert!(told.story.iter().any(|line| line.contains("register")), "it tells what registers held");
     assert_ne!(check(&plan(0, &[])).hash, check(&plan(10, &[])).hash);
@@ -81,13 +81,13 @@ fn nothing_is_violated_with_further_seeds_second_half() {
 
 #[test]
 fn vector_indexes_agree_with_their_rows() {
-    check(&Plan::of(1, "vectors", 5, 60, &Kind::ALL));
+    check(&RunPlan::of(1, "vectors", 5, 60, &FaultKind::ALL));
 }
 
 #[test]
 fn orders_hold_in_copies_and_gaps() {
-    let report = check(&Plan { tells: true, ..Plan::of(1, "orders", 3, 120, &Kind::ALL) });
-    for answer in ["Promised(", "RowsWithGaps"] {
+    let report = check(&RunPlan { tells: true, ..RunPlan::of(1, "orders", 3, 120, &FaultKind::ALL) });
+    for answer in ["Closed(", "RowsWithGaps"] {
         assert!(report.story.iter().filter(|line| line.contains(answer)).count() > 10, "{answer}");
     }
 }
@@ -97,23 +97,23 @@ fn orders_hold_in_copies_and_gaps() {
 #[ignore = "slow: .ci/run runs it"]
 fn locks_hold_between_transactions_of_all_levels() {
     for workload in ["numbering", "orphans"] {
-        let report = check(&Plan::of(1, workload, 3, 200, &[Kind::UnevenLinks]));
-        assert!(report.faults.contains_key(Kind::UnevenLinks.name()));
+        let report = check(&RunPlan::of(1, workload, 3, 200, &[FaultKind::UnevenLinks]));
+        assert!(report.faults.contains_key(FaultKind::UnevenLinks.name()));
     }
 }
 
 #[test]
 fn ranges_merge_while_they_are_used() {
-    let kinds = [&Kind::ALL[..], &[Kind::MergeStorm]].concat();
-    let merged = |(seed, workload)| check(&Plan::of(seed, workload, 5, 300, &kinds)).merges;
+    let kinds = [&FaultKind::ALL[..], &[FaultKind::MergeStorm]].concat();
+    let merged = |(seed, workload)| check(&RunPlan::of(seed, workload, 5, 300, &kinds)).merges;
     let merges: usize = (0..).zip(["bank", "list-append"]).map(merged).sum();
     assert!(merges > 0);
 }
 
 /// Between distant nodes, reads come from followers, and S and commit IDs from the leaders of ranges.
 fn check_with_distance(seeds: Range<u64>) {
-    let kinds = [&Kind::ALL[..], &[Kind::UnevenLinks]].concat();
-    let has_distance = |seed: &u64| check(&plan(*seed, &kinds)).faults.contains_key(Kind::UnevenLinks.name());
+    let kinds = [&FaultKind::ALL[..], &[FaultKind::UnevenLinks]].concat();
+    let has_distance = |seed: &u64| check(&plan(*seed, &kinds)).faults.contains_key(FaultKind::UnevenLinks.name());
     assert!(2 * seeds.clone().filter(has_distance).count() >= seeds.count());
 }
 
@@ -131,8 +131,9 @@ fn nothing_is_violated_between_distant_nodes_with_further_seeds() {
 /// Nodes die for good, others take their places, and what they held is gone when they come back after all. Returns how many
 /// kinds of these faults occurred.
 fn check_with_topology(seeds: Range<u64>) -> usize {
-    let injected: Vec<&str> = seeds.flat_map(|seed| check(&plan(seed, &Kind::LASTING)).faults.into_keys()).collect();
-    Kind::TOPOLOGY.iter().filter(|kind| injected.contains(&kind.name())).count()
+    let injected: Vec<&str> =
+        seeds.flat_map(|seed| check(&plan(seed, &FaultKind::LASTING)).faults.into_keys()).collect();
+    FaultKind::TOPOLOGY.iter().filter(|kind| injected.contains(&kind.name())).count()
 }
 
 #[test]
@@ -143,25 +144,25 @@ fn nodes_and_replicas_come_and_go() {
 #[test]
 #[ignore = "slow: .ci/run runs it"]
 fn nodes_and_replicas_come_and_go_with_further_seeds() {
-    assert_eq!(check_with_topology(0..30), Kind::TOPOLOGY.len());
+    assert_eq!(check_with_topology(0..30), FaultKind::TOPOLOGY.len());
 }
 
 #[test]
 fn followers_that_sleep_on_under_a_restarted_leader_are_found() {
-    let plan = |seed| Plan::of(seed, "bank", 5, 100, &[Kind::SleeperRestart]);
+    let plan = |seed| RunPlan::of(seed, "bank", 5, 100, &[FaultKind::SleeperRestart]);
     let finds = |seed: &u64| {
-        let found = run(&Plan { mutation: "incarnation-ignored", ..plan(*seed) }).unwrap().violations;
+        let found = run(&RunPlan { mutation: "incarnation-ignored", ..plan(*seed) }).unwrap().violations;
         found.iter().any(|violation| violation.contains("which has restarted"))
     };
     check(&plan((0..10).find(finds).expect("ten seeds do not find incarnation-ignored")));
 }
 
 fn check_with_damage(seeds: Range<u64>) {
-    let kinds = [&Kind::LASTING[..], &[Kind::BitRot]].concat();
+    let kinds = [&FaultKind::LASTING[..], &[FaultKind::BitRot]].concat();
     for seed in seeds {
         let mut others = plan(seed, &kinds).faults;
-        others.retain(|fault| fault.kind != Kind::BitRot);
-        assert_eq!(others, plan(seed, &Kind::LASTING).faults);
+        others.retain(|fault| fault.kind != FaultKind::BitRot);
+        assert_eq!(others, plan(seed, &FaultKind::LASTING).faults);
         check(&plan(seed, &kinds));
     }
 }
@@ -181,43 +182,43 @@ fn damaged_replicas_are_replaced_with_further_seeds() {
 #[test]
 #[ignore = "slow: .ci/run runs it"]
 fn a_late_lock_request_locks_nothing_for_ever() {
-    check(&Plan::of(2, "counter", 5, 300, &Kind::FIRST));
+    check(&RunPlan::of(2, "counter", 5, 300, &FaultKind::FIRST));
 }
 
 /// The large rows of a rewrite filled a batch without giving an event, and the empty batch was taken for the end of the interval.
 #[test]
 #[ignore = "slow: .ci/run runs it"]
 fn the_feed_goes_on_behind_large_changes_that_it_passes_over() {
-    check(&Plan::of(1001, "backup", 5, 300, &Kind::ALL));
+    check(&RunPlan::of(1001, "backup", 5, 300, &FaultKind::ALL));
 }
 
 /// The store's apply loop had failed, and the node did not notice.
 #[test]
 #[ignore = "slow: .ci/run runs it"]
 fn a_failed_applier_stops_its_node() {
-    check(&Plan::of(19, "tpcc", 5, 300, &Kind::FIRST));
+    check(&RunPlan::of(19, "tpcc", 5, 300, &FaultKind::FIRST));
 }
 
-/// Regression: a crash undid a split, and an image of the left half replaced the log that would have repeated the
+/// Regression: a crash undid a split, and a snapshot of the left half replaced the log that would have repeated the
 /// split.
 #[test]
 #[ignore = "slow: .ci/run runs it"]
-fn a_split_is_not_undone_under_an_image() {
-    check(&Plan::of(184, "skew", 5, 300, &Kind::FIRST));
+fn a_split_is_not_undone_under_a_snapshot() {
+    check(&RunPlan::of(184, "skew", 5, 300, &FaultKind::FIRST));
 }
 
 /// Regression: a split whose reply was lost found that its key already began a range, and retried for ever.
 #[test]
 #[ignore = "slow: .ci/run runs it"]
 fn a_split_that_was_made_is_not_tried_for_ever() {
-    check(&Plan::of(35, "sequential", 5, 300, &Kind::FIRST));
+    check(&RunPlan::of(35, "sequential", 5, 300, &FaultKind::FIRST));
 }
 
 /// Regression: a replica voted before the split that gave it its data, so the leader took it for empty and got no reply
-/// to its images. Then two nodes passed leadership back and forth, each believing that the other led nothing.
+/// to its snapshots. Then two nodes passed leadership back and forth, each believing that the other led nothing.
 #[test]
 #[ignore = "slow: .ci/run runs it"]
 fn a_replica_that_voted_before_its_split_is_found_out() {
-    check(&Plan::of(1761, "set", 5, 300, &Kind::FIRST));
-    check(&Plan::of(1120, "bank", 5, 300, &Kind::FIRST));
+    check(&RunPlan::of(1761, "set", 5, 300, &FaultKind::FIRST));
+    check(&RunPlan::of(1120, "bank", 5, 300, &FaultKind::FIRST));
 }

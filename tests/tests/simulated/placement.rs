@@ -3,8 +3,8 @@
 use quorate::Database;
 use quorate_bench::target::Target;
 use quorate_storage::mutation::assert_noticed;
-use quorate_tests::simulation::fault::Kind;
-use quorate_tests::simulation::{Nodes, Plan, World};
+use quorate_tests::simulation::fault::FaultKind;
+use quorate_tests::simulation::{RunPlan, World, WorldTarget};
 use std::collections::BTreeSet;
 use std::sync::Arc;
 use std::time::Duration;
@@ -26,7 +26,7 @@ struct Scene {
 
 impl Scene {
     async fn new(nodes: usize, tables: &str) -> Scene {
-        let world = World::form(&Plan::of(1, "counter", nodes, 0, &[])).await.unwrap();
+        let world = World::form(&RunPlan::of(1, "counter", nodes, 0, &[])).await.unwrap();
         world.place_by_load_from(RATE);
         let scene = Scene { world, clients: JoinSet::new() };
         scene.db().batch(tables).await.unwrap();
@@ -39,7 +39,7 @@ impl Scene {
 
     /// Starts a client at `at` that sends so many transactions a second. Each is made from a number below 1000.
     fn client(&mut self, at: usize, rate: u32, sql: impl Fn(usize) -> String + Send + 'static) {
-        let nodes = Nodes::new(self.world.clone());
+        let nodes = WorldTarget::new(self.world.clone());
         self.clients.spawn(async move {
             let mut connection = nodes.connect(at).await.unwrap();
             for turn in 0.. {
@@ -181,7 +181,7 @@ fn copies_that_are_taken_for_moves_are_noticed() {
 #[test]
 #[ignore = "slow: .ci/run runs it"]
 fn nothing_is_violated_while_ranges_are_placed_by_load() {
-    let kinds = [&Kind::ALL[..], &[Kind::Load]].concat();
-    let mut plans = (0..100).map(|seed| Plan::of(seed, "bank", 5, 100, &kinds));
-    super::check(&plans.find(|plan| plan.faults.iter().any(|fault| fault.kind == Kind::Load)).unwrap());
+    let kinds = [&FaultKind::ALL[..], &[FaultKind::Load]].concat();
+    let mut plans = (0..100).map(|seed| RunPlan::of(seed, "bank", 5, 100, &kinds));
+    super::check(&plans.find(|plan| plan.faults.iter().any(|fault| fault.kind == FaultKind::Load)).unwrap());
 }

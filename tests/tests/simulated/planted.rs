@@ -3,7 +3,7 @@
 use super::scenes::beside_a_commit_that_never_is;
 use quorate::{Database, Transaction};
 use quorate_storage::mutation::plant;
-use quorate_tests::simulation::{Finder, Pin, Plan, World, mutations, run};
+use quorate_tests::simulation::{BugDetector, PinnedSeed, RunPlan, World, mutations, run};
 use std::ops::Range;
 use std::time::Duration;
 use tokio::time::{sleep, timeout};
@@ -13,12 +13,14 @@ const NEARBY: u64 = 40;
 
 /// A pinned seed found its bug when it was pinned; any change of the schedule may move it a little.
 fn check_seeds(twentieths: Range<usize>) {
-    let pinned = mutations().filter(|mutation| matches!(mutation.finder, Finder::Seed { .. }));
+    let pinned = mutations().filter(|mutation| matches!(mutation.finder, BugDetector::Seed { .. }));
     for (_, mutation) in pinned.enumerate().filter(|(at, _)| twentieths.contains(&(at % 20))) {
         match mutation.search(NEARBY).unwrap() {
-            None | Some(Pin::Holds(_) | Pin::Moved(_)) => {}
-            Some(Pin::Lost) => panic!("no run noticed that {} ({}): run simulate --pin", mutation.what, mutation.name),
-            Some(Pin::Violated(seed, violations)) => panic!("seed {seed} of {}: {violations:#?}", mutation.name),
+            None | Some(PinnedSeed::Holds(_) | PinnedSeed::Moved(_)) => {}
+            Some(PinnedSeed::Lost) => {
+                panic!("no run noticed that {} ({}): run simulate --pin", mutation.what, mutation.name)
+            }
+            Some(PinnedSeed::Violated(seed, violations)) => panic!("seed {seed} of {}: {violations:#?}", mutation.name),
         }
     }
 }
@@ -42,7 +44,8 @@ fn further_planted_bugs_are_found_second_half() {
 
 #[test]
 fn the_workload_notices_operations_that_are_lost() {
-    let violations = |mutation| run(&Plan { mutation, ..Plan::of(1, "subscription", 3, 120, &[]) }).unwrap().violations;
+    let violations =
+        |mutation| run(&RunPlan { mutation, ..RunPlan::of(1, "subscription", 3, 120, &[]) }).unwrap().violations;
     assert_eq!(violations(""), Vec::<String>::new());
     assert!(violations("record-dropped").iter().any(|found| found.contains("the copy has the events")));
 }
@@ -52,7 +55,7 @@ fn scene<T>(bug: &'static str, play: impl AsyncFnOnce(&World, Database) -> T) ->
     plant(bug);
     let runtime = tokio::runtime::Builder::new_current_thread().enable_time().start_paused(true).build().unwrap();
     runtime.block_on(async {
-        let world = World::form(&Plan::of(1, "counter", 3, 0, &[])).await.unwrap();
+        let world = World::form(&RunPlan::of(1, "counter", 3, 0, &[])).await.unwrap();
         let db = world.running(0).unwrap().0.db();
         db.batch("CREATE TABLE t (a INT PRIMARY KEY, b INT); INSERT INTO t VALUES (1, 1), (2, 2)").await.unwrap();
         let outcome = play(&world, db).await;

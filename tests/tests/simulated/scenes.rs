@@ -2,7 +2,7 @@
 
 use quorate::{Database, Error, Result, Transaction};
 use quorate_storage::version::{NEWEST, OLDEST};
-use quorate_tests::simulation::{Plan, World};
+use quorate_tests::simulation::{RunPlan, World};
 use std::time::Duration;
 
 /// A simulated node has the smallest budget of memory.
@@ -10,7 +10,7 @@ use std::time::Duration;
 fn ranges_share_one_budget_and_free_it_when_idle() {
     let runtime = tokio::runtime::Builder::new_current_thread().enable_time().start_paused(true).build().unwrap();
     runtime.block_on(async {
-        let world = World::form(&Plan::of(1, "counter", 1, 0, &[])).await.unwrap();
+        let world = World::form(&RunPlan::of(1, "counter", 1, 0, &[])).await.unwrap();
         let db = world.running(0).unwrap().0.db();
         db.batch("CREATE TABLE t (a text PRIMARY KEY, n int)").await.unwrap();
         let used = async || -> (i64, i64) {
@@ -48,7 +48,7 @@ fn ranges_share_one_budget_and_free_it_when_idle() {
 fn a_table_is_analyzed_once_a_minute_while_it_is_loaded_and_soon_after() {
     let runtime = tokio::runtime::Builder::new_current_thread().enable_time().start_paused(true).build().unwrap();
     runtime.block_on(async {
-        let world = World::form(&Plan::of(1, "counter", 1, 0, &[])).await.unwrap();
+        let world = World::form(&RunPlan::of(1, "counter", 1, 0, &[])).await.unwrap();
         let db = world.running(0).unwrap().0.db();
         db.batch("CREATE TABLE t (a int)").await.unwrap();
         let analyzed = async || -> (i64, i64) {
@@ -71,7 +71,7 @@ fn a_table_is_analyzed_once_a_minute_while_it_is_loaded_and_soon_after() {
 fn tables_that_all_nodes_keep_updating_are_analyzed_about_once_a_minute() {
     let runtime = tokio::runtime::Builder::new_current_thread().enable_time().start_paused(true).build().unwrap();
     runtime.block_on(async {
-        let world = World::form(&Plan::of(1, "counter", 3, 0, &[])).await.unwrap();
+        let world = World::form(&RunPlan::of(1, "counter", 3, 0, &[])).await.unwrap();
         let db = |at| world.running(at).unwrap().0.db();
         let tables = "CREATE TABLE t (a int, b int) PARTITION BY LIST (a); CREATE TABLE p PARTITION OF t DEFAULT; \
             INSERT INTO t SELECT n % 3, 0 FROM generate_series(1, 750) n; CREATE TABLE queue (a int); ANALYZE t, queue";
@@ -96,7 +96,7 @@ where
 {
     let runtime = tokio::runtime::Builder::new_current_thread().enable_time().start_paused(true).build().unwrap();
     runtime.block_on(async {
-        let world = World::form(&Plan::of(1, "counter", 3, 0, &[])).await.unwrap();
+        let world = World::form(&RunPlan::of(1, "counter", 3, 0, &[])).await.unwrap();
         let db = world.running(0).unwrap().0.db();
         db.execute("CREATE TABLE t (a INT PRIMARY KEY, b INT NOT NULL)", ()).await.unwrap();
         db.execute("INSERT INTO t VALUES (1, 0)", ()).await.unwrap();
@@ -151,7 +151,7 @@ fn a_change_of_a_table_keeps_the_one_that_it_waited_for() {
         quorate_storage::mutation::plant(bug);
         let runtime = tokio::runtime::Builder::new_current_thread().enable_time().start_paused(true).build().unwrap();
         runtime.block_on(async {
-            let world = World::form(&Plan::of(1, "schema", 3, 0, &[])).await.unwrap();
+            let world = World::form(&RunPlan::of(1, "schema", 3, 0, &[])).await.unwrap();
             let db = world.running(0).unwrap().0.db();
             db.batch("CREATE TABLE t (a INT PRIMARY KEY, b INT, c INT); CREATE INDEX i ON t (b)").await.unwrap();
             let first = db.begin().await.unwrap();
@@ -176,7 +176,7 @@ fn a_load_conflicts_with_writers_of_its_keys_only() {
         quorate_storage::mutation::plant(bug);
         let runtime = tokio::runtime::Builder::new_current_thread().enable_time().start_paused(true).build().unwrap();
         runtime.block_on(async {
-            let world = World::form(&Plan::of(1, "large", 3, 0, &[])).await.unwrap();
+            let world = World::form(&RunPlan::of(1, "large", 3, 0, &[])).await.unwrap();
             let db = |at: usize| world.running(at).unwrap().0.db();
             db(0).batch("CREATE TABLE t (id INT PRIMARY KEY); INSERT INTO t VALUES (-1), (20001)").await.unwrap();
             let first = db(0).begin().await.unwrap();
@@ -205,7 +205,7 @@ fn a_load_conflicts_with_writers_of_its_keys_only() {
 fn a_leader_follows_its_caller_only_after_a_transaction_with_many_locks() {
     let runtime = tokio::runtime::Builder::new_current_thread().enable_time().start_paused(true).build().unwrap();
     runtime.block_on(async {
-        let world = World::form(&Plan::of(1, "counter", 3, 0, &[])).await.unwrap();
+        let world = World::form(&RunPlan::of(1, "counter", 3, 0, &[])).await.unwrap();
         let db = |at: usize| world.running(at).unwrap().0.db();
         db(0).execute("CREATE TABLE t (id TEXT PRIMARY KEY, n INT)", ()).await.unwrap();
         let rows = "INSERT INTO t SELECT repeat('k', 10000 * least(i, 1)) || i, 0 FROM generate_series(0, 150) i";
@@ -237,7 +237,7 @@ fn a_leader_follows_its_caller_only_after_a_transaction_with_many_locks() {
 fn a_cluster_comes_to_a_new_version_node_by_node() {
     let runtime = tokio::runtime::Builder::new_current_thread().enable_time().start_paused(true).build().unwrap();
     runtime.block_on(async {
-        let world = World::form_of(&Plan::of(1, "counter", 3, 0, &[]), OLDEST).await.unwrap();
+        let world = World::form_of(&RunPlan::of(1, "counter", 3, 0, &[]), OLDEST).await.unwrap();
         let db = |at: usize| world.running(at).unwrap().0.db();
         db(0).execute("CREATE TABLE t (a INT PRIMARY KEY, b INT NOT NULL)", ()).await.unwrap();
         db(0).execute("INSERT INTO t VALUES (1, 0)", ()).await.unwrap();
@@ -268,7 +268,7 @@ fn a_cluster_comes_to_a_new_version_node_by_node() {
 fn a_lock_outlives_hand_overs_and_splits_and_who_loses_it_cannot_commit() {
     let runtime = tokio::runtime::Builder::new_current_thread().enable_time().start_paused(true).build().unwrap();
     runtime.block_on(async {
-        let world = World::form(&Plan::of(1, "counter", 3, 0, &[])).await.unwrap();
+        let world = World::form(&RunPlan::of(1, "counter", 3, 0, &[])).await.unwrap();
         let db = |at: usize| world.running(at).unwrap().0.db();
         db(1).execute("CREATE TABLE t (a INT PRIMARY KEY, b INT NOT NULL)", ()).await.unwrap();
         db(1).execute("INSERT INTO t SELECT n, 0 FROM generate_series(1, 6) AS n", ()).await.unwrap();
@@ -350,7 +350,7 @@ async fn until_none(db: &Database, sql: &str) {
 fn nodes_leave_and_are_replaced_while_a_client_writes() {
     let runtime = tokio::runtime::Builder::new_current_thread().enable_time().start_paused(true).build().unwrap();
     runtime.block_on(async {
-        let world = World::form(&Plan::of(1, "counter", 5, 0, &[])).await.unwrap();
+        let world = World::form(&RunPlan::of(1, "counter", 5, 0, &[])).await.unwrap();
         let db = world.running(0).unwrap().0.db();
         db.execute("CREATE TABLE t (a INT PRIMARY KEY, b INT NOT NULL)", ()).await.unwrap();
         db.execute("INSERT INTO t VALUES (1, 0)", ()).await.unwrap();
@@ -398,7 +398,7 @@ fn nodes_leave_and_are_replaced_while_a_client_writes() {
 fn a_cluster_grows_splits_balances_and_drains() {
     let runtime = tokio::runtime::Builder::new_current_thread().enable_time().start_paused(true).build().unwrap();
     runtime.block_on(async {
-        let world = World::form(&Plan::of(1, "counter", 2, 0, &[])).await.unwrap();
+        let world = World::form(&RunPlan::of(1, "counter", 2, 0, &[])).await.unwrap();
         let first = world.running(0).unwrap().0;
         let db = first.db();
         let run = async |sql: &str| db.execute(sql, ()).await.unwrap();

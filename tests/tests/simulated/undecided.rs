@@ -2,7 +2,7 @@
 
 use quorate::{Database, Session, SqlState};
 use quorate_storage::keys::CATALOG_PREFIX;
-use quorate_tests::simulation::{Plan, World};
+use quorate_tests::simulation::{RunPlan, World};
 use quorate_txn::TxnOptions;
 use std::time::Duration;
 use tokio::time::{sleep, timeout};
@@ -15,7 +15,7 @@ const STAMP: [u8; 7] = [CATALOG_PREFIX, b'c', b'c', 0x80, 0, 0xff, 0];
 fn behind_an_undecided_write(before: &str, scene: impl AsyncFnOnce(&Database, &Session)) {
     let runtime = tokio::runtime::Builder::new_current_thread().enable_time().start_paused(true).build().unwrap();
     runtime.block_on(async {
-        let world = World::form(&Plan::of(1, "counter", 3, 0, &[])).await.unwrap();
+        let world = World::form(&RunPlan::of(1, "counter", 3, 0, &[])).await.unwrap();
         let node = world.running(0).unwrap().0;
         let (db, client) = (node.db(), node.gateway().client.clone());
         db.execute("CREATE TABLE t (id int PRIMARY KEY)", ()).await.unwrap();

@@ -4,7 +4,7 @@ use quorate::Database;
 use quorate::error::SqlState;
 use quorate_storage::mutation::assert_noticed;
 use quorate_storage::version::NEWEST;
-use quorate_tests::simulation::{Plan, World};
+use quorate_tests::simulation::{RunPlan, World};
 use std::time::Duration;
 
 const PREVIOUS: u16 = NEWEST - 1;
@@ -14,7 +14,7 @@ const FINALIZE: &str = "SELECT quorate.set_cluster_setting('cluster_version', 'n
 fn scene(play: impl AsyncFnOnce(&World)) {
     let runtime = tokio::runtime::Builder::new_current_thread().enable_time().start_paused(true).build().unwrap();
     runtime.block_on(async {
-        let world = World::form_of(&Plan::of(1, "counter", 3, 0, &[]), PREVIOUS).await.unwrap();
+        let world = World::form_of(&RunPlan::of(1, "counter", 3, 0, &[]), PREVIOUS).await.unwrap();
         world.replace_held(0, NEWEST).await.unwrap();
         for at in 1..3 {
             settles_at(&world, PREVIOUS).await;

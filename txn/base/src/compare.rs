@@ -3,7 +3,7 @@
 use std::fmt;
 
 /// Compares values that the map does not understand.
-pub trait Compare: Send + Sync {
+pub trait ValueComparator: Send + Sync {
     /// Whether these columns are the same in both values. False if either cannot be read.
     fn same(&self, one: &[u8], other: &[u8], columns: &[u32]) -> bool;
 
@@ -13,7 +13,7 @@ pub trait Compare: Send + Sync {
     }
 }
 
-impl fmt::Debug for dyn Compare {
+impl fmt::Debug for dyn ValueComparator {
     fn fmt(&self, f: &mut fmt::Formatter<'_>) -> fmt::Result {
         f.write_str("Compare")
     }

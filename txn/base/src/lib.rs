@@ -12,7 +12,7 @@ pub mod error;
 pub mod ids;
 mod lock;
 
-pub use compare::Compare;
+pub use compare::ValueComparator;
 pub use error::{Error, RetryReason};
 pub use ids::{Attempt, Ballot, StartId, TxnId};
 pub use lock::{LockMode, LockWait};

@@ -14,23 +14,23 @@
 //! | `slots.rs` | the slots and the queue, as plain data |
 //! | `ticket.rs` | one transaction: its wait for a slot, and when it has one |
 //! | `wait.rs` | the kinds of waits |
-//! | `patience.rs` | how long a statement keeps its slot in each |
+//! | `timeout.rs` | how long a statement keeps its slot in each |
 //!
 //! Invariant: every slot expires, so the queue moves whatever the admitted transactions wait for.
 //! Invariant: a gateway that is not crowded takes no lock and reads no clock here.
 
-mod patience;
 mod slots;
 mod ticket;
+mod timeout;
 mod wait;
 
-pub use slots::Totals;
-pub use ticket::Ticket;
-pub use wait::{Wait, waiting};
+pub use slots::AdmissionTotals;
+pub use ticket::AdmissionTicket;
+pub use wait::{WaitReason, waiting};
 
 use parking_lot::Mutex;
 use quorate_net::Runtime;
-use slots::Slots;
+use slots::AdmissionSlots;
 use std::num::NonZero;
 use std::sync::Arc;
 use std::sync::atomic::{AtomicUsize, Ordering};
@@ -45,19 +45,24 @@ const EXPIRY_CHECK: Duration = Duration::from_millis(2);
 
 /// The admission control of one gateway.
 #[derive(Debug)]
-pub struct Admission {
+pub struct AdmissionControl {
     runtime: Runtime,
     limit: AtomicUsize,
     /// The number of tickets.
     open: AtomicUsize,
     /// Held for one change; no other lock is taken inside.
-    slots: Mutex<Slots>,
+    slots: Mutex<AdmissionSlots>,
 }
 
-impl Admission {
+impl AdmissionControl {
     /// Admits everything until it is given a limit.
-    pub(crate) fn new(runtime: Runtime) -> Admission {
-        Admission { runtime, limit: AtomicUsize::new(usize::MAX), open: AtomicUsize::new(0), slots: Mutex::default() }
+    pub(crate) fn new(runtime: Runtime) -> AdmissionControl {
+        AdmissionControl {
+            runtime,
+            limit: AtomicUsize::new(usize::MAX),
+            open: AtomicUsize::new(0),
+            slots: Mutex::default(),
+        }
     }
 
     /// Sets the number of slots; `None` admits every transaction at once.
@@ -81,7 +86,7 @@ impl Admission {
     }
 
     /// The counters since the start of the node.
-    pub fn totals(&self) -> Totals {
+    pub fn totals(&self) -> AdmissionTotals {
         self.slots.lock().totals
     }
 

@@ -1,7 +1,7 @@
 //! The slots of a gateway, and the queue for them. Transactions are known by numbers, which rise in the order of their arrival.
 
-use super::Wait;
-use super::patience::Patience;
+use super::WaitReason;
+use super::timeout::AdmissionTimeout;
 use quorate_net::runtime::Instant;
 use std::collections::BTreeMap;
 use std::time::Duration;
@@ -9,7 +9,7 @@ use tokio::sync::oneshot;
 
 /// The counters of admission control.
 #[derive(Clone, Copy, Debug, Default, PartialEq, Eq)]
-pub struct Totals {
+pub struct AdmissionTotals {
     /// Transactions that have joined the queue.
     pub delayed: u64,
     /// Those of them that have left it at their time limit.
@@ -26,18 +26,18 @@ struct Waiter {
 }
 
 #[derive(Debug, Default)]
-pub(super) struct Slots {
+pub(super) struct AdmissionSlots {
     last_number: u64,
     /// The time at which each slot expires. There may be more than the limit.
     taken: BTreeMap<u64, Instant>,
     queue: BTreeMap<u64, Waiter>,
     /// Whether a task checks for expired slots.
     pub is_checked: bool,
-    pub patience: Patience,
-    pub totals: Totals,
+    pub timeout: AdmissionTimeout,
+    pub totals: AdmissionTotals,
 }
 
-impl Slots {
+impl AdmissionSlots {
     pub fn next_number(&mut self) -> u64 {
         self.last_number += 1;
         self.last_number
@@ -57,7 +57,7 @@ impl Slots {
             self.expire(limit, now);
         }
         if self.queue.is_empty() && self.taken.len() < limit {
-            self.take(number, now + self.patience.in_wait(Wait::Work));
+            self.take(number, now + self.timeout.in_wait(WaitReason::Work));
             return None;
         }
         let (granted, turn) = oneshot::channel();
@@ -91,7 +91,7 @@ impl Slots {
         {
             self.totals.waited += now - waiter.since;
             if waiter.granted.send(()).is_ok() {
-                self.take(number, now + self.patience.in_wait(Wait::Work));
+                self.take(number, now + self.timeout.in_wait(WaitReason::Work));
             }
         }
     }

@@ -1,7 +1,7 @@
 //! The admission of one transaction, and the slots of its statements.
 
 use super::wait::observe;
-use super::{Admission, Wait};
+use super::{AdmissionControl, WaitReason};
 use quorate_net::runtime::Instant;
 use std::future::poll_fn;
 use std::pin::Pin;
@@ -13,12 +13,12 @@ use std::time::Duration;
 /// A statement that has computed for this long takes no more slots: it gives way to short ones, and must not keep them out.
 const LONG_STATEMENT: Duration = Duration::from_millis(10);
 /// The most that one poll adds to that, since it may only have been preempted.
-const LONGEST_POLL: Duration = Duration::from_millis(2);
+const MAX_POLL: Duration = Duration::from_millis(2);
 
 /// An open transaction, as admission control knows it.
 #[derive(Debug)]
-pub struct Ticket {
-    admission: Arc<Admission>,
+pub struct AdmissionTicket {
+    admission: Arc<AdmissionControl>,
     /// Its number among the slots and in the queue, while it may be in either.
     number: Option<u64>,
     /// The end of the time in which it takes slots; `None` before its first one.
@@ -29,14 +29,14 @@ pub struct Ticket {
     computed: Duration,
 }
 
-impl Ticket {
-    /// The ticket of a new transaction. If the gateway [is crowded](Admission::is_crowded) with it, the transaction must
-    /// [wait for a slot](Ticket::wait_for_slot) or be [exempt](Ticket::exempt).
+impl AdmissionTicket {
+    /// The ticket of a new transaction. If the gateway [is crowded](AdmissionControl::is_crowded) with it, the transaction must
+    /// [wait for a slot](AdmissionTicket::wait_for_slot) or be [exempt](AdmissionTicket::exempt).
     #[inline]
-    pub fn new(admission: &Arc<Admission>) -> Ticket {
+    pub fn new(admission: &Arc<AdmissionControl>) -> AdmissionTicket {
         admission.open.fetch_add(1, Ordering::Relaxed);
         let admission = admission.clone();
-        Ticket { admission, number: None, counted_until: None, waits_since: None, computed: Duration::ZERO }
+        AdmissionTicket { admission, number: None, counted_until: None, waits_since: None, computed: Duration::ZERO }
     }
 
     /// Lets the transaction run without slots, so that those which skip the queue cannot starve it.
@@ -91,15 +91,15 @@ impl Ticket {
         let (polled, wait) = observe(|| statement.poll(task));
         let (now, mut slots) = (self.admission.runtime.now(), self.admission.slots.lock());
         if let Some(since) = self.waits_since.take() {
-            slots.patience.note(began - since);
+            slots.timeout.note(began - since);
         }
-        self.computed += LONGEST_POLL.min(now - began);
-        let counted_until = *self.counted_until.get_or_insert(now + slots.patience.with_transaction());
-        let until = counted_until.min(now + slots.patience.in_wait(wait));
+        self.computed += MAX_POLL.min(now - began);
+        let counted_until = *self.counted_until.get_or_insert(now + slots.timeout.with_transaction());
+        let until = counted_until.min(now + slots.timeout.in_wait(wait));
         if polled.is_pending() && now < until && self.computed < LONG_STATEMENT {
             let number = *self.number.get_or_insert_with(|| slots.next_number());
             slots.take(number, until);
-            self.waits_since = (wait == Wait::Work).then_some(now);
+            self.waits_since = (wait == WaitReason::Work).then_some(now);
         } else if let Some(number) = self.number.take() {
             slots.leave(number, self.admission.limit(), now);
         }
@@ -114,7 +114,7 @@ impl Ticket {
     }
 }
 
-impl Drop for Ticket {
+impl Drop for AdmissionTicket {
     #[inline]
     fn drop(&mut self) {
         self.leave();

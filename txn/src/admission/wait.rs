@@ -9,7 +9,7 @@ use std::future::poll_fn;
 
 /// The reason of a wait. If a statement has several at once, the last one of this list counts.
 #[derive(Clone, Copy, Debug, PartialEq, Eq, PartialOrd, Ord)]
-pub enum Wait {
+pub enum WaitReason {
     /// For a worker or a near node, which answer later the more statements run. This holds for every wait that names no reason.
     Work,
     /// For the answer to a request for a lock. Only the leader knows whether the request stands behind a holder.
@@ -21,11 +21,11 @@ pub enum Wait {
 
 thread_local! {
     /// The reason so far, while a poll is [observed](observe).
-    static REASON: Cell<Option<Wait>> = const { Cell::new(None) };
+    static REASON: Cell<Option<WaitReason>> = const { Cell::new(None) };
 }
 
 /// Awaits `future`, and names the reason of its waits. `reason` is called only on a crowded gateway.
-pub fn waiting<F: Future + Unpin>(mut future: F, reason: impl Fn() -> Wait) -> impl Future<Output = F::Output> {
+pub fn waiting<F: Future + Unpin>(mut future: F, reason: impl Fn() -> WaitReason) -> impl Future<Output = F::Output> {
     poll_fn(move |task| {
         let polled = future.poll_unpin(task);
         if polled.is_pending()
@@ -38,8 +38,8 @@ pub fn waiting<F: Future + Unpin>(mut future: F, reason: impl Fn() -> Wait) -> i
 }
 
 /// Runs one poll of a statement, and returns why it waits if it does.
-pub(super) fn observe<T>(poll: impl FnOnce() -> T) -> (T, Wait) {
-    let outer = REASON.replace(Some(Wait::Work));
+pub(super) fn observe<T>(poll: impl FnOnce() -> T) -> (T, WaitReason) {
+    let outer = REASON.replace(Some(WaitReason::Work));
     let polled = poll();
-    (polled, REASON.replace(outer).unwrap_or(Wait::Work))
+    (polled, REASON.replace(outer).unwrap_or(WaitReason::Work))
 }

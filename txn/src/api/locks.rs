@@ -1,23 +1,23 @@
 //! The locks that requests ask for, and that commits rely on.
 
 use super::LockMode;
-use crate::lock::Grant;
+use crate::lock::GrantId;
 use crate::{Attempt, StartId, TxnId};
 use bincode::{Decode, Encode};
 
 /// The volatile locks of an attempt in one range, as they were granted.
 #[derive(Clone, Copy, Debug, PartialEq, Eq, Encode, Decode)]
-pub struct Holding {
+pub struct HeldLocks {
     /// The attempt that requested the locks, which need not be the one that commits.
     pub owner: Attempt,
     /// The identifier that the range gave to these locks.
-    pub grant: Grant,
+    pub grant: GrantId,
 }
 
 /// A transaction's claim to the locks that an earlier leader of a range has granted. Known since `Feature::ReclaimedLocks`.
 #[derive(Clone, Debug, PartialEq, Eq, Encode, Decode)]
 pub struct LockClaim {
-    pub holding: Holding,
+    pub holding: HeldLocks,
     /// The transaction's age.
     pub start: StartId,
     /// All that it relies on in the range, in the order of their requests.
@@ -58,7 +58,7 @@ impl ReservedSpan {
 pub struct LockTerms {
     pub class: LockClass,
     pub keep: KeepLocks,
-    pub extent: Extent,
+    pub extent: LockExtent,
     /// The holder will ask again before it writes the row. Until then, requests that only wait for writers pass.
     pub is_lock_only: bool,
 }
@@ -66,7 +66,7 @@ pub struct LockTerms {
 impl LockTerms {
     /// The terms of a request that names none.
     pub const ORDINARY: LockTerms =
-        LockTerms { class: LockClass::Ordinary, keep: KeepLocks::All, extent: Extent::WHOLE, is_lock_only: false };
+        LockTerms { class: LockClass::Ordinary, keep: KeepLocks::All, extent: LockExtent::WHOLE, is_lock_only: false };
 }
 
 /// The transactions that a lock keeps out.
@@ -95,32 +95,32 @@ pub enum KeepLocks {
 
 /// The part of a key that is locked, as an interval that includes both ends. Locks conflict only if their extents overlap.
 #[derive(Clone, Copy, Debug, PartialEq, Eq, PartialOrd, Ord, Encode, Decode)]
-pub struct Extent {
+pub struct LockExtent {
     pub low: u64,
     pub high: u64,
 }
 
-impl Extent {
+impl LockExtent {
     /// The extent of a lock on the whole key.
-    pub const WHOLE: Extent = Extent { low: 0, high: u64::MAX };
+    pub const WHOLE: LockExtent = LockExtent { low: 0, high: u64::MAX };
 
     /// Whether the two have a position in common.
-    pub fn overlaps(self, other: Extent) -> bool {
+    pub fn overlaps(self, other: LockExtent) -> bool {
         self.low <= other.high && other.low <= self.high
     }
 
-    pub(crate) fn covers(self, other: Extent) -> bool {
+    pub(crate) fn covers(self, other: LockExtent) -> bool {
         self.low <= other.low && other.high <= self.high
     }
 
-    /// Its form in a list of [columns](crate::Columns).
+    /// Its form in a list of [columns](crate::UsedColumns).
     pub fn to_words(self) -> [u32; 4] {
         [self.low >> 32, self.low, self.high >> 32, self.high].map(|half| half as u32)
     }
 
-    /// The inverse of [`Extent::to_words`]. Any other list stands for the whole key.
-    pub fn from_words(words: &[u32]) -> Extent {
+    /// The inverse of [`LockExtent::to_words`]. Any other list stands for the whole key.
+    pub fn from_words(words: &[u32]) -> LockExtent {
         let join = |at: usize| u64::from(words[at]) << 32 | u64::from(words[at + 1]);
-        if words.len() == 4 { Extent { low: join(0), high: join(2) } } else { Extent::WHOLE }
+        if words.len() == 4 { LockExtent { low: join(0), high: join(2) } } else { LockExtent::WHOLE }
     }
 }

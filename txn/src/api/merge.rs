@@ -3,7 +3,7 @@
 use crate::TxnId;
 use bincode::{Decode, Encode};
 use quorate_storage::Op;
-use quorate_storage::range::merge::Sealed;
+use quorate_storage::range::merge::SealedRange;
 
 /// Asks the left neighbour whether it would absorb a range, before that range is sealed.
 #[derive(Clone, Debug, PartialEq, Eq, Encode, Decode)]
@@ -22,7 +22,7 @@ pub struct MergeProposal {
 #[derive(Clone, Debug, PartialEq, Eq, Encode, Decode)]
 pub struct MergeOffer {
     /// The range.
-    pub sealed: Sealed,
+    pub sealed: SealedRange,
     /// The versions and records of the sealed range.
     pub content: Vec<Op>,
 }

@@ -20,11 +20,11 @@ pub struct Register {
     pub participants: Vec<Vec<u8>>,
     /// The acceptors' part keys.
     pub acceptors: Vec<Vec<u8>>,
-    /// See [`super::Prepare::foreign_reads`].
+    /// See [`super::PrepareRequest::foreign_reads`].
     pub foreign_reads: bool,
     /// Recovery may commit the attempt only if the catalog has no change newer than this.
     pub catalog_id: TxnId,
-    /// See [`super::Prepare::detached`].
+    /// See [`super::PrepareRequest::detached`].
     pub detached: bool,
     /// The reads to refresh if recovery commits.
     pub reads: Box<[ReadSpan]>,

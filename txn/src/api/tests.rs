@@ -1,7 +1,7 @@
 //! Arbitrary bytes from other nodes are decoded or rejected, without a panic.
 
 use super::{RangeRequest, Reply, Request};
-use crate::oracle::{Allocation, Ask};
+use crate::oracle::{IdAllocation, IdRequest};
 use crate::router::{DirectoryReply, DirectoryRequest};
 use bincode::{Decode, Encode};
 use proptest::prelude::*;
@@ -29,7 +29,7 @@ proptest! {
         read_or_refuse::<Reply>(&message);
         read_or_refuse::<DirectoryRequest>(&message);
         read_or_refuse::<DirectoryReply>(&message);
-        read_or_refuse::<Ask>(&message);
-        read_or_refuse::<Allocation>(&message);
+        read_or_refuse::<IdRequest>(&message);
+        read_or_refuse::<IdAllocation>(&message);
     }
 }

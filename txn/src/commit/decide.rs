@@ -15,7 +15,7 @@ pub fn is_wide(participants: usize) -> bool {
 
 /// The outcome that a ballot proposes.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
-pub enum Value {
+pub enum ProposedValue {
     /// Commit at this ID.
     Commit(TxnId),
     Abort,
@@ -23,7 +23,7 @@ pub enum Value {
 
 /// Registers as answered to one terminator's `Inquire(ballot)`.
 #[derive(Clone, Copy, Debug)]
-pub struct Survey<'a> {
+pub struct RegisterSurvey<'a> {
     /// Part keys of all participants.
     pub participants: &'a [Vec<u8>],
     /// Part keys of the acceptors.
@@ -33,16 +33,16 @@ pub struct Survey<'a> {
     /// Registers by part key; those that could not be reached are missing.
     pub replies: &'a BTreeMap<Vec<u8>, Register>,
     /// The outcome that a detached attempt's record prescribes, if any.
-    pub word: Option<Value>,
+    pub word: Option<ProposedValue>,
 }
 
 /// The next step of recovery.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
-pub enum Decision {
+pub enum RecoveryDecision {
     /// The outcome is decided: send it to all participants.
-    Finish(Value),
+    Finish(ProposedValue),
     /// Propose this to the acceptors at the survey's ballot.
-    Propose(Value),
+    Propose(ProposedValue),
     /// There is no proposal and all participants voted yes: take a fresh ID, refresh the recorded reads there, and propose
     /// a commit if all hold, else an abort.
     ProposeIfReadsHold,
@@ -75,42 +75,46 @@ pub fn choose_acceptors(participants: &[Vec<u8>], arbiter: Option<Vec<u8>>) -> V
     participants[..count].iter().cloned().chain(arbiter).collect()
 }
 
-impl Survey<'_> {
+impl RegisterSurvey<'_> {
     /// The rule of recovery.
-    pub fn decide(&self) -> Decision {
+    pub fn decide(&self) -> RecoveryDecision {
         if let Some(value) = self.outcome() {
-            return Decision::Finish(value);
+            return RecoveryDecision::Finish(value);
         }
         if let Some(commit_id) = self.fast() {
             let decided = self.unanimous() || planted("fast-decided-without-all");
-            return if decided { Decision::Finish(Value::Commit(commit_id)) } else { Decision::Wait };
+            return if decided {
+                RecoveryDecision::Finish(ProposedValue::Commit(commit_id))
+            } else {
+                RecoveryDecision::Wait
+            };
         }
         let promised: Vec<&Register> =
             self.acceptor_replies().filter(|register| register.promised == self.ballot).collect();
         if promised.len() < quorum(self.acceptors.len()) && !planted("decided-without-quorum") {
-            return Decision::Wait;
+            return RecoveryDecision::Wait;
         }
         let proposed = promised.iter().filter(|register| proposal(register).is_some());
         match proposed.max_by_key(|register| register.accepted).and_then(|register| proposal(register)) {
-            Some(value) => Decision::Propose(value),
-            None if self.is_detached() => self.word.map_or(Decision::Wait, Decision::Propose),
-            None if self.all_prepared_without_foreign_reads() => Decision::ProposeIfReadsHold,
-            None => Decision::Propose(Value::Abort),
+            Some(value) => RecoveryDecision::Propose(value),
+            None if self.is_detached() => self.word.map_or(RecoveryDecision::Wait, RecoveryDecision::Propose),
+            None if self.all_prepared_without_foreign_reads() => RecoveryDecision::ProposeIfReadsHold,
+            None => RecoveryDecision::Propose(ProposedValue::Abort),
         }
     }
 
     /// Whether a quorum accepted `value` at the survey's ballot (the replies being answers to that proposal).
-    pub fn accepted(&self, value: Value) -> bool {
+    pub fn accepted(&self, value: ProposedValue) -> bool {
         let accepting = |register: &&Register| register.accepted == self.ballot && proposal(register) == Some(value);
         self.acceptor_replies().filter(accepting).count() >= quorum(self.acceptors.len())
             || planted("decided-without-quorum")
     }
 
     /// The outcome, if some register knows it.
-    pub fn outcome(&self) -> Option<Value> {
+    pub fn outcome(&self) -> Option<ProposedValue> {
         self.replies.values().find_map(|register| match register.state {
-            RegisterState::Committed => Some(Value::Commit(register.commit_id)),
-            RegisterState::Aborted => Some(Value::Abort),
+            RegisterState::Committed => Some(ProposedValue::Commit(register.commit_id)),
+            RegisterState::Aborted => Some(ProposedValue::Abort),
             _ => None,
         })
     }
@@ -143,10 +147,10 @@ impl Survey<'_> {
     }
 }
 
-fn proposal(register: &Register) -> Option<Value> {
+fn proposal(register: &Register) -> Option<ProposedValue> {
     match register.state {
-        RegisterState::PreCommit => Some(Value::Commit(register.commit_id)),
-        RegisterState::PreAbort => Some(Value::Abort),
+        RegisterState::PreCommit => Some(ProposedValue::Commit(register.commit_id)),
+        RegisterState::PreAbort => Some(ProposedValue::Abort),
         _ => None,
     }
 }
@@ -178,15 +182,15 @@ mod tests {
     }
 
     /// Decides for three participants, all acceptors; `None` could not be reached.
-    fn decide(replies: [Option<Register>; 3]) -> Decision {
+    fn decide(replies: [Option<Register>; 3]) -> RecoveryDecision {
         told(replies, None)
     }
 
     /// Like `decide`, with the outcome that the attempt's record prescribes.
-    fn told(replies: [Option<Register>; 3], word: Option<Value>) -> Decision {
+    fn told(replies: [Option<Register>; 3], word: Option<ProposedValue>) -> RecoveryDecision {
         let parts: Vec<Vec<u8>> = (0..3).map(|n| vec![n]).collect();
         let replies = parts.iter().cloned().zip(replies).filter_map(|(part, reply)| Some((part, reply?))).collect();
-        Survey { participants: &parts, acceptors: &parts, ballot: BALLOT, replies: &replies, word }.decide()
+        RegisterSurvey { participants: &parts, acceptors: &parts, ballot: BALLOT, replies: &replies, word }.decide()
     }
 
     fn is(state: RegisterState) -> Option<Register> {
@@ -195,63 +199,81 @@ mod tests {
 
     #[test]
     fn everybody_reachable() {
-        assert_eq!(decide([is(Prepared), is(Prepared), is(Prepared)]), Decision::ProposeIfReadsHold);
-        assert_eq!(decide([is(PreCommit), is(Prepared), is(Prepared)]), Decision::Propose(Value::Commit(TxnId(70))));
-        assert_eq!(decide([is(Prepared), is(Prepared), is(Aborted)]), Decision::Finish(Value::Abort));
-        assert_eq!(decide([is(PreCommit), is(PreCommit), is(Committed)]), Decision::Finish(Value::Commit(TxnId(70))));
+        assert_eq!(decide([is(Prepared), is(Prepared), is(Prepared)]), RecoveryDecision::ProposeIfReadsHold);
+        assert_eq!(
+            decide([is(PreCommit), is(Prepared), is(Prepared)]),
+            RecoveryDecision::Propose(ProposedValue::Commit(TxnId(70)))
+        );
+        assert_eq!(decide([is(Prepared), is(Prepared), is(Aborted)]), RecoveryDecision::Finish(ProposedValue::Abort));
+        assert_eq!(
+            decide([is(PreCommit), is(PreCommit), is(Committed)]),
+            RecoveryDecision::Finish(ProposedValue::Commit(TxnId(70)))
+        );
         let foreign = Some(Register { foreign_reads: true, ..register(Prepared, 0) });
-        assert_eq!(decide([is(Prepared), foreign, is(Prepared)]), Decision::Propose(Value::Abort));
+        assert_eq!(decide([is(Prepared), foreign, is(Prepared)]), RecoveryDecision::Propose(ProposedValue::Abort));
     }
 
     #[test]
     fn what_is_detached_waits_for_the_word_of_its_record() {
         let detached = |state| Some(Register { detached: true, ..register(state, 0) });
-        let (commit, other) = (Value::Commit(TxnId(70)), Value::Commit(TxnId(71)));
+        let (commit, other) = (ProposedValue::Commit(TxnId(70)), ProposedValue::Commit(TxnId(71)));
         let voted = || [detached(Prepared), detached(Prepared), detached(Prepared)];
-        assert_eq!(decide(voted()), Decision::Wait);
-        assert_eq!(decide([detached(Prepared), detached(Prepared), None]), Decision::Wait);
-        assert_eq!(told(voted(), Some(commit)), Decision::Propose(commit));
-        assert_eq!(told(voted(), Some(Value::Abort)), Decision::Propose(Value::Abort));
+        assert_eq!(decide(voted()), RecoveryDecision::Wait);
+        assert_eq!(decide([detached(Prepared), detached(Prepared), None]), RecoveryDecision::Wait);
+        assert_eq!(told(voted(), Some(commit)), RecoveryDecision::Propose(commit));
+        assert_eq!(told(voted(), Some(ProposedValue::Abort)), RecoveryDecision::Propose(ProposedValue::Abort));
         assert_eq!(
             told([detached(PreCommit), detached(Prepared), None], Some(other)),
-            Decision::Propose(commit),
+            RecoveryDecision::Propose(commit),
             "as ever"
         );
-        assert_eq!(told([detached(Prepared), detached(Aborted), None], Some(commit)), Decision::Finish(Value::Abort));
-        assert_eq!(told([detached(Prepared), None, None], Some(commit)), Decision::Wait, "no quorum");
+        assert_eq!(
+            told([detached(Prepared), detached(Aborted), None], Some(commit)),
+            RecoveryDecision::Finish(ProposedValue::Abort)
+        );
+        assert_eq!(told([detached(Prepared), None, None], Some(commit)), RecoveryDecision::Wait, "no quorum");
     }
 
     #[test]
     fn a_quorum_reachable() {
-        assert_eq!(decide([is(Prepared), is(Prepared), None]), Decision::Propose(Value::Abort));
-        assert_eq!(decide([is(Prepared), is(PreCommit), None]), Decision::Propose(Value::Commit(TxnId(70))));
-        assert_eq!(decide([is(PreAbort), None, is(Prepared)]), Decision::Propose(Value::Abort));
+        assert_eq!(decide([is(Prepared), is(Prepared), None]), RecoveryDecision::Propose(ProposedValue::Abort));
+        assert_eq!(
+            decide([is(Prepared), is(PreCommit), None]),
+            RecoveryDecision::Propose(ProposedValue::Commit(TxnId(70)))
+        );
+        assert_eq!(decide([is(PreAbort), None, is(Prepared)]), RecoveryDecision::Propose(ProposedValue::Abort));
     }
 
     #[test]
     fn less_than_a_quorum_reachable() {
-        assert_eq!(decide([is(PreCommit), None, None]), Decision::Wait);
-        assert_eq!(decide([is(Committed), None, None]), Decision::Finish(Value::Commit(TxnId(70))));
+        assert_eq!(decide([is(PreCommit), None, None]), RecoveryDecision::Wait);
+        assert_eq!(decide([is(Committed), None, None]), RecoveryDecision::Finish(ProposedValue::Commit(TxnId(70))));
         let fenced = Some(Register { promised: Ballot { round: 10, terminator: (2, 2) }, ..register(Prepared, 0) });
-        assert_eq!(decide([is(Prepared), fenced.clone(), fenced]), Decision::Wait, "a higher ballot took over");
+        assert_eq!(decide([is(Prepared), fenced.clone(), fenced]), RecoveryDecision::Wait, "a higher ballot took over");
     }
 
     #[test]
     fn the_highest_accepted_ballot_wins() {
         let later_abort = Some(register(PreAbort, 3));
-        assert_eq!(decide([is(PreCommit), later_abort.clone(), is(Prepared)]), Decision::Propose(Value::Abort));
+        assert_eq!(
+            decide([is(PreCommit), later_abort.clone(), is(Prepared)]),
+            RecoveryDecision::Propose(ProposedValue::Abort)
+        );
         let latest_commit = Some(register(PreCommit, 4));
-        assert_eq!(decide([latest_commit, later_abort, None]), Decision::Propose(Value::Commit(TxnId(70))));
+        assert_eq!(
+            decide([latest_commit, later_abort, None]),
+            RecoveryDecision::Propose(ProposedValue::Commit(TxnId(70)))
+        );
     }
 
     #[test]
     fn fast_needs_every_participant() {
         let vote = || Some(Register { commit_id: TxnId(40), ..register(Prepared, 0) });
-        assert_eq!(decide([vote(), vote(), vote()]), Decision::Finish(Value::Commit(TxnId(40))));
-        assert_eq!(decide([vote(), vote(), None]), Decision::Wait, "the third may have refused");
-        assert_eq!(decide([vote(), None, is(Aborted)]), Decision::Finish(Value::Abort));
+        assert_eq!(decide([vote(), vote(), vote()]), RecoveryDecision::Finish(ProposedValue::Commit(TxnId(40))));
+        assert_eq!(decide([vote(), vote(), None]), RecoveryDecision::Wait, "the third may have refused");
+        assert_eq!(decide([vote(), None, is(Aborted)]), RecoveryDecision::Finish(ProposedValue::Abort));
         let told = Some(Register { commit_id: TxnId(40), ..register(Committed, 0) });
-        assert_eq!(decide([vote(), None, told]), Decision::Finish(Value::Commit(TxnId(40))));
+        assert_eq!(decide([vote(), None, told]), RecoveryDecision::Finish(ProposedValue::Commit(TxnId(40))));
     }
 
     #[test]
@@ -270,13 +292,22 @@ mod tests {
         let acceptors = choose_acceptors(&parts, Some(vec![3]));
         let decide = |replies: [Option<Register>; 3]| {
             let replies = acceptors.iter().cloned().zip(replies).filter_map(|(at, reply)| Some((at, reply?))).collect();
-            Survey { participants: &parts, acceptors: &acceptors, ballot: BALLOT, replies: &replies, word: None }
-                .decide()
+            RegisterSurvey {
+                participants: &parts,
+                acceptors: &acceptors,
+                ballot: BALLOT,
+                replies: &replies,
+                word: None,
+            }
+            .decide()
         };
-        assert_eq!(decide([is(Prepared), None, is(PreCommit)]), Decision::Propose(Value::Commit(TxnId(70))));
-        assert_eq!(decide([is(Prepared), None, is(Prepared)]), Decision::Propose(Value::Abort));
-        assert_eq!(decide([is(Prepared), None, None]), Decision::Wait);
-        assert_eq!(decide([is(Prepared), is(Prepared), None]), Decision::ProposeIfReadsHold);
-        assert_eq!(decide([is(Prepared), is(Prepared), is(Prepared)]), Decision::ProposeIfReadsHold);
+        assert_eq!(
+            decide([is(Prepared), None, is(PreCommit)]),
+            RecoveryDecision::Propose(ProposedValue::Commit(TxnId(70)))
+        );
+        assert_eq!(decide([is(Prepared), None, is(Prepared)]), RecoveryDecision::Propose(ProposedValue::Abort));
+        assert_eq!(decide([is(Prepared), None, None]), RecoveryDecision::Wait);
+        assert_eq!(decide([is(Prepared), is(Prepared), None]), RecoveryDecision::ProposeIfReadsHold);
+        assert_eq!(decide([is(Prepared), is(Prepared), is(Prepared)]), RecoveryDecision::ProposeIfReadsHold);
     }
 }

@@ -24,7 +24,7 @@
 //! **FAST.** The register of a participant goes from NONE to PREPARED(C) or to ABORTED, whichever comes first in its log,
 //! and never back; it keeps every Inquire, PreCommit and PreAbort as it is. The outcome is the AND over the registers:
 //! COMMIT at C once all participants are PREPARED, ABORT once one of them is ABORTED or can never be PREPARED (it has
-//! promised readers an ID above C, or holds a newer version). Neither can follow the other, so recovery needs no
+//! served reads at an ID above C, or holds a newer version). Neither can follow the other, so recovery needs no
 //! ballots, only an answer of every participant; this is "one consensus per participant" of Gray and Lamport (Consensus
 //! on Transaction Commit, 2006) with Raft as the consensus.
 //!
@@ -36,7 +36,7 @@
 //! gives the outcome. Every proposal then carries that outcome; PREPARED alone means neither COMMIT nor ABORT here.
 //!
 //! Invariant: a ballot carries one value, ever; after PreAbort(b) a register refuses PreCommit(b).
-//! Invariant: an accepted ID is not yet the chosen one; readers pass an intent only below [`Core::only_commit_id`], or the lower bound.
+//! Invariant: an accepted ID is not yet the chosen one; readers pass an intent only below [`RegisterCore::only_commit_id`], or the lower bound.
 //! Invariant: a register never leaves COMMITTED or ABORTED.
 //! Invariant: a FAST register leaves PREPARED only with the outcome: by DoCommit at its own ID when all participants are
 //! PREPARED, by DoAbort when one never will be.
@@ -45,5 +45,7 @@
 mod decide;
 mod register;
 
-pub use decide::{Decision, MAX_ACCEPTORS, Survey, Value, choose_acceptors, is_wide, quorum, wants_arbiter};
-pub use register::{Core, Message, Step, step, step_arbiter};
+pub use decide::{
+    MAX_ACCEPTORS, ProposedValue, RecoveryDecision, RegisterSurvey, choose_acceptors, is_wide, quorum, wants_arbiter,
+};
+pub use register::{RegisterCore, RegisterMessage, RegisterStep, step, step_arbiter};

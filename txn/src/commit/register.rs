@@ -6,7 +6,7 @@ use quorate_storage::mutation::planted;
 
 /// The changing part of a register; the default is NONE.
 #[derive(Clone, Copy, Debug, Default, PartialEq, Eq)]
-pub struct Core {
+pub struct RegisterCore {
     /// The register's position in the protocol.
     pub state: RegisterState,
     /// Highest ballot promised: lower proposals are refused.
@@ -19,7 +19,7 @@ pub struct Core {
     pub min_commit_id: TxnId,
 }
 
-impl Core {
+impl RegisterCore {
     /// Whether this is a vote on path FAST.
     pub fn is_fast(&self) -> bool {
         self.state == RegisterState::Prepared && self.commit_id > TxnId(0)
@@ -39,7 +39,7 @@ impl Core {
 
 /// A message to a register, other than CanCommit and PrepareFast, which carry data.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
-pub enum Message {
+pub enum RegisterMessage {
     /// Fence lower ballots.
     Inquire {
         /// Proposals with a lower ballot are refused from now on.
@@ -70,39 +70,45 @@ pub enum Message {
 
 /// The effect of a message on a register.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
-pub enum Step {
+pub enum RegisterStep {
     /// No change; the answer is the register as it is.
     Keep,
     /// The register becomes this.
-    Become(Core),
+    Become(RegisterCore),
     /// The sender and this register contradict each other: nothing may be written.
     Corrupt,
 }
 
 /// The register after `message`.
-pub fn step(now: Core, message: Message) -> Step {
+pub fn step(now: RegisterCore, message: RegisterMessage) -> RegisterStep {
     match message {
-        Message::Inquire { .. } | Message::PreCommit { .. } | Message::PreAbort { .. } if now.is_fast() => Step::Keep,
-        Message::Inquire { ballot } => inquire(now, ballot),
-        Message::PreCommit { commit_id, .. } if is_open(now.state) && commit_id < now.min_commit_id => Step::Corrupt,
-        Message::PreCommit { ballot, commit_id } => propose(now, ballot, RegisterState::PreCommit, commit_id),
-        Message::PreAbort { ballot } => propose(now, ballot, RegisterState::PreAbort, TxnId(0)),
-        Message::DoCommit { commit_id } => commit(now, commit_id),
-        Message::DoAbort => match now.state {
-            RegisterState::Committed | RegisterState::Aborted => Step::Keep,
+        RegisterMessage::Inquire { .. } | RegisterMessage::PreCommit { .. } | RegisterMessage::PreAbort { .. }
+            if now.is_fast() =>
+        {
+            RegisterStep::Keep
+        }
+        RegisterMessage::Inquire { ballot } => inquire(now, ballot),
+        RegisterMessage::PreCommit { commit_id, .. } if is_open(now.state) && commit_id < now.min_commit_id => {
+            RegisterStep::Corrupt
+        }
+        RegisterMessage::PreCommit { ballot, commit_id } => propose(now, ballot, RegisterState::PreCommit, commit_id),
+        RegisterMessage::PreAbort { ballot } => propose(now, ballot, RegisterState::PreAbort, TxnId(0)),
+        RegisterMessage::DoCommit { commit_id } => commit(now, commit_id),
+        RegisterMessage::DoAbort => match now.state {
+            RegisterState::Committed | RegisterState::Aborted => RegisterStep::Keep,
             _ => aborted(now),
         },
-        Message::Settle => match now.state {
+        RegisterMessage::Settle => match now.state {
             RegisterState::None | RegisterState::Pending => aborted(now),
-            _ => Step::Keep,
+            _ => RegisterStep::Keep,
         },
     }
 }
 
 /// Like `step`, for an arbiter. It has no vote to refuse, so nothing is written until a prepare creates its register.
-pub fn step_arbiter(now: Core, message: Message) -> Step {
+pub fn step_arbiter(now: RegisterCore, message: RegisterMessage) -> RegisterStep {
     if now.state == RegisterState::None && !planted("arbiter-refuses") {
-        return Step::Keep;
+        return RegisterStep::Keep;
     }
     step(now, message)
 }
@@ -112,35 +118,43 @@ fn is_open(state: RegisterState) -> bool {
     matches!(state, RegisterState::Prepared | RegisterState::PreCommit | RegisterState::PreAbort)
 }
 
-fn inquire(now: Core, ballot: Ballot) -> Step {
+fn inquire(now: RegisterCore, ballot: Ballot) -> RegisterStep {
     match now.state {
         RegisterState::None | RegisterState::Pending => aborted(now),
-        state if is_open(state) && ballot > now.promised => Step::Become(Core { promised: ballot, ..now }),
-        _ => Step::Keep,
+        state if is_open(state) && ballot > now.promised => {
+            RegisterStep::Become(RegisterCore { promised: ballot, ..now })
+        }
+        _ => RegisterStep::Keep,
     }
 }
 
-fn propose(now: Core, ballot: Ballot, state: RegisterState, commit_id: TxnId) -> Step {
+fn propose(now: RegisterCore, ballot: Ballot, state: RegisterState, commit_id: TxnId) -> RegisterStep {
     let used = now.state != RegisterState::Prepared && ballot <= now.accepted;
     if !is_open(now.state) || (ballot < now.promised && !planted("fence-ignored")) || used {
-        return Step::Keep;
+        return RegisterStep::Keep;
     }
-    Step::Become(Core { state, promised: ballot, accepted: ballot, commit_id, min_commit_id: now.min_commit_id })
+    RegisterStep::Become(RegisterCore {
+        state,
+        promised: ballot,
+        accepted: ballot,
+        commit_id,
+        min_commit_id: now.min_commit_id,
+    })
 }
 
-fn commit(now: Core, commit_id: TxnId) -> Step {
+fn commit(now: RegisterCore, commit_id: TxnId) -> RegisterStep {
     match now.state {
-        RegisterState::Committed if now.commit_id == commit_id => Step::Keep,
-        RegisterState::Prepared if now.is_fast() && now.commit_id != commit_id => Step::Corrupt,
+        RegisterState::Committed if now.commit_id == commit_id => RegisterStep::Keep,
+        RegisterState::Prepared if now.is_fast() && now.commit_id != commit_id => RegisterStep::Corrupt,
         state if is_open(state) && commit_id >= now.min_commit_id => {
-            Step::Become(Core { state: RegisterState::Committed, commit_id, ..now })
+            RegisterStep::Become(RegisterCore { state: RegisterState::Committed, commit_id, ..now })
         }
-        _ => Step::Corrupt,
+        _ => RegisterStep::Corrupt,
     }
 }
 
-fn aborted(now: Core) -> Step {
-    Step::Become(Core { state: RegisterState::Aborted, commit_id: TxnId(0), ..now })
+fn aborted(now: RegisterCore) -> RegisterStep {
+    RegisterStep::Become(RegisterCore { state: RegisterState::Aborted, commit_id: TxnId(0), ..now })
 }
 
 #[cfg(test)]
@@ -152,18 +166,18 @@ mod tests {
         Ballot { round, terminator: (0, round) }
     }
 
-    fn core(state: RegisterState) -> Core {
+    fn core(state: RegisterState) -> RegisterCore {
         let commit_id = if matches!(state, PreCommit | Committed) { TxnId(20) } else { TxnId(0) };
-        Core { state, promised: ballot(2), accepted: ballot(1), commit_id, min_commit_id: TxnId(10) }
+        RegisterCore { state, promised: ballot(2), accepted: ballot(1), commit_id, min_commit_id: TxnId(10) }
     }
 
     /// The state after `message` in each state; `Err` is corruption.
-    fn row(message: Message) -> [Result<RegisterState, ()>; 7] {
+    fn row(message: RegisterMessage) -> [Result<RegisterState, ()>; 7] {
         [None, Pending, Prepared, PreCommit, PreAbort, Committed, Aborted].map(|state| {
             match step(core(state), message) {
-                Step::Keep => Ok(state),
-                Step::Become(core) => Ok(core.state),
-                Step::Corrupt => Err(()),
+                RegisterStep::Keep => Ok(state),
+                RegisterStep::Become(core) => Ok(core.state),
+                RegisterStep::Corrupt => Err(()),
             }
         })
     }
@@ -173,69 +187,97 @@ mod tests {
         let ok = |states: [RegisterState; 7]| states.map(Ok);
         let kept = [None, Pending, Prepared, PreCommit, PreAbort, Committed, Aborted];
         assert_eq!(
-            row(Message::Inquire { ballot: ballot(3) }),
+            row(RegisterMessage::Inquire { ballot: ballot(3) }),
             ok([Aborted, Aborted, Prepared, PreCommit, PreAbort, Committed, Aborted])
         );
         assert_eq!(
-            row(Message::PreCommit { ballot: ballot(2), commit_id: TxnId(30) }),
+            row(RegisterMessage::PreCommit { ballot: ballot(2), commit_id: TxnId(30) }),
             ok([None, Pending, PreCommit, PreCommit, PreCommit, Committed, Aborted])
         );
         assert_eq!(
-            row(Message::PreAbort { ballot: ballot(2) }),
+            row(RegisterMessage::PreAbort { ballot: ballot(2) }),
             ok([None, Pending, PreAbort, PreAbort, PreAbort, Committed, Aborted])
         );
-        assert_eq!(row(Message::PreCommit { ballot: ballot(1), commit_id: TxnId(30) }), ok(kept), "below the promise");
-        assert_eq!(row(Message::PreAbort { ballot: ballot(1) }), ok(kept), "below the promise");
         assert_eq!(
-            row(Message::DoCommit { commit_id: TxnId(20) }),
+            row(RegisterMessage::PreCommit { ballot: ballot(1), commit_id: TxnId(30) }),
+            ok(kept),
+            "below the promise"
+        );
+        assert_eq!(row(RegisterMessage::PreAbort { ballot: ballot(1) }), ok(kept), "below the promise");
+        assert_eq!(
+            row(RegisterMessage::DoCommit { commit_id: TxnId(20) }),
             [Err(()), Err(()), Ok(Committed), Ok(Committed), Ok(Committed), Ok(Committed), Err(())]
         );
-        assert_eq!(row(Message::DoCommit { commit_id: TxnId(21) })[5], Err(()), "one attempt, one ID");
-        assert_eq!(row(Message::DoAbort), ok([Aborted, Aborted, Aborted, Aborted, Aborted, Committed, Aborted]));
-        assert_eq!(row(Message::Settle), ok([Aborted, Aborted, Prepared, PreCommit, PreAbort, Committed, Aborted]));
+        assert_eq!(row(RegisterMessage::DoCommit { commit_id: TxnId(21) })[5], Err(()), "one attempt, one ID");
+        assert_eq!(
+            row(RegisterMessage::DoAbort),
+            ok([Aborted, Aborted, Aborted, Aborted, Aborted, Committed, Aborted])
+        );
+        assert_eq!(
+            row(RegisterMessage::Settle),
+            ok([Aborted, Aborted, Prepared, PreCommit, PreAbort, Committed, Aborted])
+        );
     }
 
     #[test]
     fn a_ballot_carries_one_value() {
-        let prepared = Core { state: Prepared, ..Core::default() };
-        let Step::Become(aborting) = step(prepared, Message::PreAbort { ballot: ballot(0) }) else { panic!("refused") };
-        assert_eq!(step(aborting, Message::PreCommit { ballot: ballot(0), commit_id: TxnId(5) }), Step::Keep);
-        let Step::Become(later) = step(aborting, Message::PreCommit { ballot: ballot(1), commit_id: TxnId(5) }) else {
+        let prepared = RegisterCore { state: Prepared, ..RegisterCore::default() };
+        let RegisterStep::Become(aborting) = step(prepared, RegisterMessage::PreAbort { ballot: ballot(0) }) else {
+            panic!("refused")
+        };
+        assert_eq!(
+            step(aborting, RegisterMessage::PreCommit { ballot: ballot(0), commit_id: TxnId(5) }),
+            RegisterStep::Keep
+        );
+        let RegisterStep::Become(later) =
+            step(aborting, RegisterMessage::PreCommit { ballot: ballot(1), commit_id: TxnId(5) })
+        else {
             panic!("refused")
         };
         assert_eq!((later.state, later.accepted, later.commit_id), (PreCommit, ballot(1), TxnId(5)));
-        assert_eq!(step(later, Message::PreCommit { ballot: ballot(1), commit_id: TxnId(6) }), Step::Keep);
+        assert_eq!(
+            step(later, RegisterMessage::PreCommit { ballot: ballot(1), commit_id: TxnId(6) }),
+            RegisterStep::Keep
+        );
     }
 
     #[test]
     fn a_fast_vote_waits_for_the_outcome_at_its_own_id() {
-        let vote = Core { state: Prepared, commit_id: TxnId(20), min_commit_id: TxnId(20), ..Core::default() };
+        let vote =
+            RegisterCore { state: Prepared, commit_id: TxnId(20), min_commit_id: TxnId(20), ..RegisterCore::default() };
         for message in [
-            Message::Inquire { ballot: ballot(3) },
-            Message::PreCommit { ballot: ballot(3), commit_id: TxnId(20) },
-            Message::PreAbort { ballot: ballot(3) },
-            Message::Settle,
+            RegisterMessage::Inquire { ballot: ballot(3) },
+            RegisterMessage::PreCommit { ballot: ballot(3), commit_id: TxnId(20) },
+            RegisterMessage::PreAbort { ballot: ballot(3) },
+            RegisterMessage::Settle,
         ] {
-            assert_eq!(step(vote, message), Step::Keep, "{message:?}");
+            assert_eq!(step(vote, message), RegisterStep::Keep, "{message:?}");
         }
-        assert_eq!(step(vote, Message::DoCommit { commit_id: TxnId(21) }), Step::Corrupt);
-        let Step::Become(done) = step(vote, Message::DoCommit { commit_id: TxnId(20) }) else { panic!("kept") };
+        assert_eq!(step(vote, RegisterMessage::DoCommit { commit_id: TxnId(21) }), RegisterStep::Corrupt);
+        let RegisterStep::Become(done) = step(vote, RegisterMessage::DoCommit { commit_id: TxnId(20) }) else {
+            panic!("kept")
+        };
         assert_eq!((done.state, done.commit_id), (Committed, TxnId(20)));
-        let Step::Become(over) = step(vote, Message::DoAbort) else { panic!("kept") };
+        let RegisterStep::Become(over) = step(vote, RegisterMessage::DoAbort) else { panic!("kept") };
         assert_eq!((over.state, over.commit_id), (Aborted, TxnId(0)));
     }
 
     #[test]
     fn an_inquiry_raises_the_promise_and_keeps_the_value() {
-        let Step::Become(after) = step(core(PreCommit), Message::Inquire { ballot: ballot(5) }) else { panic!("kept") };
-        assert_eq!(after, Core { promised: ballot(5), ..core(PreCommit) });
-        assert_eq!(step(after, Message::Inquire { ballot: ballot(4) }), Step::Keep);
+        let RegisterStep::Become(after) = step(core(PreCommit), RegisterMessage::Inquire { ballot: ballot(5) }) else {
+            panic!("kept")
+        };
+        assert_eq!(after, RegisterCore { promised: ballot(5), ..core(PreCommit) });
+        assert_eq!(step(after, RegisterMessage::Inquire { ballot: ballot(4) }), RegisterStep::Keep);
     }
 
     #[test]
     fn a_commit_below_what_readers_have_passed_is_refused() {
         let low = TxnId(9);
-        assert_eq!(step(core(Prepared), Message::PreCommit { ballot: ballot(2), commit_id: low }), Step::Corrupt);
-        assert_eq!(step(core(Prepared), Message::DoCommit { commit_id: low }), Step::Corrupt);
+        assert_eq!(
+            step(core(Prepared), RegisterMessage::PreCommit { ballot: ballot(2), commit_id: low }),
+            RegisterStep::Corrupt
+        );
+        assert_eq!(step(core(Prepared), RegisterMessage::DoCommit { commit_id: low }), RegisterStep::Corrupt);
     }
 }

@@ -12,21 +12,21 @@
 //! any acceptor that has accepted nothing. So an arbiter costs a normal commit nothing, but its range must allow for
 //! being asked later: see [`crate::participant`] on garbage collection.
 
-use super::outcome::{Coordinator, Heard};
-use crate::api::{Prepare, RecordKey, Request, TxnMeta};
+use super::outcome::{Coordinator, RegisterAnswer};
+use crate::api::{PrepareRequest, RecordKey, Request, TxnMeta};
 use crate::commit::wants_arbiter;
 use crate::router::Route;
-use crate::trace::{Phase, Recorder};
+use crate::trace::{RequestPhase, StepRecorder};
 use crate::{Attempt, StartId, TxnId};
 use quorate_storage::keys::ARBITER_PREFIX;
 use std::sync::Arc;
 
 /// The number of arbiter keys.
-const SLOTS: u64 = 16;
+const ARBITER_SLOTS: u64 = 16;
 
 /// The key of the arbiter's record for an attempt.
 pub fn arbiter_key(attempt: Attempt) -> Vec<u8> {
-    vec![ARBITER_PREFIX, (attempt.counter % SLOTS) as u8]
+    vec![ARBITER_PREFIX, (attempt.counter % ARBITER_SLOTS) as u8]
 }
 
 /// Builds the prepare that creates an arbiter's register.
@@ -35,9 +35,9 @@ pub(super) fn enlisting(
     attempt: Attempt,
     participants: &[Vec<u8>],
     acceptors: &[Vec<u8>],
-) -> Prepare {
+) -> PrepareRequest {
     let start = StartId { read_id: attempt.birth, first: attempt };
-    Prepare {
+    PrepareRequest {
         meta: TxnMeta { attempt, start, read_id: attempt.birth },
         part_key,
         commit_id: TxnId(0),
@@ -57,7 +57,7 @@ pub(super) fn enlisting(
 impl Coordinator {
     /// The arbiter's key, if these participants need an arbiter and its range is useful. A range that has just lost its
     /// leader is not, nor is a participant's own range.
-    pub(crate) async fn arbiter(&self, attempt: Attempt, prepares: &[(Arc<Route>, Prepare)]) -> Option<Vec<u8>> {
+    pub(crate) async fn arbiter(&self, attempt: Attempt, prepares: &[(Arc<Route>, PrepareRequest)]) -> Option<Vec<u8>> {
         if !wants_arbiter(prepares.len()) {
             return None;
         }
@@ -71,16 +71,16 @@ impl Coordinator {
     /// Like [`Coordinator::ask_register`] for an arbiter; first creates its register with `enlisting`.
     pub(super) async fn ask_arbiter(
         &self,
-        enlisting: &Prepare,
+        enlisting: &PrepareRequest,
         make: impl Fn(RecordKey) -> Request,
-        story: Option<(Phase, &Recorder)>,
-    ) -> Option<Heard> {
+        story: Option<(RequestPhase, &StepRecorder)>,
+    ) -> Option<RegisterAnswer> {
         let record = RecordKey { part_key: enlisting.part_key.clone(), attempt: enlisting.meta.attempt };
         let enlist = |_| Request::CanCommit(enlisting.clone());
-        let first = story.map(|(_, recorder)| (Phase::CanCommit, recorder));
+        let first = story.map(|(_, recorder)| (RequestPhase::CanCommit, recorder));
         match self.ask_register(&record, enlist, first).await? {
-            Heard::Register(_) => self.ask_register(&record, make, story).await,
-            Heard::Forgotten => Some(Heard::Forgotten),
+            RegisterAnswer::Register(_) => self.ask_register(&record, make, story).await,
+            RegisterAnswer::Forgotten => Some(RegisterAnswer::Forgotten),
         }
     }
 }

@@ -1,18 +1,18 @@
 //! The gateway's side of a commit over ranges whose only voter is this node; `participant/atomic.rs` has the rules.
 
-use super::outcome::{Abort, Coordinator};
-use super::three_phase::Decision;
-use crate::api::{Holding, Prepare, RangeRequest, RecordKey, Reply, Request};
+use super::outcome::{AbortReason, Coordinator};
+use super::three_phase::CommitDecision;
+use crate::api::{HeldLocks, PrepareRequest, RangeRequest, RecordKey, Reply, Request};
 use crate::error::{Error, Result, RetryReason};
-use crate::participant::{Atomic, commit_atomically};
-use crate::router::{Answer, Delivery, Route};
-use crate::trace::{Phase, Recorder};
+use crate::participant::{AtomicOutcome, commit_atomically};
+use crate::router::{Delivery, Route, SendOutcome};
+use crate::trace::{RequestPhase, StepRecorder};
 use crate::{Attempt, TxnId};
 use std::collections::BTreeMap;
 use std::sync::Arc;
 
 impl Coordinator {
-    /// Commits at `commit_id` in one step; all reads of other ranges are already promised at that ID. `None` if an
+    /// Commits at `commit_id` in one step; all reads of other ranges are already recorded at that ID. `None` if an
     /// atomic commit is not possible. The attempt leaves nothing behind in that case, or after an abort.
     ///
     /// # Errors
@@ -20,15 +20,15 @@ impl Coordinator {
     pub(crate) async fn commit_atomic(
         &self,
         attempt: Attempt,
-        prepares: &[(Arc<Route>, Prepare)],
-        holdings: &BTreeMap<Vec<u8>, Holding>,
+        prepares: &[(Arc<Route>, PrepareRequest)],
+        holdings: &BTreeMap<Vec<u8>, HeldLocks>,
         commit_id: TxnId,
-        recorder: &Recorder,
-    ) -> Result<Option<Decision>> {
-        let ask = |(route, prepare): &(Arc<Route>, Prepare)| {
+        recorder: &StepRecorder,
+    ) -> Result<Option<CommitDecision>> {
+        let ask = |(route, prepare): &(Arc<Route>, PrepareRequest)| {
             let (range, generation) = (route.descriptor.id, route.descriptor.generation);
             let participant = self.router.participants.get(range).filter(|participant| participant.votes_alone())?;
-            let prepare = Prepare { commit_id, ..prepare.clone() };
+            let prepare = PrepareRequest { commit_id, ..prepare.clone() };
             let request = match holdings.get(&prepare.part_key) {
                 Some(holding) => Request::CommitOneHolding(prepare, *holding),
                 None => Request::CommitOne(prepare),
@@ -40,26 +40,29 @@ impl Coordinator {
         let Some(requests) = prepares.iter().map(ask).collect() else { return Ok(None) };
         let at = recorder.now();
         let note = |place: usize, reply: Reply| {
-            let ((route, prepare), answer) = (&prepares[place], Answer::Reply(reply));
+            let ((route, prepare), answer) = (&prepares[place], SendOutcome::Reply(reply));
             let delivery = Delivery { answer, in_doubt: false, calls: 0 };
-            recorder.answered(at, Phase::CommitOne, (route.descriptor.id, &prepare.part_key), &delivery);
+            recorder.answered(at, RequestPhase::CommitOne, (route.descriptor.id, &prepare.part_key), &delivery);
         };
         match commit_atomically(requests).await {
-            Atomic::Committed(indexes) => {
+            AtomicOutcome::Committed(indexes) => {
                 for (place, index) in indexes.into_iter().enumerate() {
                     note(place, Reply::Committed { commit_id, index });
                 }
                 recorder.round();
-                Ok(Some(Decision::Committed(commit_id)))
+                Ok(Some(CommitDecision::Committed(commit_id)))
             }
-            Atomic::Refused(place, reply) => {
-                Ok(abort_for(&reply).inspect(|_| note(place, reply)).map(Decision::Aborted))
+            AtomicOutcome::Refused(place, reply) => {
+                Ok(abort_for(&reply).inspect(|_| note(place, reply)).map(CommitDecision::Aborted))
             }
-            Atomic::InDoubt => {
+            AtomicOutcome::InDoubt => {
                 let settled = self.settle(RecordKey { part_key: anchor.part_key.clone(), attempt }).await?;
-                Ok(Some(settled.map_or(Decision::Aborted(Abort::Conflict(RetryReason::Aborted)), Decision::Committed)))
+                Ok(Some(settled.map_or(
+                    CommitDecision::Aborted(AbortReason::Conflict(RetryReason::Aborted)),
+                    CommitDecision::Committed,
+                )))
             }
-            Atomic::Torn => {
+            AtomicOutcome::Torn => {
                 tracing::error!(%attempt, "an entry of an atomic commit had no effect");
                 Err(Error::Ambiguous)
             }
@@ -68,14 +71,14 @@ impl Coordinator {
 }
 
 /// The abort that a refusal means; `None` if votes may still succeed.
-fn abort_for(refusal: &Reply) -> Option<Abort> {
+fn abort_for(refusal: &Reply) -> Option<AbortReason> {
     Some(match *refusal {
-        Reply::NeedHigherId { above } => Abort::Pushed { above },
-        Reply::TooOld { floor } => Abort::TooOld { floor },
-        Reply::ReadInvalid { .. } => Abort::Conflict(RetryReason::ReadConflict),
-        Reply::WriteConflict { newest, .. } => Abort::Conflict(RetryReason::WriteConflict { newest }),
-        Reply::LocksLost => Abort::Conflict(RetryReason::LocksLost),
-        Reply::Aborted => Abort::Conflict(RetryReason::Aborted),
+        Reply::NeedHigherId { above } => AbortReason::Pushed { above },
+        Reply::TooOld { floor } => AbortReason::TooOld { floor },
+        Reply::ReadInvalid { .. } => AbortReason::Conflict(RetryReason::ReadConflict),
+        Reply::WriteConflict { newest, .. } => AbortReason::Conflict(RetryReason::WriteConflict { newest }),
+        Reply::LocksLost => AbortReason::Conflict(RetryReason::LocksLost),
+        Reply::Aborted => AbortReason::Conflict(RetryReason::Aborted),
         _ => return None,
     })
 }

@@ -4,14 +4,14 @@
 //! the registers.
 
 use super::outcome::Coordinator;
-use super::terminate::{Members, commit_id_of};
+use super::terminate::{AttemptRegisters, commit_id_of};
 use crate::Attempt;
-use crate::commit::Value;
+use crate::commit::ProposedValue;
 
 impl Coordinator {
     /// Drives the attempt to the outcome in its record, and sends that to all participants. Returns whether all
     /// acknowledged it. May be repeated, also concurrently.
-    pub(crate) async fn finish(&self, attempt: Attempt, members: Members<'_>, word: Value) -> bool {
+    pub(crate) async fn finish(&self, attempt: Attempt, members: AttemptRegisters<'_>, word: ProposedValue) -> bool {
         if members.participants.is_empty() {
             return true;
         }
@@ -19,7 +19,7 @@ impl Coordinator {
             // A committed attempt's record may already be deleted when it is looked up: by a paused leader, or by a
             // participant that recovery from a lost quorum has set back. A missing record reads as a rollback, so the
             // registers take precedence.
-            Some((value, participants)) if value == word || word == Value::Abort => {
+            Some((value, participants)) if value == word || word == ProposedValue::Abort => {
                 self.tell_all(attempt, participants, commit_id_of(value)).await
             }
             Some((value, _)) => {

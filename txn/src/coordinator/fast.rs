@@ -1,7 +1,7 @@
 //! Path FAST: several ranges in one Raft round.
 //!
 //! ```text
-//!   gateway      C := oracle, reads elsewhere are promised at C
+//!   gateway      C := oracle, reads elsewhere are recorded at C
 //!   1 PrepareFast(C) ──► NONE ──► PREPARED(C)    all of them: the outcome is COMMIT, client answered
 //!                                  refused        permanently: the outcome is ABORT
 //!    2 DoCommit(C) / DoAbort                      in the background, until acknowledged
@@ -20,15 +20,15 @@
 //! Invariant: DoAbort is sent, and an attempt superseded, only after a participant has refused permanently, or is
 //! ABORTED.
 
-use super::outcome::{Abort, Coordinator};
-use super::patience::Patience;
-use super::terminate::Members;
-use super::three_phase::Decision;
-use super::votes::Refusal;
-use crate::api::{Holding, Prepare, Request};
+use super::outcome::{AbortReason, Coordinator};
+use super::terminate::AttemptRegisters;
+use super::three_phase::CommitDecision;
+use super::timeout::VoteTimeout;
+use super::votes::VoteRefusal;
+use crate::api::{HeldLocks, PrepareRequest, Request};
 use crate::error::{Result, RetryReason};
 use crate::router::Route;
-use crate::trace::{Phase, Recorder};
+use crate::trace::{RequestPhase, StepRecorder};
 use crate::{Attempt, TxnId};
 use quorate_storage::mutation::planted;
 use std::collections::BTreeMap;
@@ -37,10 +37,10 @@ use std::sync::Arc;
 /// Maximum number of writes that are evaluated before the first range proposes, so that all ranges led by this node
 /// share an fsync. More would delay this node's other commits. (Three-phase commit measured slower with this, not
 /// faster.)
-const MOST_TOGETHER: usize = 64;
+const MAX_TOGETHER: usize = 64;
 
 impl Coordinator {
-    /// Commits at `commit_id` over the ranges of `prepares`; all reads of other ranges are already promised at that ID.
+    /// Commits at `commit_id` over the ranges of `prepares`; all reads of other ranges are already recorded at that ID.
     /// The participants in `holdings` (by part key) also check that they still hold these locks. If the ID was too low
     /// or locks were lost, the attempt's remaining votes are returned with the decision.
     ///
@@ -49,45 +49,46 @@ impl Coordinator {
     pub(crate) async fn commit_fast(
         &self,
         attempt: Attempt,
-        mut prepares: Vec<(Arc<Route>, Prepare)>,
-        holdings: &BTreeMap<Vec<u8>, Holding>,
+        mut prepares: Vec<(Arc<Route>, PrepareRequest)>,
+        holdings: &BTreeMap<Vec<u8>, HeldLocks>,
         (commit_id, outlasts_election): (TxnId, bool),
-        recorder: &Recorder,
-    ) -> Result<(Decision, Option<Refused>)> {
+        recorder: &StepRecorder,
+    ) -> Result<(CommitDecision, Option<RefusedVotes>)> {
         let participants: Vec<Vec<u8>> = prepares.iter().map(|(_, prepare)| prepare.part_key.clone()).collect();
         for (_, prepare) in &mut prepares {
             prepare.commit_id = commit_id;
             prepare.participants.clone_from(&participants);
             prepare.acceptors.clear();
         }
-        let make = |prepare: Prepare| match holdings.get(&prepare.part_key) {
+        let make = |prepare: PrepareRequest| match holdings.get(&prepare.part_key) {
             Some(holding) => Request::PrepareFastHolding(prepare, *holding),
             None => Request::PrepareFast(prepare),
         };
         let keys = prepares.iter().map(|(_, prepare)| prepare.writes.len()).sum::<usize>();
-        let patience = Patience::shortest(keys).with_election(outlasts_election);
-        let votes = self.votes(&prepares, (Phase::PrepareFast, patience), make, recorder);
-        match if keys <= MOST_TOGETHER { self.router.together(votes).await } else { votes.await } {
+        let timeout = VoteTimeout::shortest(keys).with_election(outlasts_election);
+        let votes = self.votes(&prepares, (RequestPhase::PrepareFast, timeout), make, recorder);
+        match if keys <= MAX_TOGETHER { self.router.together(votes).await } else { votes.await } {
             Ok(_) => {
                 self.pause_if_armed(attempt, &participants).await;
                 self.spread(attempt, participants, Some(commit_id));
-                Ok((Decision::Committed(commit_id), None))
+                Ok((CommitDecision::Committed(commit_id), None))
             }
-            Err(Refusal::No(abort)) => {
-                let refused = Refused { coordinator: self.clone(), attempt, participants };
-                let may_go_on = matches!(abort, Abort::Pushed { .. } | Abort::Conflict(RetryReason::LocksLost));
-                Ok((Decision::Aborted(abort), may_go_on.then_some(refused)))
+            Err(VoteRefusal::No(abort)) => {
+                let refused = RefusedVotes { coordinator: self.clone(), attempt, participants };
+                let may_go_on =
+                    matches!(abort, AbortReason::Pushed { .. } | AbortReason::Conflict(RetryReason::LocksLost));
+                Ok((CommitDecision::Aborted(abort), may_go_on.then_some(refused)))
             }
-            Err(Refusal::Open(_)) if planted("fast-aborted-unasked") => {
+            Err(VoteRefusal::Open(_)) if planted("fast-aborted-unasked") => {
                 self.spread(attempt, participants, None);
-                Ok((Decision::Aborted(Abort::Conflict(RetryReason::Aborted)), None))
+                Ok((CommitDecision::Aborted(AbortReason::Conflict(RetryReason::Aborted)), None))
             }
-            Err(Refusal::Open(_)) if planted("superseded-unasked") => {
-                let refused = Refused { coordinator: self.clone(), attempt, participants };
-                Ok((Decision::Aborted(Abort::Pushed { above: commit_id }), Some(refused)))
+            Err(VoteRefusal::Open(_)) if planted("superseded-unasked") => {
+                let refused = RefusedVotes { coordinator: self.clone(), attempt, participants };
+                Ok((CommitDecision::Aborted(AbortReason::Pushed { above: commit_id }), Some(refused)))
             }
-            Err(Refusal::Open(abort)) => {
-                let members = Members { participants: &participants, acceptors: &[] };
+            Err(VoteRefusal::Open(abort)) => {
+                let members = AttemptRegisters { participants: &participants, acceptors: &[] };
                 Ok((self.end(attempt, members, abort, recorder).await?, None))
             }
         }
@@ -97,13 +98,13 @@ impl Coordinator {
 /// The remaining votes of a FAST attempt that was permanently refused. Dropping this sends DoAbort to the participants,
 /// unless the next attempt has superseded the votes.
 #[derive(Debug)]
-pub(crate) struct Refused {
+pub(crate) struct RefusedVotes {
     coordinator: Coordinator,
     attempt: Attempt,
     participants: Vec<Vec<u8>>,
 }
 
-impl Refused {
+impl RefusedVotes {
     pub fn attempt(&self) -> Attempt {
         self.attempt
     }
@@ -119,7 +120,7 @@ impl Refused {
     }
 }
 
-impl Drop for Refused {
+impl Drop for RefusedVotes {
     fn drop(&mut self) {
         // Without a runtime the node is shutting down; the ranges will recover the attempt.
         if !self.participants.is_empty() && tokio::runtime::Handle::try_current().is_ok() {

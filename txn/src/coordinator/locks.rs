@@ -1,10 +1,10 @@
 //! Asks ranges whether a transaction still has its locks, and reclaims those that were lost with a leader.
 
 use super::outcome::{Coordinator, unexpected};
-use crate::api::{Holding, LockClaim, Reply, Request};
+use crate::api::{HeldLocks, LockClaim, Reply, Request};
 use crate::error::{Error, Result, RetryReason};
-use crate::lock::{Grant, TakenLocks, is_of_table};
-use crate::router::{Answer, Route};
+use crate::lock::{GrantId, TakenLocks, is_of_table};
+use crate::router::{Route, SendOutcome};
 use crate::{Attempt, TxnId};
 use futures::future::try_join_all;
 use quorate_storage::{RangeId, Span};
@@ -13,7 +13,7 @@ use std::sync::Arc;
 
 /// A transaction that may reclaim its locks.
 #[derive(Clone, Copy, Debug)]
-pub(crate) struct Claimant<'a> {
+pub(crate) struct LockClaimant<'a> {
     pub taken: &'a TakenLocks,
     /// See [`LockClaim::commit_id`].
     pub commit_id: TxnId,
@@ -21,8 +21,8 @@ pub(crate) struct Claimant<'a> {
     pub detached: Option<Attempt>,
 }
 
-impl Claimant<'_> {
-    fn claim(self, holding: Holding, span: &Span) -> Option<LockClaim> {
+impl LockClaimant<'_> {
+    fn claim(self, holding: HeldLocks, span: &Span) -> Option<LockClaim> {
         // A detached attempt keeps only the locks of rows.
         let detached = self.detached.filter(|_| is_of_table(&span.start));
         Some(LockClaim { commit_id: self.commit_id, detached, ..self.taken.claim(holding, span)? })
@@ -31,10 +31,10 @@ impl Claimant<'_> {
 
 /// The locks of a span in one range, with the grant under which that range knows them now.
 #[derive(Debug)]
-pub(crate) struct Held {
+pub(crate) struct HeldSpan {
     pub range: RangeId,
     pub span: Span,
-    pub grant: Grant,
+    pub grant: GrantId,
 }
 
 impl Coordinator {
@@ -44,9 +44,9 @@ impl Coordinator {
     /// [`RetryReason::LocksLost`]; [`Error::Unavailable`] when a range is away.
     pub(crate) async fn ask_for_locks(
         &self,
-        locks: &[(Span, Holding)],
-        claimant: Option<Claimant<'_>>,
-    ) -> Result<Vec<Held>> {
+        locks: &[(Span, HeldLocks)],
+        claimant: Option<LockClaimant<'_>>,
+    ) -> Result<Vec<HeldSpan>> {
         let routes = self.routes_of(locks);
         let holds = |place: usize| Request::Holds { key: locks[place].0.start.clone(), holding: locks[place].1 };
         let shared = self.router.share_calls(routes.iter().map(|(place, route)| (*place, &**route)), holds);
@@ -56,7 +56,7 @@ impl Coordinator {
             if let Some(route) = routes.get(&place)
                 && shared.reply(place, route).await == Some(Reply::Ok)
             {
-                return Ok(vec![Held { range: route.descriptor.id, span, grant: holding.grant }]);
+                return Ok(vec![HeldSpan { range: route.descriptor.id, span, grant: holding.grant }]);
             }
             self.ask_along(span, holding, claimant).await
         };
@@ -64,8 +64,8 @@ impl Coordinator {
     }
 
     /// The cached routes of the locks that lie in one range each, by their places; none if they cannot share a call.
-    fn routes_of(&self, locks: &[(Span, Holding)]) -> BTreeMap<usize, Arc<Route>> {
-        let route = |(place, (span, _)): (usize, &(Span, Holding))| {
+    fn routes_of(&self, locks: &[(Span, HeldLocks)]) -> BTreeMap<usize, Arc<Route>> {
+        let route = |(place, (span, _)): (usize, &(Span, HeldLocks))| {
             Some((place, self.router.cached(&span.start).filter(|route| route.descriptor.span.covers(span))?))
         };
         let may_share = locks.len() > 1 && self.router.transport().is_some();
@@ -73,7 +73,12 @@ impl Coordinator {
     }
 
     /// Asks each range of `rest`: after a split, the other half holds some of the locks.
-    async fn ask_along(&self, mut rest: Span, holding: Holding, claimant: Option<Claimant<'_>>) -> Result<Vec<Held>> {
+    async fn ask_along(
+        &self,
+        mut rest: Span,
+        holding: HeldLocks,
+        claimant: Option<LockClaimant<'_>>,
+    ) -> Result<Vec<HeldSpan>> {
         let mut held = Vec::new();
         while rest.start < rest.end {
             let route = self.router.locate(&rest.start).await?;
@@ -82,21 +87,21 @@ impl Coordinator {
             let span = Span::new(rest.start.clone(), end.min(&rest.end).clone());
             let holds = || Request::Holds { key: span.start.clone(), holding };
             let mut answer = self.router.send(&route, holds).await.answer;
-            if matches!(answer, Answer::Reply(Reply::LocksLost))
+            if matches!(answer, SendOutcome::Reply(Reply::LocksLost))
                 && let Some(claim) = claimant.and_then(|claimant| claimant.claim(holding, &span))
             {
                 answer = self.router.send(&route, || Request::Reclaim(claim.clone())).await.answer;
             }
             let grant = match answer {
-                Answer::Reply(Reply::Ok) => holding.grant,
-                Answer::Reply(Reply::Reclaimed(grant)) => grant,
-                Answer::Reply(Reply::LocksLost) => return Err(Error::Retry(RetryReason::LocksLost)),
-                Answer::Reply(other) => return Err(unexpected(&other)),
-                Answer::Moved => continue,
-                Answer::Unavailable => return Err(Error::Unavailable(Some(range))),
+                SendOutcome::Reply(Reply::Ok) => holding.grant,
+                SendOutcome::Reply(Reply::Reclaimed(grant)) => grant,
+                SendOutcome::Reply(Reply::LocksLost) => return Err(Error::Retry(RetryReason::LocksLost)),
+                SendOutcome::Reply(other) => return Err(unexpected(&other)),
+                SendOutcome::Moved => continue,
+                SendOutcome::Unavailable => return Err(Error::Unavailable(Some(range))),
             };
             rest.start.clone_from(end);
-            held.push(Held { range, span, grant });
+            held.push(HeldSpan { range, span, grant });
         }
         Ok(held)
     }

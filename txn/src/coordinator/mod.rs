@@ -14,7 +14,7 @@
 //! or four participants and an *arbiter*, a Raft group that holds no data of the attempt (`arbiter`). So the loss of
 //! one group out of two does not block the other. The participants are a majority by themselves, so an arbiter is
 //! contacted only when one of them is slow. When a coordinator falls silent, any node may *terminate* the attempt under
-//! a ballot of its own: Inquire fences lower ballots at every register, [`crate::commit::Survey`] reads the answers,
+//! a ballot of its own: Inquire fences lower ballots at every register, [`crate::commit::RegisterSurvey`] reads the answers,
 //! PreCommit or PreAbort at a quorum fixes the outcome, DoCommit or DoAbort distributes it. The coordinator's own
 //! ballot is 0; it proposes one value.
 //!
@@ -31,7 +31,7 @@
 //! Only the acceptors' records name all participants. Any other participant recovers by asking the acceptors, and may
 //! forget a commit as soon as they know it.
 //!
-//! An attempt whose votes may take longer than usual (`patience`) is marked `foreign_reads` as well. So is one that relies
+//! An attempt whose votes may take longer than usual (`timeout.rs`) is marked `foreign_reads` as well. So is one that relies
 //! on its locks, which only its coordinator checks (`locks`).
 //!
 //! Invariant: PreCommit is sent only after every participant has voted yes and all reads were refreshed at C.
@@ -45,19 +45,19 @@ mod detached;
 mod fast;
 mod locks;
 mod outcome;
-mod patience;
 mod pause;
 mod status;
 mod terminate;
 mod three_phase;
+mod timeout;
 mod votes;
 
-pub(crate) use fast::Refused;
-pub(crate) use locks::{Claimant, Held};
+pub(crate) use fast::RefusedVotes;
+pub(crate) use locks::{HeldSpan, LockClaimant};
 pub(crate) use outcome::unexpected;
-pub use outcome::{Abort, Coordinator};
-pub use patience::Patience;
+pub use outcome::{AbortReason, Coordinator};
 pub use pause::CommitPause;
-pub(crate) use terminate::Members;
-pub(crate) use three_phase::Filler;
-pub use three_phase::{Decision, Plan, Shape};
+pub(crate) use terminate::AttemptRegisters;
+pub(crate) use three_phase::ReservedRowWriter;
+pub use three_phase::{AttemptShape, CommitDecision, CommitPlan};
+pub use timeout::VoteTimeout;

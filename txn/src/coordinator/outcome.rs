@@ -1,13 +1,13 @@
 //! Steps shared by coordinator and terminator: sending to registers, refreshing reads, distributing the outcome.
 
-use super::patience::{Misses, Patience};
 use super::pause::CommitPause;
+use super::timeout::{MissedTimeouts, VoteTimeout};
 use crate::api::{RecordKey, Register, RegisterState, Reply, Request, TxnMeta};
 use crate::commit::is_wide;
 use crate::error::{Error, Result, RetryReason};
 use crate::oracle::OracleClient;
-use crate::router::{Answer, Route, Router, waves};
-use crate::trace::{Phase, Recorder};
+use crate::router::{Route, Router, SendOutcome, waves};
+use crate::trace::{RequestPhase, StepRecorder};
 use crate::{Attempt, ReadSpan, TxnId, TxnStatus};
 use futures::future::{FutureExt, join_all, try_join_all};
 use quorate_net::{Backoff, Runtime};
@@ -19,16 +19,16 @@ use std::time::Duration;
 /// Longest pause between two tries to tell a participant the outcome.
 const SLOWEST_SPREAD: Duration = Duration::from_secs(2);
 /// Maximum tries to send a participant the outcome; after that the participant learns it by its own recovery.
-const MOST_SPREADS: usize = 100;
+const MAX_SPREADS: usize = 100;
 
 /// Why an attempt was aborted.
 #[derive(Clone, Debug, PartialEq, Eq)]
-pub enum Abort {
+pub enum AbortReason {
     /// Run the transaction again; all its values may differ.
     Conflict(RetryReason),
     /// A range was split or moved meanwhile: regroup the same writes by range and commit them as a new attempt.
     Moved,
-    /// The commit ID was too low for a promise to a reader, or for the holder of a key: commit the same writes as a new
+    /// The commit ID was too low for a read timestamp, or for the holder of a key: commit the same writes as a new
     /// attempt, above this ID. The new attempt takes over the votes of this one.
     Pushed {
         /// The greatest ID met.
@@ -47,7 +47,7 @@ pub enum Abort {
 
 /// A participant's answer about its register.
 #[derive(Clone, Debug, PartialEq, Eq)]
-pub(super) enum Heard {
+pub(super) enum RegisterAnswer {
     /// The register's current state.
     Register(Register),
     /// There is no register and never will be. This differs from NONE, which may become PREPARED.
@@ -60,7 +60,7 @@ pub struct Coordinator {
     pub(super) router: Arc<Router>,
     pub(super) oracle: OracleClient,
     pub(super) pause: Arc<CommitPause>,
-    pub(super) misses: Arc<Misses>,
+    pub(super) misses: Arc<MissedTimeouts>,
 }
 
 impl Coordinator {
@@ -70,8 +70,8 @@ impl Coordinator {
     }
 
     /// The time-out for the votes of an attempt that writes this many keys.
-    pub fn patience(&self, keys: usize) -> Patience {
-        self.misses.patience(keys)
+    pub fn timeout(&self, keys: usize) -> VoteTimeout {
+        self.misses.timeout(keys)
     }
 
     /// The switch that pauses a commit of this gateway, for demos and tests.
@@ -116,13 +116,15 @@ impl Coordinator {
                 let refresh_part = |place: usize| async move {
                     let (route, spans) = &wave[place];
                     match shared.send(place, route, || make(place)).await.answer {
-                        Answer::Reply(Reply::Ok) => Ok(Vec::new()),
-                        Answer::Reply(Reply::Unfinished { spans }) => Ok(spans),
-                        Answer::Reply(Reply::ReadInvalid { .. }) => Err(None),
-                        Answer::Reply(Reply::TooOld { floor }) => Err(Some(Error::TooOld { read_id: from, floor })),
-                        Answer::Reply(other) => Err(Some(unexpected(&other))),
-                        Answer::Moved => Ok(spans.clone()),
-                        Answer::Unavailable => Err(Some(Error::Unavailable(Some(route.descriptor.id)))),
+                        SendOutcome::Reply(Reply::Ok) => Ok(Vec::new()),
+                        SendOutcome::Reply(Reply::Unfinished { spans }) => Ok(spans),
+                        SendOutcome::Reply(Reply::ReadInvalid { .. }) => Err(None),
+                        SendOutcome::Reply(Reply::TooOld { floor }) => {
+                            Err(Some(Error::TooOld { read_id: from, floor }))
+                        }
+                        SendOutcome::Reply(other) => Err(Some(unexpected(&other))),
+                        SendOutcome::Moved => Ok(spans.clone()),
+                        SendOutcome::Unavailable => Err(Some(Error::Unavailable(Some(route.descriptor.id)))),
                     }
                 };
                 match try_join_all((0..wave.len()).map(refresh_part)).await {
@@ -140,25 +142,27 @@ impl Coordinator {
         &self,
         record: &RecordKey,
         make: impl Fn(RecordKey) -> Request,
-        story: Option<(Phase, &Recorder)>,
-    ) -> Option<Heard> {
+        story: Option<(RequestPhase, &StepRecorder)>,
+    ) -> Option<RegisterAnswer> {
         let at = story.map(|(_, recorder)| recorder.now()).unwrap_or_default();
         let (range, delivery) = self.router.deliver_to_key(&record.part_key, || make(record.clone())).await.ok()?;
         if let Some((phase, recorder)) = story {
             recorder.answered(at, phase, (range, &record.part_key), &delivery);
         }
         match delivery.answer {
-            Answer::Reply(Reply::Register(register)) => Some(Heard::Register(register)),
-            Answer::Reply(Reply::Committed { commit_id, .. }) => {
-                Some(Heard::Register(register(RegisterState::Committed, commit_id)))
+            SendOutcome::Reply(Reply::Register(register)) => Some(RegisterAnswer::Register(register)),
+            SendOutcome::Reply(Reply::Committed { commit_id, .. }) => {
+                Some(RegisterAnswer::Register(register(RegisterState::Committed, commit_id)))
             }
-            Answer::Reply(Reply::Aborted) => Some(Heard::Register(register(RegisterState::Aborted, TxnId(0)))),
-            Answer::Reply(Reply::Forgotten) => Some(Heard::Forgotten),
-            Answer::Reply(other) => {
+            SendOutcome::Reply(Reply::Aborted) => {
+                Some(RegisterAnswer::Register(register(RegisterState::Aborted, TxnId(0))))
+            }
+            SendOutcome::Reply(Reply::Forgotten) => Some(RegisterAnswer::Forgotten),
+            SendOutcome::Reply(other) => {
                 tracing::warn!(attempt = %record.attempt, reply = ?other, "a register answered something else");
                 None
             }
-            Answer::Moved | Answer::Unavailable => None,
+            SendOutcome::Moved | SendOutcome::Unavailable => None,
         }
     }
 
@@ -201,7 +205,7 @@ impl Coordinator {
     async fn tell(&self, record: RecordKey, commit_id: Option<TxnId>) -> bool {
         let mut backoff = Backoff::new(Duration::from_millis(20), SLOWEST_SPREAD);
         let make = || outcome(record.clone(), commit_id);
-        for _ in 0..MOST_SPREADS {
+        for _ in 0..MAX_SPREADS {
             match self.router.send_to_key(&record.part_key, make).await {
                 Ok(Reply::Failed(text)) => {
                     tracing::error!(attempt = %record.attempt, text, "a participant refused the outcome");
@@ -226,7 +230,7 @@ impl Coordinator {
         let ask = |(route, asked): (Arc<Route>, Vec<(usize, RecordKey)>)| async move {
             let make = || Request::Ended { records: asked.iter().map(|(_, record)| record.clone()).collect() };
             match self.router.send(&route, make).await.answer {
-                Answer::Reply(Reply::Ended(answers)) => asked.iter().map(|(at, _)| *at).zip(answers).collect(),
+                SendOutcome::Reply(Reply::Ended(answers)) => asked.iter().map(|(at, _)| *at).zip(answers).collect(),
                 _ => Vec::new(),
             }
         };

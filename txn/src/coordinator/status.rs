@@ -10,9 +10,9 @@
 //!
 //! Invariant: the outcome is never guessed: if the deciding ranges do not answer, the call fails.
 
-use super::outcome::{Coordinator, Heard};
+use super::outcome::{Coordinator, RegisterAnswer};
 use crate::api::{RecordKey, RegisterState, Reply, Request};
-use crate::commit::Value;
+use crate::commit::ProposedValue;
 use crate::coordinator::unexpected;
 use crate::error::{Error, Result};
 use crate::{CommitToken, TxnStatus};
@@ -48,16 +48,16 @@ impl Coordinator {
     /// [`Error::Ambiguous`] when the deciding ranges cannot be reached.
     pub(super) async fn outcome(&self, record: RecordKey) -> Result<TxnStatus> {
         let register = match self.ask_register(&record, |record| Request::Settle { record }, None).await {
-            Some(Heard::Register(register)) => register,
-            Some(Heard::Forgotten) => return Ok(TxnStatus::Expired),
+            Some(RegisterAnswer::Register(register)) => register,
+            Some(RegisterAnswer::Forgotten) => return Ok(TxnStatus::Expired),
             None => return Err(Error::Ambiguous),
         };
         match register.state {
             RegisterState::Committed => Ok(TxnStatus::Committed(register.commit_id)),
             RegisterState::Aborted => Ok(TxnStatus::Aborted),
             _ => match self.terminate(record.attempt, &[record.part_key], &[]).await {
-                Some(Value::Commit(commit_id)) => Ok(TxnStatus::Committed(commit_id)),
-                Some(Value::Abort) => Ok(TxnStatus::Aborted),
+                Some(ProposedValue::Commit(commit_id)) => Ok(TxnStatus::Committed(commit_id)),
+                Some(ProposedValue::Abort) => Ok(TxnStatus::Aborted),
                 None => Err(Error::Ambiguous),
             },
         }

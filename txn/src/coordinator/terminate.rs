@@ -1,15 +1,15 @@
 //! Ends an attempt whose coordinator is silent. Any node may do so, and several at once.
 //!
 //! ```text
-//!   ballot b := above all seen ─► Inquire(b) at every register ─► Survey decides
+//!   ballot b := above all seen ─► Inquire(b) at every register ─► survey decides
 //!        ▲                            finish ◄── known            │ value v
 //!        └──── back-off ◄── refused ◄── PreCommit(b, C) / PreAbort(b) at the acceptors ── quorum ─► finish
 //! ```
 
 use super::arbiter::enlisting;
-use super::outcome::{Coordinator, Heard, register};
+use super::outcome::{Coordinator, RegisterAnswer, register};
 use crate::api::{RecordKey, Register, RegisterState, Request, TxnMeta};
-use crate::commit::{Decision, MAX_ACCEPTORS, Survey, Value, is_wide};
+use crate::commit::{MAX_ACCEPTORS, ProposedValue, RecoveryDecision, RegisterSurvey, is_wide};
 use crate::error::Error;
 use crate::oracle::CommitIds;
 use crate::timing::{RECOVERY_ROUND, UNAVAILABLE_AFTER};
@@ -21,11 +21,11 @@ use std::collections::{BTreeMap, BTreeSet};
 use std::time::Duration;
 
 /// How long a terminator waits for the remaining answers once it has enough to proceed.
-const STRAGGLING: Duration = Duration::from_millis(200);
+const STRAGGLER_TIMEOUT: Duration = Duration::from_millis(200);
 
 /// The registers of an attempt, each named by a key of its range.
 #[derive(Clone, Copy, Debug)]
-pub(crate) struct Members<'a> {
+pub(crate) struct AttemptRegisters<'a> {
     /// The ranges that the attempt writes in.
     pub participants: &'a [Vec<u8>],
     /// The ranges whose majority decides it; none for a commit in one round.
@@ -36,8 +36,13 @@ impl Coordinator {
     /// Drives the attempt to its outcome and tells it to the participants; `None` if the deciding quorum could not be
     /// reached for a while, or if all of them have forgotten the attempt. The lists may be incomplete (one part key is
     /// enough): registers name the others.
-    pub async fn terminate(&self, attempt: Attempt, participants: &[Vec<u8>], acceptors: &[Vec<u8>]) -> Option<Value> {
-        let (value, participants) = self.drive(attempt, Members { participants, acceptors }, None).await?;
+    pub async fn terminate(
+        &self,
+        attempt: Attempt,
+        participants: &[Vec<u8>],
+        acceptors: &[Vec<u8>],
+    ) -> Option<ProposedValue> {
+        let (value, participants) = self.drive(attempt, AttemptRegisters { participants, acceptors }, None).await?;
         tracing::info!(%attempt, outcome = ?value, "ended an attempt without its coordinator");
         self.spread(attempt, participants, commit_id_of(value));
         Some(value)
@@ -48,9 +53,9 @@ impl Coordinator {
     pub(super) async fn drive(
         &self,
         attempt: Attempt,
-        Members { participants, acceptors }: Members<'_>,
-        word: Option<Value>,
-    ) -> Option<(Value, Vec<Vec<u8>>)> {
+        AttemptRegisters { participants, acceptors }: AttemptRegisters<'_>,
+        word: Option<ProposedValue>,
+    ) -> Option<(ProposedValue, Vec<Vec<u8>>)> {
         let start = self.runtime().now();
         let mut backoff = Backoff::new(Duration::from_millis(20), Duration::from_secs(1));
         let mut round = Round {
@@ -76,29 +81,29 @@ impl Coordinator {
     }
 
     /// One round under a ballot of its own.
-    async fn run(&self, round: &mut Round) -> Option<Value> {
+    async fn run(&self, round: &mut Round) -> Option<ProposedValue> {
         let terminator = (self.runtime().random_u64(), self.runtime().random_u64());
         round.ballot = Ballot { round: round.highest + 1, terminator };
         let ballot = round.ballot;
         let inquire = |record| Request::Inquire { record, ballot };
         let members = round.members();
-        self.ask(round, members, inquire, |survey| survey.decide() != Decision::Wait).await;
+        self.ask(round, members, inquire, |survey| survey.decide() != RecoveryDecision::Wait).await;
         if round.learn_members() {
             let members = round.members();
-            self.ask(round, members, inquire, |survey| survey.decide() != Decision::Wait).await;
+            self.ask(round, members, inquire, |survey| survey.decide() != RecoveryDecision::Wait).await;
         }
         if round.is_forgotten() {
             return round.word;
         }
         let value = match round.survey().decide() {
-            Decision::Finish(value) => return Some(value),
-            Decision::Wait => return None,
-            Decision::Propose(value) => value,
-            Decision::ProposeIfReadsHold => self.fresh_value(round).await?,
+            RecoveryDecision::Finish(value) => return Some(value),
+            RecoveryDecision::Wait => return None,
+            RecoveryDecision::Propose(value) => value,
+            RecoveryDecision::ProposeIfReadsHold => self.fresh_value(round).await?,
         };
         let propose = |record| match value {
-            Value::Commit(commit_id) => Request::PreCommit { record, ballot, commit_id },
-            Value::Abort => Request::PreAbort { record, ballot },
+            ProposedValue::Commit(commit_id) => Request::PreCommit { record, ballot, commit_id },
+            ProposedValue::Abort => Request::PreAbort { record, ballot },
         };
         let acceptors = round.acceptors.clone();
         self.ask(round, acceptors, propose, |survey| survey.outcome().is_some() || survey.accepted(value)).await;
@@ -108,10 +113,10 @@ impl Coordinator {
 
     /// Chooses the outcome when all participants are prepared: commit at a fresh ID if all reads are valid there and
     /// the writes still fit the catalog. `None` if that cannot be checked now.
-    async fn fresh_value(&self, round: &Round) -> Option<Value> {
+    async fn fresh_value(&self, round: &Round) -> Option<ProposedValue> {
         let CommitIds { commit_id, catalog_id } = self.oracle.fresh_commit_id().await.ok()?;
         if round.registers.values().any(|register| catalog_id > register.catalog_id) {
-            return Some(Value::Abort);
+            return Some(ProposedValue::Abort);
         }
         for register in round.registers.values() {
             let meta =
@@ -119,11 +124,11 @@ impl Coordinator {
             let reads = register.reads.to_vec();
             match self.refresh(meta, reads, register.read_id, commit_id, true).await {
                 Ok(true) => {}
-                Ok(false) | Err(Error::TooOld { .. }) => return Some(Value::Abort),
+                Ok(false) | Err(Error::TooOld { .. }) => return Some(ProposedValue::Abort),
                 Err(_) => return None,
             }
         }
-        Some(Value::Commit(commit_id))
+        Some(ProposedValue::Commit(commit_id))
     }
 
     /// Asks these members and records their answers. Once there are `enough`, the others get only a short time more: an
@@ -133,7 +138,7 @@ impl Coordinator {
         round: &mut Round,
         members: Vec<Vec<u8>>,
         make: impl Fn(RecordKey) -> Request,
-        enough: impl Fn(&Survey<'_>) -> bool,
+        enough: impl Fn(&RegisterSurvey<'_>) -> bool,
     ) {
         let attempt = round.attempt;
         let (make, participants, acceptors) = (&make, &round.participants.clone(), &round.acceptors.clone());
@@ -156,17 +161,17 @@ impl Coordinator {
             let left = until.saturating_duration_since(self.runtime().now());
             let Some(Some((record, register))) = self.runtime().timeout(left, asked.next()).await else { break };
             match register {
-                Some(Heard::Forgotten) if !record.is_arbiters() => {
+                Some(RegisterAnswer::Forgotten) if !record.is_arbiters() => {
                     forgotten.insert(record.part_key);
                 }
-                Some(Heard::Register(register)) => {
+                Some(RegisterAnswer::Register(register)) => {
                     round.registers.insert(record.part_key, register);
                 }
-                Some(Heard::Forgotten) | None => {}
+                Some(RegisterAnswer::Forgotten) | None => {}
             }
             if !had_enough && enough(&round.survey()) {
                 had_enough = true;
-                until = until.min(self.runtime().now() + STRAGGLING);
+                until = until.min(self.runtime().now() + STRAGGLER_TIMEOUT);
             }
         }
         round.conclude();
@@ -187,8 +192,8 @@ struct Round {
     registers: BTreeMap<Vec<u8>, Register>,
     /// Members that have no record of the attempt and never will.
     forgotten: BTreeSet<Vec<u8>>,
-    /// See [`Survey::word`].
-    word: Option<Value>,
+    /// See [`RegisterSurvey::word`].
+    word: Option<ProposedValue>,
 }
 
 impl Round {
@@ -229,8 +234,8 @@ impl Round {
         self.members().len() > before
     }
 
-    fn survey(&self) -> Survey<'_> {
-        Survey {
+    fn survey(&self) -> RegisterSurvey<'_> {
+        RegisterSurvey {
             participants: &self.participants,
             acceptors: &self.acceptors,
             ballot: self.ballot,
@@ -254,9 +259,9 @@ fn age(attempt: Attempt, register: &Register) -> StartId {
 }
 
 /// The commit ID of an outcome.
-pub(super) fn commit_id_of(value: Value) -> Option<TxnId> {
+pub(super) fn commit_id_of(value: ProposedValue) -> Option<TxnId> {
     match value {
-        Value::Commit(commit_id) => Some(commit_id),
-        Value::Abort => None,
+        ProposedValue::Commit(commit_id) => Some(commit_id),
+        ProposedValue::Abort => None,
     }
 }

@@ -1,20 +1,20 @@
 //! The coordinator's part of three-phase commit, from the first CanCommit to the client's answer.
 
 use super::arbiter::enlisting;
-use super::locks::Claimant;
-use super::outcome::{Abort, Coordinator, Heard};
-use super::patience::Patience;
-use super::terminate::Members;
+use super::locks::LockClaimant;
+use super::outcome::{AbortReason, Coordinator, RegisterAnswer};
+use super::terminate::AttemptRegisters;
 use super::terminate::commit_id_of;
-use super::votes::Refusal;
-use crate::api::{Holding, Prepare, RecordKey, Register, Request, TxnMeta};
-use crate::commit::{Survey, Value, choose_acceptors};
+use super::timeout::VoteTimeout;
+use super::votes::VoteRefusal;
+use crate::api::{HeldLocks, PrepareRequest, RecordKey, Register, Request, TxnMeta};
+use crate::commit::{ProposedValue, RegisterSurvey, choose_acceptors};
 use crate::error::{Error, Result, RetryReason};
 use crate::lock::TakenLocks;
 use crate::oracle::CommitIds;
 use crate::router::Route;
 use crate::timing::COORDINATOR_HEARTBEAT;
-use crate::trace::{Event, Phase, Recorder};
+use crate::trace::{RequestPhase, StepRecorder, TraceEvent};
 use crate::{Attempt, Ballot, ReadSpan, TxnId};
 use async_trait::async_trait;
 use futures::future::BoxFuture;
@@ -30,75 +30,75 @@ use std::time::Duration;
 const OWN: Ballot = Ballot { round: 0, terminator: (0, 0) };
 
 /// How long participants may take to accept before the arbiter is asked, beyond the round trips to them and to their followers.
-const RESERVE: Duration = Duration::from_millis(25);
+const ARBITER_DELAY: Duration = Duration::from_millis(25);
 
 /// The coordinator's input for one attempt.
 #[derive(Debug)]
-pub struct Plan {
+pub struct CommitPlan {
     meta: TxnMeta,
-    prepares: Vec<(Arc<Route>, Prepare)>,
+    prepares: Vec<(Arc<Route>, PrepareRequest)>,
     reads: Vec<ReadSpan>,
-    shape: Shape,
+    shape: AttemptShape,
     /// The newest catalog change that the transaction knew, and its catalog reads, which must be unchanged.
     catalog: (TxnId, Vec<ReadSpan>),
     participants: Vec<Vec<u8>>,
     acceptors: Vec<Vec<u8>>,
     /// The prepare for the arbiter, sent only if the arbiter is needed.
-    reserve: Option<Prepare>,
+    reserve: Option<PrepareRequest>,
     drawn: Option<CommitIds>,
     /// The commit ID must be above it.
     above: TxnId,
     /// Locks that the transaction must still have.
-    locks: Vec<(Span, Holding)>,
+    locks: Vec<(Span, HeldLocks)>,
     taken: TakenLocks,
 }
 
 /// The ways in which an attempt differs from an ordinary one.
 #[derive(Debug, Default)]
-pub struct Shape {
+pub struct AttemptShape {
     pub changes_catalog: bool,
     /// See [`crate::commit::is_wide`].
     pub wide: bool,
-    pub patience: Patience,
+    pub timeout: VoteTimeout,
     /// The part keys of the participants that have reserved keys, each with the span of those keys.
     pub reserved: Vec<(Vec<u8>, Span)>,
 }
 
-impl Shape {
+impl AttemptShape {
     /// Whether the votes take so long that the gateway must announce to the participants that the attempt is still
     /// running.
     pub fn is_announced(&self) -> bool {
-        self.wide || self.patience.is_extended()
+        self.wide || self.timeout.is_extended()
     }
 }
 
 /// Writes the rows of an attempt that has reserved keys.
 #[async_trait]
-pub(crate) trait Filler: Sync {
+pub(crate) trait ReservedRowWriter: Sync {
     /// Writes the rows under `id`; returns when all are applied.
-    async fn fill(&self, reserved: &[(Vec<u8>, Span)], id: TxnId, recorder: &Recorder) -> Result<()>;
+    async fn fill(&self, reserved: &[(Vec<u8>, Span)], id: TxnId, recorder: &StepRecorder) -> Result<()>;
 }
 
 /// How an attempt ended.
 #[derive(Clone, Debug, PartialEq, Eq)]
-pub enum Decision {
+pub enum CommitDecision {
     /// Committed at this ID.
     Committed(TxnId),
     /// Permanently aborted.
-    Aborted(Abort),
+    Aborted(AbortReason),
 }
 
-impl Plan {
+impl CommitPlan {
     /// A plan for these participants, each with its writes and reads, and an arbiter's key; `outside` was read in ranges
     /// without writes. `catalog`: the newest change that the transaction knew, and what it relies on if there are newer ones.
     /// Names participants and acceptors in every prepare.
     pub fn new(
         meta: TxnMeta,
-        (mut prepares, arbiter): (Vec<(Arc<Route>, Prepare)>, Option<Vec<u8>>),
+        (mut prepares, arbiter): (Vec<(Arc<Route>, PrepareRequest)>, Option<Vec<u8>>),
         outside: Vec<ReadSpan>,
         catalog: (TxnId, Vec<ReadSpan>),
-        shape: Shape,
-    ) -> Plan {
+        shape: AttemptShape,
+    ) -> CommitPlan {
         let changes_catalog = shape.changes_catalog;
         let participants: Vec<Vec<u8>> = prepares.iter().map(|(_, prepare)| prepare.part_key.clone()).collect();
         let acceptors = choose_acceptors(&participants, arbiter.clone());
@@ -122,7 +122,7 @@ impl Plan {
             first.reads.extend(catalog.1.iter().cloned());
         }
         let (drawn, locks) = (None, Vec::new());
-        Plan {
+        CommitPlan {
             meta,
             prepares,
             reads,
@@ -140,34 +140,34 @@ impl Plan {
 
     /// Adds the locks that the transaction was granted and must still hold, and the ID up to which others have held them.
     #[must_use]
-    pub fn holding(self, locks: Vec<(Span, Holding)>, former: TxnId) -> Plan {
-        Plan { locks, above: self.above.max(former), ..self }
+    pub fn holding(self, locks: Vec<(Span, HeldLocks)>, former: TxnId) -> CommitPlan {
+        CommitPlan { locks, above: self.above.max(former), ..self }
     }
 
     /// Adds the list from which lost locks are reclaimed. If the transaction `relies` on its locks, recovery does not commit it.
     #[must_use]
-    pub(crate) fn reclaiming(mut self, taken: TakenLocks, relies: bool) -> Plan {
+    pub(crate) fn reclaiming(mut self, taken: TakenLocks, relies: bool) -> CommitPlan {
         for (_, prepare) in &mut self.prepares {
             prepare.foreign_reads |= relies;
         }
-        Plan { taken, ..self }
+        CommitPlan { taken, ..self }
     }
 
-    /// Gives the list of [`Plan::reclaiming`] back, for the next attempt.
+    /// Gives the list of [`CommitPlan::reclaiming`] back, for the next attempt.
     pub(crate) fn into_taken(self) -> TakenLocks {
         self.taken
     }
 
     /// Adds a commit ID that was allocated together with the attempt's S.
     #[must_use]
-    pub fn drawn(self, drawn: Option<CommitIds>) -> Plan {
+    pub fn drawn(self, drawn: Option<CommitIds>) -> CommitPlan {
         // Rows written in place need an ID above the floor of any garbage collection that began before the votes.
-        Plan { drawn: drawn.filter(|_| self.shape.reserved.is_empty()), ..self }
+        CommitPlan { drawn: drawn.filter(|_| self.shape.reserved.is_empty()), ..self }
     }
 
     /// Marks the attempt as detached: the record with the key `detached` decides it.
     #[must_use]
-    pub fn detached(mut self, detached: &[u8]) -> Plan {
+    pub fn detached(mut self, detached: &[u8]) -> CommitPlan {
         for (_, prepare) in &mut self.prepares {
             prepare.detached = Some(detached.to_vec());
         }
@@ -178,8 +178,14 @@ impl Plan {
         self.meta.attempt
     }
 
-    fn survey<'a>(&'a self, replies: &'a BTreeMap<Vec<u8>, Register>) -> Survey<'a> {
-        Survey { participants: &self.participants, acceptors: &self.acceptors, ballot: OWN, replies, word: None }
+    fn survey<'a>(&'a self, replies: &'a BTreeMap<Vec<u8>, Register>) -> RegisterSurvey<'a> {
+        RegisterSurvey {
+            participants: &self.participants,
+            acceptors: &self.acceptors,
+            ballot: OWN,
+            replies,
+            word: None,
+        }
     }
 }
 
@@ -188,20 +194,26 @@ impl Coordinator {
     ///
     /// # Errors
     /// [`Error::Ambiguous`] when the deciding quorum cannot be reached.
-    pub(crate) async fn commit(&self, plan: &Plan, filler: &dyn Filler, recorder: &Recorder) -> Result<Decision> {
+    pub(crate) async fn commit(
+        &self,
+        plan: &CommitPlan,
+        filler: &dyn ReservedRowWriter,
+        recorder: &StepRecorder,
+    ) -> Result<CommitDecision> {
         let votes = match plan.shape.wide {
-            true => self.votes_by_node(&plan.prepares, plan.shape.patience, recorder).await,
+            true => self.votes_by_node(&plan.prepares, plan.shape.timeout, recorder).await,
             false => {
-                self.votes(&plan.prepares, (Phase::CanCommit, plan.shape.patience), Request::CanCommit, recorder).await
+                self.votes(&plan.prepares, (RequestPhase::CanCommit, plan.shape.timeout), Request::CanCommit, recorder)
+                    .await
             }
         };
         let bound = match votes {
             Ok(bound) => bound,
-            Err(Refusal::No(abort)) => {
+            Err(VoteRefusal::No(abort)) => {
                 self.spread(plan.attempt(), plan.participants.clone(), None);
-                return Ok(Decision::Aborted(abort));
+                return Ok(CommitDecision::Aborted(abort));
             }
-            Err(Refusal::Open(abort)) => return self.end_plan(plan, abort, recorder).await,
+            Err(VoteRefusal::Open(abort)) => return self.end_plan(plan, abort, recorder).await,
         };
         self.pause_if_armed(plan.attempt(), &plan.participants).await;
         match self.complete(plan, bound, filler, recorder).await {
@@ -211,24 +223,32 @@ impl Coordinator {
     }
 
     /// Runs the first phase of a detached attempt. On success all participants have voted yes, and all reads are valid
-    /// at the returned ID. A commit at that ID can no longer be refused: intents protect the writes, promises the
+    /// at the returned ID. A commit at that ID can no longer be refused: intents protect the writes, read timestamps the
     /// reads, and every later leader's floor is above it. Nothing is proposed.
-    pub(crate) async fn prepare(&self, plan: &Plan, filler: &dyn Filler, recorder: &Recorder) -> Result<TxnId, Abort> {
-        match self.votes(&plan.prepares, (Phase::CanCommit, plan.shape.patience), Request::CanCommit, recorder).await {
+    pub(crate) async fn prepare(
+        &self,
+        plan: &CommitPlan,
+        filler: &dyn ReservedRowWriter,
+        recorder: &StepRecorder,
+    ) -> Result<TxnId, AbortReason> {
+        match self
+            .votes(&plan.prepares, (RequestPhase::CanCommit, plan.shape.timeout), Request::CanCommit, recorder)
+            .await
+        {
             Ok(bound) => self.complete(plan, bound, filler, recorder).await,
-            Err(Refusal::No(abort) | Refusal::Open(abort)) => Err(abort),
+            Err(VoteRefusal::No(abort) | VoteRefusal::Open(abort)) => Err(abort),
         }
     }
 
     /// Between the first two phases: chooses the commit ID and writes the rows of reserved keys.
     async fn complete(
         &self,
-        plan: &Plan,
+        plan: &CommitPlan,
         bound: TxnId,
-        filler: &dyn Filler,
-        recorder: &Recorder,
-    ) -> Result<TxnId, Abort> {
-        let fill = |id| self.with_signs_of_life(plan, filler.fill(&plan.shape.reserved, id, recorder));
+        filler: &dyn ReservedRowWriter,
+        recorder: &StepRecorder,
+    ) -> Result<TxnId, AbortReason> {
+        let fill = |id| self.with_heartbeats(plan, filler.fill(&plan.shape.reserved, id, recorder));
         let has_rows = !plan.shape.reserved.is_empty();
         if has_rows && plan.shape.changes_catalog {
             // The rows are private, and all statements of the cluster wait once the commit ID is drawn.
@@ -244,43 +264,48 @@ impl Coordinator {
     }
 
     /// A commit ID not below `bound` at which everything that was read is still valid.
-    async fn fix_commit_id(&self, plan: &Plan, bound: TxnId, recorder: &Recorder) -> Result<TxnId, Abort> {
+    async fn fix_commit_id(
+        &self,
+        plan: &CommitPlan,
+        bound: TxnId,
+        recorder: &StepRecorder,
+    ) -> Result<TxnId, AbortReason> {
         let at = recorder.now();
         let ids = self.commit_ids(plan, bound).await.map_err(aborted)?;
-        recorder.note(at, Event::CommitId(ids.commit_id));
+        recorder.note(at, TraceEvent::CommitId(ids.commit_id));
         let (from, reads) = (plan.meta.read_id, plan.reads.clone());
         let (known, relied) = &plan.catalog;
         if ids.catalog_id > *known && !relied.is_empty() {
             let refreshing = self.refresh(plan.meta, relied.clone(), from, ids.commit_id, true);
-            if !self.with_signs_of_life(plan, refreshing).await.map_err(aborted)? {
-                return Err(Abort::Conflict(RetryReason::CatalogChanged));
+            if !self.with_heartbeats(plan, refreshing).await.map_err(aborted)? {
+                return Err(AbortReason::Conflict(RetryReason::CatalogChanged));
             }
         }
         let (at, spans) = (recorder.now(), reads.len());
         let refreshing = self.refresh(plan.meta, reads, from, ids.commit_id, true);
-        let refreshed = self.with_signs_of_life(plan, refreshing).await;
+        let refreshed = self.with_heartbeats(plan, refreshing).await;
         if spans > 0 {
-            recorder.note(at, Event::Refreshed { spans, valid: matches!(refreshed, Ok(true)) });
+            recorder.note(at, TraceEvent::Refreshed { spans, valid: matches!(refreshed, Ok(true)) });
         }
         if !plan.locks.is_empty() {
             let is_detached = plan.prepares.iter().any(|(_, prepare)| prepare.detached.is_some());
-            let claimant = Claimant {
+            let claimant = LockClaimant {
                 taken: &plan.taken,
                 commit_id: ids.commit_id,
                 detached: is_detached.then(|| plan.attempt()),
             };
-            self.with_signs_of_life(plan, self.ask_for_locks(&plan.locks, Some(claimant))).await.map_err(aborted)?;
+            self.with_heartbeats(plan, self.ask_for_locks(&plan.locks, Some(claimant))).await.map_err(aborted)?;
         }
         match refreshed {
             _ if planted("commit-unrefreshed") => Ok(ids.commit_id),
             Ok(true) => Ok(ids.commit_id),
-            Ok(false) => Err(Abort::Conflict(RetryReason::ReadConflict)),
+            Ok(false) => Err(AbortReason::Conflict(RetryReason::ReadConflict)),
             Err(error) => Err(aborted(error)),
         }
     }
 
     /// Sends keep-alive requests to the participants while `work` runs, since they take a silent coordinator for dead.
-    async fn with_signs_of_life<T>(&self, plan: &Plan, work: impl Future<Output = T>) -> T {
+    async fn with_heartbeats<T>(&self, plan: &CommitPlan, work: impl Future<Output = T>) -> T {
         let mut work = pin!(work);
         loop {
             if let Some(done) = self.runtime().timeout(COORDINATOR_HEARTBEAT, work.as_mut()).await {
@@ -298,8 +323,8 @@ impl Coordinator {
     }
 
     /// A commit ID above the confirmed S and not below `bound`. It is therefore above every commit acknowledged before
-    /// the transaction began, and above every promise that the participants had made when they voted.
-    async fn commit_ids(&self, plan: &Plan, bound: TxnId) -> Result<CommitIds> {
+    /// the transaction began, and above every read timestamp that the participants had recorded when they voted.
+    async fn commit_ids(&self, plan: &CommitPlan, bound: TxnId) -> Result<CommitIds> {
         let above = plan.above.max(TxnId(bound.0.saturating_sub(1)));
         match plan.drawn.filter(|drawn| drawn.commit_id > above) {
             _ if plan.shape.changes_catalog => self.oracle.catalog_commit_id(above).await,
@@ -309,22 +334,27 @@ impl Coordinator {
     }
 
     /// Phase two: the outcome is COMMIT once a quorum of acceptors has accepted.
-    async fn pre_commit(&self, plan: &Plan, commit_id: TxnId, recorder: &Recorder) -> Result<Decision> {
+    async fn pre_commit(&self, plan: &CommitPlan, commit_id: TxnId, recorder: &StepRecorder) -> Result<CommitDecision> {
         let make = move |record| Request::PreCommit { record, ballot: OWN, commit_id };
-        match self.propose(plan, Value::Commit(commit_id), make, recorder).await {
-            Some(Value::Commit(commit_id)) => Ok(Decision::Committed(commit_id)),
-            Some(Value::Abort) => Ok(Decision::Aborted(Abort::Conflict(RetryReason::Aborted))),
-            None => self.end_plan(plan, Abort::Conflict(RetryReason::Aborted), recorder).await,
+        match self.propose(plan, ProposedValue::Commit(commit_id), make, recorder).await {
+            Some(ProposedValue::Commit(commit_id)) => Ok(CommitDecision::Committed(commit_id)),
+            Some(ProposedValue::Abort) => Ok(CommitDecision::Aborted(AbortReason::Conflict(RetryReason::Aborted))),
+            None => self.end_plan(plan, AbortReason::Conflict(RetryReason::Aborted), recorder).await,
         }
     }
 
     /// All votes were yes, but the attempt must abort: that is final once a quorum has accepted it.
-    async fn pre_abort(&self, plan: &Plan, abort: Abort, recorder: &Recorder) -> Result<Decision> {
+    async fn pre_abort(
+        &self,
+        plan: &CommitPlan,
+        abort: AbortReason,
+        recorder: &StepRecorder,
+    ) -> Result<CommitDecision> {
         let make = |record| Request::PreAbort { record, ballot: OWN };
-        match self.propose(plan, Value::Abort, make, recorder).await {
-            Some(Value::Abort) => Ok(Decision::Aborted(abort)),
-            Some(Value::Commit(commit_id)) => Ok(Decision::Committed(commit_id)),
-            None => self.end_plan(plan, Abort::Conflict(RetryReason::Aborted), recorder).await,
+        match self.propose(plan, ProposedValue::Abort, make, recorder).await {
+            Some(ProposedValue::Abort) => Ok(CommitDecision::Aborted(abort)),
+            Some(ProposedValue::Commit(commit_id)) => Ok(CommitDecision::Committed(commit_id)),
+            None => self.end_plan(plan, AbortReason::Conflict(RetryReason::Aborted), recorder).await,
         }
     }
 
@@ -333,15 +363,17 @@ impl Coordinator {
     /// continue in the background.
     async fn propose(
         &self,
-        plan: &Plan,
-        value: Value,
+        plan: &CommitPlan,
+        value: ProposedValue,
         make: impl Fn(RecordKey) -> Request + Clone + Send + Sync + 'static,
-        recorder: &Recorder,
-    ) -> Option<Value> {
+        recorder: &StepRecorder,
+    ) -> Option<ProposedValue> {
         recorder.round();
         let attempt = plan.attempt();
-        let phase = if matches!(value, Value::Commit(_)) { Phase::PreCommit } else { Phase::PreAbort };
-        let mut waiting: FuturesUnordered<BoxFuture<'static, (Vec<u8>, Option<Heard>)>> = FuturesUnordered::new();
+        let phase =
+            if matches!(value, ProposedValue::Commit(_)) { RequestPhase::PreCommit } else { RequestPhase::PreAbort };
+        let mut waiting: FuturesUnordered<BoxFuture<'static, (Vec<u8>, Option<RegisterAnswer>)>> =
+            FuturesUnordered::new();
         let deciding = if plan.shape.wide { &plan.acceptors } else { &plan.participants };
         for part_key in deciding.iter().cloned() {
             let (coordinator, make, recorder) = (self.clone(), make.clone(), recorder.clone());
@@ -360,7 +392,7 @@ impl Coordinator {
                 None => waiting.next().await,
                 Some(_) => self
                     .runtime()
-                    .timeout(RESERVE + 2 * self.router().longest_round_trip(), waiting.next())
+                    .timeout(ARBITER_DELAY + 2 * self.router().longest_round_trip(), waiting.next())
                     .await
                     .flatten(),
             };
@@ -374,7 +406,7 @@ impl Coordinator {
                 }));
                 continue;
             };
-            if let Some(Heard::Register(register)) = register {
+            if let Some(RegisterAnswer::Register(register)) = register {
                 replies.insert(part_key, register);
             }
             let survey = plan.survey(&replies);
@@ -392,8 +424,8 @@ impl Coordinator {
         known
     }
 
-    async fn end_plan(&self, plan: &Plan, abort: Abort, recorder: &Recorder) -> Result<Decision> {
-        let members = Members { participants: &plan.participants, acceptors: &plan.acceptors };
+    async fn end_plan(&self, plan: &CommitPlan, abort: AbortReason, recorder: &StepRecorder) -> Result<CommitDecision> {
+        let members = AttemptRegisters { participants: &plan.participants, acceptors: &plan.acceptors };
         self.end(plan.attempt(), members, abort, recorder).await
     }
 
@@ -401,30 +433,30 @@ impl Coordinator {
     pub(super) async fn end(
         &self,
         attempt: Attempt,
-        members: Members<'_>,
-        abort: Abort,
-        recorder: &Recorder,
-    ) -> Result<Decision> {
+        members: AttemptRegisters<'_>,
+        abort: AbortReason,
+        recorder: &StepRecorder,
+    ) -> Result<CommitDecision> {
         let at = recorder.now();
         let decision = match self.terminate(attempt, members.participants, members.acceptors).await {
-            Some(Value::Commit(commit_id)) => Decision::Committed(commit_id),
-            Some(Value::Abort) => Decision::Aborted(abort),
+            Some(ProposedValue::Commit(commit_id)) => CommitDecision::Committed(commit_id),
+            Some(ProposedValue::Abort) => CommitDecision::Aborted(abort),
             None => return Err(Error::Ambiguous),
         };
-        let commit_id = if let Decision::Committed(commit_id) = decision { Some(commit_id) } else { None };
-        recorder.note(at, Event::Terminated { commit_id });
+        let commit_id = if let CommitDecision::Committed(commit_id) = decision { Some(commit_id) } else { None };
+        recorder.note(at, TraceEvent::Terminated { commit_id });
         Ok(decision)
     }
 }
 
 /// Converts an error between the phases into a reason to abort.
-fn aborted(error: Error) -> Abort {
+fn aborted(error: Error) -> AbortReason {
     match error {
-        Error::Retry(reason) => Abort::Conflict(reason),
-        Error::TooOld { floor, .. } => Abort::TooOld { floor },
+        Error::Retry(reason) => AbortReason::Conflict(reason),
+        Error::TooOld { floor, .. } => AbortReason::TooOld { floor },
         error => {
             tracing::info!(%error, "a commit is given up after its votes");
-            Abort::Conflict(RetryReason::Aborted)
+            AbortReason::Conflict(RetryReason::Aborted)
         }
     }
 }

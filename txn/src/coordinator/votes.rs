@@ -1,30 +1,30 @@
 //! Collects the votes of all participants concurrently, and stops at the first refusal.
 
-use super::outcome::{Abort, Coordinator};
-use super::patience::Patience;
-use crate::api::{Prepare, RecordKey, RegisterState, Reply, Request};
+use super::outcome::{AbortReason, Coordinator};
+use super::timeout::VoteTimeout;
+use crate::api::{PrepareRequest, RecordKey, RegisterState, Reply, Request};
 use crate::error::RetryReason;
-use crate::router::{Answer, Delivery, Route};
+use crate::router::{Delivery, Route, SendOutcome};
 use crate::timing::{ELECTION_WAIT, PAUSED_HEARTBEAT};
-use crate::trace::{Phase, Recorder};
+use crate::trace::{RequestPhase, StepRecorder};
 use crate::{Attempt, TxnId};
 use futures::future::try_join_all;
 use quorate_net::runtime::Instant;
 use quorate_storage::RangeDescriptor;
 use quorate_storage::mutation::planted;
-use quorate_storage::store::Siblings;
+use quorate_storage::store::SiblingTag;
 use std::collections::BTreeSet;
 use std::pin::{Pin, pin};
 use std::sync::Arc;
 use std::time::Duration;
 
 /// The reason why voting failed.
-pub(super) enum Refusal {
+pub(super) enum VoteRefusal {
     /// A participant voted no: the attempt can never commit.
-    No(Abort),
+    No(AbortReason),
     /// A vote is unknown and may be yes, so the attempt must be terminated. If the outcome is an abort, this is its
     /// reason.
-    Open(Abort),
+    Open(AbortReason),
 }
 
 impl Coordinator {
@@ -32,20 +32,21 @@ impl Coordinator {
     /// the greatest of their lower bounds for the commit ID.
     pub(super) async fn votes<'a>(
         &'a self,
-        prepares: &'a [(Arc<Route>, Prepare)],
-        (phase, patience): (Phase, Patience),
-        make: impl Fn(Prepare) -> Request + Copy + Send + Sync + 'a,
-        recorder: &'a Recorder,
-    ) -> Result<TxnId, Refusal> {
+        prepares: &'a [(Arc<Route>, PrepareRequest)],
+        (phase, timeout): (RequestPhase, VoteTimeout),
+        make: impl Fn(PrepareRequest) -> Request + Copy + Send + Sync + 'a,
+        recorder: &'a StepRecorder,
+    ) -> Result<TxnId, VoteRefusal> {
         recorder.round();
         let ranges: Vec<_> = prepares.iter().map(|(route, _)| &route.descriptor).collect();
         let siblings = prepares.first().and_then(|(_, prepare)| siblings(prepare.meta.attempt, &ranges));
-        let make = move |prepare: &Prepare| make(Prepare { siblings, ..prepare.clone() });
+        let make = move |prepare: &PrepareRequest| make(PrepareRequest { siblings, ..prepare.clone() });
         let began = self.runtime().now();
         // Votes of three-phase commit are large, or go to ranges that may not answer: they travel alone.
-        let routes = prepares.iter().map(|(route, _)| &**route).enumerate().filter(|_| phase == Phase::PrepareFast);
+        let routes =
+            prepares.iter().map(|(route, _)| &**route).enumerate().filter(|_| phase == RequestPhase::PrepareFast);
         let shared = &self.router.share_calls(routes, |place| make(&prepares[place].1));
-        let vote = |(place, (route, prepare)): (usize, &'a (Arc<Route>, Prepare))| async move {
+        let vote = |(place, (route, prepare)): (usize, &'a (Arc<Route>, PrepareRequest))| async move {
             let at = recorder.now();
             let delivery = shared.send(place, route, || make(prepare)).await;
             recorder.answered(at, phase, (route.descriptor.id, &prepare.part_key), &delivery);
@@ -55,18 +56,18 @@ impl Coordinator {
         let (here, away): (Vec<_>, Vec<_>) =
             prepares.iter().enumerate().partition(|(_, (route, _))| self.router.is_local(route.descriptor.id));
         let votes = pin!(try_join_all(away.into_iter().chain(here).map(vote)));
-        self.greatest_bound(self.in_time(votes, prepares, patience).await, prepares, patience, began)
+        self.greatest_bound(self.in_time(votes, prepares, timeout).await, prepares, timeout, began)
     }
 
-    /// Waits for the votes as long as `patience` allows. Beyond its time-out, it keeps the participants from beginning recovery.
+    /// Waits for the votes as long as `timeout` allows. Beyond its time-out, it keeps the participants from beginning recovery.
     async fn in_time<F: Future>(
         &self,
         mut votes: Pin<&mut F>,
-        prepares: &[(Arc<Route>, Prepare)],
-        patience: Patience,
+        prepares: &[(Arc<Route>, PrepareRequest)],
+        timeout: VoteTimeout,
     ) -> Option<F::Output> {
-        let mut wait = patience.timeout(false);
-        let mut left = if patience.outlasts_election { ELECTION_WAIT } else { Duration::ZERO };
+        let mut wait = timeout.timeout(false);
+        let mut left = if timeout.outlasts_election { ELECTION_WAIT } else { Duration::ZERO };
         loop {
             if let Some(votes) = self.runtime().timeout(wait, votes.as_mut()).await {
                 return Some(votes);
@@ -85,23 +86,23 @@ impl Coordinator {
     /// Like `votes`, for the CanCommit of a wide attempt.
     pub(super) async fn votes_by_node(
         &self,
-        prepares: &[(Arc<Route>, Prepare)],
-        patience: Patience,
-        recorder: &Recorder,
-    ) -> Result<TxnId, Refusal> {
+        prepares: &[(Arc<Route>, PrepareRequest)],
+        timeout: VoteTimeout,
+        recorder: &StepRecorder,
+    ) -> Result<TxnId, VoteRefusal> {
         recorder.round();
         let began = self.runtime().now();
-        let votes = self.runtime().timeout(patience.timeout(true), self.ask_by_node(prepares, recorder)).await;
-        self.greatest_bound(votes, prepares, patience, began)
+        let votes = self.runtime().timeout(timeout.timeout(true), self.ask_by_node(prepares, recorder)).await;
+        self.greatest_bound(votes, prepares, timeout, began)
     }
 
     /// Asks for the votes in one call for each node; a range that is not found that way is asked alone.
     async fn ask_by_node(
         &self,
-        prepares: &[(Arc<Route>, Prepare)],
-        recorder: &Recorder,
-    ) -> Result<Vec<TxnId>, Refusal> {
-        let (at, make) = (recorder.now(), |prepare: &Prepare| Request::CanCommit(prepare.clone()));
+        prepares: &[(Arc<Route>, PrepareRequest)],
+        recorder: &StepRecorder,
+    ) -> Result<Vec<TxnId>, VoteRefusal> {
+        let (at, make) = (recorder.now(), |prepare: &PrepareRequest| Request::CanCommit(prepare.clone()));
         let mut nodes: BTreeSet<_> =
             prepares.iter().filter_map(|(route, _)| self.router.led_elsewhere(route)).collect();
         let requests: Vec<_> = prepares.iter().map(|(route, prepare)| (Arc::clone(route), make(prepare))).collect();
@@ -111,10 +112,10 @@ impl Coordinator {
             let calls = u32::from(self.router.led_elsewhere(route).is_some_and(|node| nodes.remove(&node)));
             votes.push(async move {
                 let delivery = match reply {
-                    Some(reply) => Delivery { answer: Answer::Reply(reply), in_doubt: false, calls },
+                    Some(reply) => Delivery { answer: SendOutcome::Reply(reply), in_doubt: false, calls },
                     None => self.router.send(route, || make(prepare)).await,
                 };
-                recorder.answered(at, Phase::CanCommit, (route.descriptor.id, &prepare.part_key), &delivery);
+                recorder.answered(at, RequestPhase::CanCommit, (route.descriptor.id, &prepare.part_key), &delivery);
                 vote_in(delivery, prepare)
             });
         }
@@ -124,29 +125,29 @@ impl Coordinator {
     /// The greatest lower bound among the votes. `votes` is `None` if they timed out.
     fn greatest_bound(
         &self,
-        votes: Option<Result<Vec<TxnId>, Refusal>>,
-        prepares: &[(Arc<Route>, Prepare)],
-        patience: Patience,
+        votes: Option<Result<Vec<TxnId>, VoteRefusal>>,
+        prepares: &[(Arc<Route>, PrepareRequest)],
+        timeout: VoteTimeout,
         began: Instant,
-    ) -> Result<TxnId, Refusal> {
-        let bounds = votes.ok_or_else(|| Refusal::Open(self.timed_out(prepares, patience)))??;
-        self.misses.voted(patience, self.runtime().now() - began);
+    ) -> Result<TxnId, VoteRefusal> {
+        let bounds = votes.ok_or_else(|| VoteRefusal::Open(self.timed_out(prepares, timeout)))??;
+        self.misses.voted(timeout, self.runtime().now() - began);
         Ok(bounds.into_iter().max().unwrap_or_default())
     }
 
-    fn timed_out(&self, prepares: &[(Arc<Route>, Prepare)], patience: Patience) -> Abort {
+    fn timed_out(&self, prepares: &[(Arc<Route>, PrepareRequest)], timeout: VoteTimeout) -> AbortReason {
         // Waiting longer for a range without a leader would only keep the keys of the others locked.
-        if !patience.can_grow() || prepares.iter().any(|(route, _)| self.router.has_changed_leader(route)) {
-            return Abort::Conflict(RetryReason::TimedOut);
+        if !timeout.can_grow() || prepares.iter().any(|(route, _)| self.router.has_changed_leader(route)) {
+            return AbortReason::Conflict(RetryReason::TimedOut);
         }
-        self.misses.missed(patience);
-        Abort::Slow
+        self.misses.missed(timeout);
+        AbortReason::Slow
     }
 }
 
 /// Groups the votes of an attempt so that they are written together. `None` unless all its ranges are on the same
 /// nodes.
-fn siblings(attempt: Attempt, ranges: &[&RangeDescriptor]) -> Option<Siblings> {
+fn siblings(attempt: Attempt, ranges: &[&RangeDescriptor]) -> Option<SiblingTag> {
     let [first, others @ ..] = ranges else { return None };
     let is_beside = |other: &&RangeDescriptor| {
         other.replicas.len() == first.replicas.len()
@@ -154,33 +155,35 @@ fn siblings(attempt: Attempt, ranges: &[&RangeDescriptor]) -> Option<Siblings> {
     };
     let count = u8::try_from(ranges.len()).ok().filter(|count| *count > 1 && others.iter().all(is_beside))?;
     // An attempt has two rounds at most.
-    Some(Siblings { id: attempt.incarnation.wrapping_add(2 * attempt.counter), count })
+    Some(SiblingTag { id: attempt.incarnation.wrapping_add(2 * attempt.counter), count })
 }
 
 /// Interprets the answer to a prepare as a vote.
-fn vote_in(delivery: Delivery, prepare: &Prepare) -> Result<TxnId, Refusal> {
-    let no = |reason| Err(Refusal::No(Abort::Conflict(reason)));
-    let silent = || Err(Refusal::Open(Abort::Conflict(RetryReason::Aborted)));
+fn vote_in(delivery: Delivery, prepare: &PrepareRequest) -> Result<TxnId, VoteRefusal> {
+    let no = |reason| Err(VoteRefusal::No(AbortReason::Conflict(reason)));
+    let silent = || Err(VoteRefusal::Open(AbortReason::Conflict(RetryReason::Aborted)));
     match delivery.answer {
-        Answer::Reply(Reply::Register(register)) => match register.state {
+        SendOutcome::Reply(Reply::Register(register)) => match register.state {
             RegisterState::Prepared | RegisterState::PreCommit | RegisterState::PreAbort => Ok(register.min_commit_id),
             RegisterState::Aborted => no(RetryReason::Aborted),
             _ => silent(),
         },
-        Answer::Reply(Reply::Aborted) => no(RetryReason::Aborted),
-        Answer::Reply(Reply::LocksLost) => no(RetryReason::LocksLost),
-        Answer::Reply(Reply::ReadInvalid { .. }) => no(RetryReason::ReadConflict),
-        Answer::Reply(Reply::WriteConflict { newest, .. }) => no(RetryReason::WriteConflict { newest }),
-        Answer::Reply(Reply::NeedHigherId { above }) => Err(Refusal::No(Abort::Pushed { above })),
-        Answer::Reply(Reply::TooOld { floor }) => Err(Refusal::No(Abort::TooOld { floor })),
+        SendOutcome::Reply(Reply::Aborted) => no(RetryReason::Aborted),
+        SendOutcome::Reply(Reply::LocksLost) => no(RetryReason::LocksLost),
+        SendOutcome::Reply(Reply::ReadInvalid { .. }) => no(RetryReason::ReadConflict),
+        SendOutcome::Reply(Reply::WriteConflict { newest, .. }) => no(RetryReason::WriteConflict { newest }),
+        SendOutcome::Reply(Reply::NeedHigherId { above }) => Err(VoteRefusal::No(AbortReason::Pushed { above })),
+        SendOutcome::Reply(Reply::TooOld { floor }) => Err(VoteRefusal::No(AbortReason::TooOld { floor })),
         // An earlier copy of the prepare may have been accepted, committed by recovery and forgotten.
-        Answer::Reply(Reply::Forgotten) => silent(),
-        Answer::Moved if planted("moved-unasked") && !delivery.in_doubt => Err(Refusal::No(Abort::Moved)),
+        SendOutcome::Reply(Reply::Forgotten) => silent(),
+        SendOutcome::Moved if planted("moved-unasked") && !delivery.in_doubt => {
+            Err(VoteRefusal::No(AbortReason::Moved))
+        }
         // A copy of the prepare may have been accepted before, or may still be if only the range's members have
         // changed.
-        Answer::Moved => Err(Refusal::Open(Abort::Moved)),
-        Answer::Unavailable => Err(Refusal::Open(Abort::Conflict(RetryReason::TimedOut))),
-        Answer::Reply(other) => {
+        SendOutcome::Moved => Err(VoteRefusal::Open(AbortReason::Moved)),
+        SendOutcome::Unavailable => Err(VoteRefusal::Open(AbortReason::Conflict(RetryReason::TimedOut))),
+        SendOutcome::Reply(other) => {
             tracing::warn!(attempt = %prepare.meta.attempt, reply = ?other, "no vote");
             silent()
         }

@@ -1,9 +1,9 @@
 //! The deadlock detector. It runs on the leader of r2 and keeps its state only in memory.
 
-use super::graph::{Wait, victims};
+use super::graph::{WaitEdge, victims};
 use crate::Attempt;
-use crate::lock::Ticket;
-use crate::service::{Answer, Service, kind};
+use crate::lock::WaitTicket;
+use crate::service::{RangeService, ServiceAnswer, kind};
 use crate::timing::WAITS_EXPIRE;
 use bincode::{Decode, Encode};
 use parking_lot::Mutex;
@@ -15,57 +15,57 @@ use std::collections::{BTreeMap, BTreeSet};
 
 /// All waits for volatile locks in the ranges that a node leads.
 #[derive(Clone, Debug, PartialEq, Eq, Encode, Decode)]
-pub struct Report {
+pub struct WaitReport {
     /// The node.
     pub node: NodeId,
     /// The node's lock waits.
-    pub waits: Vec<Wait>,
+    pub waits: Vec<WaitEdge>,
 }
 
 /// A lock request to refuse as the victim of a deadlock.
 #[derive(Clone, Debug, PartialEq, Eq, Encode, Decode)]
-pub struct Refusal {
+pub struct DeadlockVictim {
     /// The range.
     pub range: RangeId,
     /// The request.
-    pub ticket: Ticket,
+    pub ticket: WaitTicket,
     /// The cycle, starting with the requester: each waited for the next, the last for the first.
     pub circle: Vec<Attempt>,
 }
 
 /// Finds deadlocks while this node leads r2.
 #[derive(Debug)]
-pub struct Detector {
+pub struct DeadlockDetector {
     store: StoreHandle,
     runtime: Runtime,
     /// Each node's last report, and its time. Locked while one report is processed.
-    told: Mutex<BTreeMap<NodeId, (Instant, Vec<Wait>)>>,
+    told: Mutex<BTreeMap<NodeId, (Instant, Vec<WaitEdge>)>>,
 }
 
-impl Service for Detector {
+impl RangeService for DeadlockDetector {
     const RANGE: RangeId = ORACLE_RANGE;
     const KIND: u16 = kind::WAITS;
-    type Request = Report;
-    type Reply = Vec<Refusal>;
+    type Request = WaitReport;
+    type Reply = Vec<DeadlockVictim>;
 
-    async fn serve(&self, report: &Report) -> Answer<Vec<Refusal>> {
+    async fn serve(&self, report: &WaitReport) -> ServiceAnswer<Vec<DeadlockVictim>> {
         match self.store.view(ORACLE_RANGE).map(|view| view.role) {
-            Some(Role::Leader) => Answer::Done(self.hear(report)),
-            Some(Role::Candidate) => Answer::NotReady,
-            Some(Role::Follower(leader)) => Answer::NotLeader(leader),
-            None => Answer::NotLeader(None),
+            Some(Role::Leader) => ServiceAnswer::Done(self.hear(report)),
+            Some(Role::Candidate) => ServiceAnswer::NotReady,
+            Some(Role::Follower(leader)) => ServiceAnswer::NotLeader(leader),
+            None => ServiceAnswer::NotLeader(None),
         }
     }
 }
 
-impl Detector {
+impl DeadlockDetector {
     /// A detector without reports.
-    pub(crate) fn new(store: StoreHandle, runtime: Runtime) -> Detector {
-        Detector { store, runtime, told: Mutex::default() }
+    pub(crate) fn new(store: StoreHandle, runtime: Runtime) -> DeadlockDetector {
+        DeadlockDetector { store, runtime, told: Mutex::default() }
     }
 
     /// Processes a report. Returns the requests that the reporting node must refuse.
-    fn hear(&self, report: &Report) -> Vec<Refusal> {
+    fn hear(&self, report: &WaitReport) -> Vec<DeadlockVictim> {
         let now = self.runtime.now();
         let mut told = self.told.lock();
         if planted("waits-of-others-unseen") {
@@ -76,15 +76,15 @@ impl Detector {
             return Vec::new();
         }
         told.insert(report.node, (now, report.waits.clone()));
-        let all: Vec<Wait> = told.values().flat_map(|(_, waits)| waits).copied().collect();
+        let all: Vec<WaitEdge> = told.values().flat_map(|(_, waits)| waits).copied().collect();
         drop(told);
         let mut refused = Vec::new();
         for circle in victims(&all) {
             let circle: Vec<Attempt> = circle.iter().map(|owner| owner.attempt).collect();
             tracing::info!(victim = %circle[0], others = circle.len() - 1, "transactions waited for each other");
             let own = report.waits.iter().filter(|wait| wait.waiter.attempt == circle[0]);
-            let requests: BTreeSet<(RangeId, Ticket)> = own.map(|wait| (wait.range, wait.ticket)).collect();
-            refused.extend(requests.into_iter().map(|(range, ticket)| Refusal {
+            let requests: BTreeSet<(RangeId, WaitTicket)> = own.map(|wait| (wait.range, wait.ticket)).collect();
+            refused.extend(requests.into_iter().map(|(range, ticket)| DeadlockVictim {
                 range,
                 ticket,
                 circle: circle.clone(),

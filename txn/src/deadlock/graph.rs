@@ -1,26 +1,26 @@
 //! The wait-for graph: its cycles, and the victims that break them.
 
 use crate::Attempt;
-use crate::lock::{Owner, Ticket};
+use crate::lock::{LockOwner, WaitTicket};
 use bincode::{Decode, Encode};
 use quorate_storage::RangeId;
 use std::collections::{BTreeMap, BTreeSet};
 
 /// A request for a lock that waits for another transaction.
 #[derive(Clone, Copy, Debug, PartialEq, Eq, Encode, Decode)]
-pub struct Wait {
+pub struct WaitEdge {
     /// The range of the key.
     pub range: RangeId,
     /// The request, in that range.
-    pub ticket: Ticket,
-    pub waiter: Owner,
+    pub ticket: WaitTicket,
+    pub waiter: LockOwner,
     /// The attempt that holds the lock, or precedes the waiter in the queue.
     pub holder: Attempt,
 }
 
 /// One victim per cycle, with the cycle: the victim first, each transaction followed by the one that it waits for.
 /// Removing the victims leaves no cycle.
-pub(super) fn victims(waits: &[Wait]) -> Vec<Vec<Owner>> {
+pub(super) fn victims(waits: &[WaitEdge]) -> Vec<Vec<LockOwner>> {
     let mut graph = Graph::new(waits);
     let mut victims = Vec::new();
     while let Some(mut circle) = graph.circle() {
@@ -35,13 +35,13 @@ pub(super) fn victims(waits: &[Wait]) -> Vec<Vec<Owner>> {
 /// The wait-for graph, reduced to transactions that wait for other waiting ones.
 struct Graph {
     /// By waiter: itself, and the attempts that it waits for.
-    waiters: BTreeMap<Attempt, (Owner, BTreeSet<Attempt>)>,
+    waiters: BTreeMap<Attempt, (LockOwner, BTreeSet<Attempt>)>,
     /// By holder: its waiters.
     waited_for: BTreeMap<Attempt, BTreeSet<Attempt>>,
 }
 
 impl Graph {
-    fn new(waits: &[Wait]) -> Graph {
+    fn new(waits: &[WaitEdge]) -> Graph {
         let mut graph = Graph { waiters: BTreeMap::new(), waited_for: BTreeMap::new() };
         for wait in waits.iter().filter(|wait| wait.waiter.attempt != wait.holder) {
             let attempt = wait.waiter.attempt;
@@ -72,9 +72,9 @@ impl Graph {
     }
 
     /// Finds a cycle. Every remaining transaction waits for a remaining one, so every path leads into one.
-    fn circle(&self) -> Option<Vec<Owner>> {
+    fn circle(&self) -> Option<Vec<LockOwner>> {
         let mut at = *self.waiters.keys().next()?;
-        let mut way: Vec<Owner> = Vec::new();
+        let mut way: Vec<LockOwner> = Vec::new();
         let mut places: BTreeMap<Attempt, usize> = BTreeMap::new();
         loop {
             if let Some(place) = places.get(&at) {
@@ -95,15 +95,15 @@ mod tests {
     use proptest::prelude::*;
 
     /// The transaction of this age (smaller is older).
-    fn txn(age: u64) -> Owner {
+    fn txn(age: u64) -> LockOwner {
         let attempt = Attempt { gateway: 1, incarnation: 1, counter: age, birth: TxnId(1) };
-        Owner { attempt, start: StartId { read_id: TxnId(age), first: attempt } }
+        LockOwner { attempt, start: StartId { read_id: TxnId(age), first: attempt } }
     }
 
-    fn waits(pairs: &[(u64, u64)]) -> Vec<Wait> {
-        let wait = |(waiter, holder): &(u64, u64)| Wait {
+    fn waits(pairs: &[(u64, u64)]) -> Vec<WaitEdge> {
+        let wait = |(waiter, holder): &(u64, u64)| WaitEdge {
             range: RangeId(4),
-            ticket: Ticket(*waiter),
+            ticket: WaitTicket(*waiter),
             waiter: txn(*waiter),
             holder: txn(*holder).attempt,
         };
@@ -112,7 +112,7 @@ mod tests {
 
     /// The cycles that are broken, each as a list of ages.
     fn opened(pairs: &[(u64, u64)]) -> Vec<Vec<u64>> {
-        let ages = |circle: Vec<Owner>| circle.iter().map(|owner| owner.start.read_id.0).collect();
+        let ages = |circle: Vec<LockOwner>| circle.iter().map(|owner| owner.start.read_id.0).collect();
         victims(&waits(pairs)).into_iter().map(ages).collect()
     }
 

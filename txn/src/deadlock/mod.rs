@@ -25,6 +25,6 @@ mod detector;
 mod graph;
 mod watch;
 
-pub use detector::{Detector, Refusal, Report};
-pub use graph::Wait;
+pub use detector::{DeadlockDetector, DeadlockVictim, WaitReport};
+pub use graph::WaitEdge;
 pub(crate) use watch::watch;

@@ -1,18 +1,18 @@
 //! A node reports the waits in its ranges, and refuses the victims that the detector names.
 
-use super::detector::{Detector, Report};
+use super::detector::{DeadlockDetector, WaitReport};
 use crate::participant::Participants;
-use crate::service::Caller;
+use crate::service::ServiceCaller;
 use crate::timing::WAITS_REPORT;
-use crate::transaction::Links;
+use crate::transaction::WaitingHolders;
 use quorate_net::Runtime;
 use std::sync::Arc;
 
 /// Reports this node's lock waits to the detector, in an endless loop.
 pub(crate) async fn watch(
     participants: Arc<Participants>,
-    links: &Links,
-    detector: &Caller<Detector>,
+    links: &WaitingHolders,
+    detector: &ServiceCaller<DeadlockDetector>,
     runtime: &Runtime,
 ) {
     loop {
@@ -30,7 +30,7 @@ pub(crate) async fn watch(
                 break;
             }
             told = true;
-            match detector.ask(&Report { node: detector.node(), waits }).await {
+            match detector.ask(&WaitReport { node: detector.node(), waits }).await {
                 Ok(refusals) => {
                     links.refuse(&refusals);
                     participants.refuse(refusals);

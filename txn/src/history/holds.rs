@@ -26,7 +26,7 @@ pub const PREPARED: [u8; 2] = [CATALOG_PREFIX, b'b'];
 
 /// A named ID from which history is kept.
 #[derive(Clone, Debug, PartialEq, Eq)]
-pub struct Hold {
+pub struct RetentionHold {
     pub name: String,
     pub id: TxnId,
     /// The horizon has passed it: its history may be collected.
@@ -64,12 +64,12 @@ pub async fn set(txn: &mut Transaction, name: &str, id: TxnId) -> Result<()> {
 }
 
 /// The hold of this name.
-pub async fn get(txn: &mut Transaction, name: &str) -> Result<Option<Hold>> {
+pub async fn get(txn: &mut Transaction, name: &str) -> Result<Option<RetentionHold>> {
     txn.must_stay_valid(Span::point(&key(name)), &None);
     let Some(stored) = txn.get(&key(name), None).await? else { return Ok(None) };
     txn.must_stay_valid(Span::point(&HORIZON), &None);
     let id = id_of(&stored)?;
-    Ok(Some(Hold { name: name.to_owned(), id, lost: id < horizon(txn).await? }))
+    Ok(Some(RetentionHold { name: name.to_owned(), id, lost: id < horizon(txn).await? }))
 }
 
 /// Removes a hold, if there is one.
@@ -78,14 +78,14 @@ pub fn release(txn: &mut Transaction, name: &str) {
 }
 
 /// All holds, by name.
-pub async fn list(txn: &mut Transaction) -> Result<Vec<Hold>> {
+pub async fn list(txn: &mut Transaction) -> Result<Vec<RetentionHold>> {
     let floor = horizon(txn).await?;
     let (mut holds, mut rest) = (Vec::new(), Some(Span::prefix(&HOLDS)));
     while let Some(span) = rest {
         let page = txn.scan(Scan::all(span)).await?;
         for (key, stored) in page.pairs {
             let (name, id) = (String::from_utf8_lossy(&key[HOLDS.len()..]).into_owned(), id_of(&stored)?);
-            holds.push(Hold { name, id, lost: id < floor });
+            holds.push(RetentionHold { name, id, lost: id < floor });
         }
         rest = page.resume;
     }
@@ -104,11 +104,17 @@ pub async fn give_up_all(txn: &mut Transaction) -> Result<()> {
 
 /// Raises the horizon towards `wanted`, up to the oldest of `holds` that is not below `expired`; returns it. `txn` is serializable,
 /// and has read the rows of `holds`.
-pub(super) async fn raise(txn: &mut Transaction, holds: Vec<Hold>, wanted: TxnId, expired: TxnId) -> Result<TxnId> {
+pub(super) async fn raise(
+    txn: &mut Transaction,
+    holds: Vec<RetentionHold>,
+    wanted: TxnId,
+    expired: TxnId,
+) -> Result<TxnId> {
     let before = horizon(txn).await?;
-    let (kept, passed): (Vec<Hold>, Vec<Hold>) = holds.into_iter().partition(|hold| hold.id >= expired);
+    let (kept, passed): (Vec<RetentionHold>, Vec<RetentionHold>) =
+        holds.into_iter().partition(|hold| hold.id >= expired);
     let allowed = kept.iter().filter(|_| !planted("hold-ignored")).map(|hold| hold.id).fold(wanted, TxnId::min);
-    for Hold { name, id, .. } in passed.iter().filter(|hold| hold.id < allowed) {
+    for RetentionHold { name, id, .. } in passed.iter().filter(|hold| hold.id < allowed) {
         tracing::warn!(name, %id, "the history of a hold is given up: it is older than hold_limit, or a disk is almost full");
     }
     if allowed > before {

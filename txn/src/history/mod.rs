@@ -28,4 +28,4 @@ mod upkeep;
 
 pub use crate::oracle::TimeMarks;
 pub use ordered::OrderedChanges;
-pub use scan::{ChangeScan, Frontier, Interval, KeyChange};
+pub use scan::{ChangeInterval, ChangeScan, Frontier, KeyChange};

@@ -4,7 +4,7 @@
 //! transaction and ends below that one; the next pass continues from there. A transaction that is too large for a pass
 //! is read alone. Its changes already arrive in key order, so they are returned page by page.
 
-use super::{ChangeScan, Interval, KeyChange};
+use super::{ChangeInterval, ChangeScan, KeyChange};
 use crate::error::Result;
 use crate::{Client, TxnId};
 use std::collections::BTreeMap;
@@ -14,12 +14,12 @@ const PASS_BYTES: usize = 64 << 20;
 /// Bytes after which no further transaction joins a page.
 const PAGE_BYTES: usize = 1 << 20;
 
-/// The changes of an [`Interval`], ascending by ID and, within an ID, by key.
+/// The changes of an [`ChangeInterval`], ascending by ID and, within an ID, by key.
 #[derive(Debug)]
 pub struct OrderedChanges {
     /// The part that no pass has covered.
-    rest: Interval,
-    most_bytes: usize,
+    rest: ChangeInterval,
+    max_bytes: usize,
     has_records: bool,
     /// Whole transactions of the last pass, each with its bytes.
     gathered: BTreeMap<TxnId, (Vec<KeyChange>, usize)>,
@@ -28,13 +28,13 @@ pub struct OrderedChanges {
 }
 
 impl OrderedChanges {
-    pub fn new(interval: Interval) -> OrderedChanges {
+    pub fn new(interval: ChangeInterval) -> OrderedChanges {
         OrderedChanges::within(interval, PASS_BYTES)
     }
 
     /// Creates the reader with a custom limit on the bytes kept in memory.
-    pub fn within(interval: Interval, most_bytes: usize) -> OrderedChanges {
-        OrderedChanges { rest: interval, most_bytes, has_records: false, gathered: BTreeMap::new(), large: None }
+    pub fn within(interval: ChangeInterval, max_bytes: usize) -> OrderedChanges {
+        OrderedChanges { rest: interval, max_bytes, has_records: false, gathered: BTreeMap::new(), large: None }
     }
 
     /// See [`ChangeScan::with_records`].
@@ -87,17 +87,17 @@ impl OrderedChanges {
                 bytes += change.bytes();
                 changes.push(change);
             }
-            while bytes > self.most_bytes
+            while bytes > self.max_bytes
                 && let Some((id, (_, size))) = gathered.pop_last()
             {
-                (upto, bytes, is_large) = (TxnId(id.0 - 1), bytes - size, size > self.most_bytes / 2);
+                (upto, bytes, is_large) = (TxnId(id.0 - 1), bytes - size, size > self.max_bytes / 2);
             }
             scan.lower(upto);
         }
         (self.gathered, self.rest.after) = (gathered, upto);
         if is_large {
             let id = TxnId(upto.0 + 1);
-            let large = ChangeScan::new(Interval { upto: id, ..self.rest.clone() });
+            let large = ChangeScan::new(ChangeInterval { upto: id, ..self.rest.clone() });
             self.large = Some(large.with_records(self.has_records));
             self.rest.after = id;
         }

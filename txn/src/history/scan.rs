@@ -5,7 +5,7 @@
 use crate::api::{ChangedVersion, ChangesResume, ReadChanges, Reply, Request, TxnMeta};
 use crate::error::{Error, Result};
 use crate::mvcc::piece;
-use crate::router::{Answer, Route};
+use crate::router::{Route, SendOutcome};
 use crate::transaction::{fitting, lacking_bytes};
 use crate::{Attempt, Client, StartId, TxnId};
 use bytes::Bytes;
@@ -15,9 +15,9 @@ use std::collections::VecDeque;
 use std::sync::Arc;
 
 /// Maximum number of ranges that are asked concurrently.
-const WIDTH: usize = 16;
+const MAX_CONCURRENT_RANGES: usize = 16;
 /// Maximum number of spans in one request.
-const MOST_SPANS: usize = 1024;
+const MAX_SPANS: usize = 1024;
 
 /// Bytes of large values after which a page ends.
 const PAGE_VALUE_BYTES: usize = 1 << 20;
@@ -30,13 +30,13 @@ pub struct KeyChange {
     pub id: TxnId,
     /// `None` for a deletion.
     pub value: Option<Bytes>,
-    /// The value that it replaced, if there was one and [`Interval::old_values`] asks for it.
+    /// The value that it replaced, if there was one and [`ChangeInterval::old_values`] asks for it.
     pub old: Option<Bytes>,
 }
 
 /// The keys and IDs whose changes are read.
 #[derive(Clone, Debug, PartialEq, Eq)]
-pub struct Interval {
+pub struct ChangeInterval {
     /// Disjoint, in any order.
     pub spans: Vec<Span>,
     /// Versions above this ID are read.
@@ -56,7 +56,7 @@ pub struct Frontier {
     pub prepared: Option<Attempt>,
 }
 
-/// The changes of an [`Interval`], ascending by key and, within a key, descending by ID.
+/// The changes of an [`ChangeInterval`], ascending by key and, within a key, descending by ID.
 #[derive(Debug)]
 pub struct ChangeScan {
     after: TxnId,
@@ -78,8 +78,8 @@ enum Part {
 }
 
 impl ChangeScan {
-    pub fn new(interval: Interval) -> ChangeScan {
-        let Interval { spans, after, upto, old_values } = interval;
+    pub fn new(interval: ChangeInterval) -> ChangeScan {
+        let ChangeInterval { spans, after, upto, old_values } = interval;
         let spans = sorted(spans);
         let parts = (after < upto && !spans.is_empty()).then_some(Part::Unread(spans, upto));
         let parts = parts.into_iter().collect();
@@ -158,7 +158,7 @@ impl ChangeScan {
             if !rest.is_empty() {
                 self.parts.insert(requests.len(), Part::Unread(rest, self.upto));
             }
-            if requests.len() == WIDTH {
+            if requests.len() == MAX_CONCURRENT_RANGES {
                 break;
             }
         }
@@ -168,14 +168,16 @@ impl ChangeScan {
         // In reverse order, so that the indexes of the other parts stay valid.
         for (place, ((route, read), delivery)) in requests.into_iter().zip(deliveries).enumerate().rev() {
             match delivery.answer {
-                Answer::Reply(Reply::Changes { versions, resume }) => {
+                SendOutcome::Reply(Reply::Changes { versions, resume }) => {
                     self.parts[place] = Part::Read(versions.into());
                     if let Some(rest) = resume.and_then(|resume| rest_of(read.spans, resume)) {
                         self.parts.insert(place + 1, rest);
                     }
                 }
-                Answer::Reply(Reply::TooOld { floor }) => return Err(Error::TooOld { read_id: self.after, floor }),
-                Answer::Moved => {}
+                SendOutcome::Reply(Reply::TooOld { floor }) => {
+                    return Err(Error::TooOld { read_id: self.after, floor });
+                }
+                SendOutcome::Moved => {}
                 other => return Err(failure(&route, &other)),
             }
         }
@@ -216,7 +218,7 @@ impl Client {
         let (mut frontier, mut rest) = (Frontier { reached: upto, prepared: None }, sorted(spans.to_vec()));
         while !rest.is_empty() {
             let mut wave = Vec::new();
-            while !rest.is_empty() && wave.len() < WIDTH {
+            while !rest.is_empty() && wave.len() < MAX_CONCURRENT_RANGES {
                 let (route, behind) = cut(self, &mut rest).await?;
                 wave.push((route, std::mem::replace(&mut rest, behind)));
             }
@@ -226,11 +228,11 @@ impl Client {
             let deliveries = join_all(sent).await;
             for ((route, spans), delivery) in wave.into_iter().zip(deliveries) {
                 match delivery.answer {
-                    Answer::Reply(Reply::Frontier { reached, prepared }) if reached < frontier.reached => {
+                    SendOutcome::Reply(Reply::Frontier { reached, prepared }) if reached < frontier.reached => {
                         frontier = Frontier { reached, prepared };
                     }
-                    Answer::Reply(Reply::Frontier { .. }) => {}
-                    Answer::Moved => rest = sorted([spans, rest].concat()),
+                    SendOutcome::Reply(Reply::Frontier { .. }) => {}
+                    SendOutcome::Moved => rest = sorted([spans, rest].concat()),
                     other => return Err(failure(&route, &other)),
                 }
             }
@@ -255,7 +257,7 @@ async fn take_page(client: &Client, versions: &mut VecDeque<ChangedVersion>, aft
     Ok(versions.drain(..count).map(KeyChange::of).collect())
 }
 
-/// The transaction metadata for a read at `upto`. A promise above the IDs handed out would block every commit.
+/// The transaction metadata for a read at `upto`. A read timestamp above the IDs handed out would block every commit.
 async fn reader(client: &Client, upto: TxnId) -> Result<TxnMeta> {
     let newest = client.oracle().read_id().await?.read_id;
     if upto > newest {
@@ -275,7 +277,7 @@ fn sorted(mut spans: Vec<Span>) -> Vec<Span> {
 async fn cut(client: &Client, spans: &mut Vec<Span>) -> Result<(Arc<Route>, Vec<Span>)> {
     let route = client.router().locate(&spans[0].start).await?;
     let end = &route.descriptor.span.end;
-    let count = spans.partition_point(|span| span.start < *end).min(MOST_SPANS);
+    let count = spans.partition_point(|span| span.start < *end).min(MAX_SPANS);
     let mut rest = spans.split_off(count);
     if let Some(last) = spans.last_mut().filter(|last| last.end > *end) {
         rest.insert(0, Span { start: end.clone(), end: std::mem::replace(&mut last.end, end.clone()) });
@@ -290,9 +292,9 @@ fn rest_of(mut spans: Vec<Span>, ChangesResume { key, upto }: ChangesResume) -> 
     Some(Part::Unread(spans, upto))
 }
 
-pub(super) fn failure(route: &Route, answer: &Answer) -> Error {
+pub(super) fn failure(route: &Route, answer: &SendOutcome) -> Error {
     match answer {
-        Answer::Reply(reply) => Error::Stopped(format!("{} answered {reply:?}", route.descriptor.id)),
-        Answer::Moved | Answer::Unavailable => Error::Unavailable(Some(route.descriptor.id)),
+        SendOutcome::Reply(reply) => Error::Stopped(format!("{} answered {reply:?}", route.descriptor.id)),
+        SendOutcome::Moved | SendOutcome::Unavailable => Error::Unavailable(Some(route.descriptor.id)),
     }
 }

@@ -1,10 +1,10 @@
 //! Raises the horizon, and discards spans that no read above the horizon needs.
 
-use super::holds::{self, Hold};
+use super::holds::{self, RetentionHold};
 use super::scan::failure;
 use crate::api::{Reply, Request};
 use crate::error::Result;
-use crate::router::Answer;
+use crate::router::SendOutcome;
 use crate::{Client, Transaction, TxnId, TxnOptions};
 use quorate_storage::Span;
 use std::time::Duration;
@@ -29,7 +29,7 @@ impl Client {
     /// # Errors
     /// [`crate::Error::Unavailable`].
     #[crate::boxed]
-    pub async fn binding_holds(&self) -> Result<Vec<Hold>> {
+    pub async fn binding_holds(&self) -> Result<Vec<RetentionHold>> {
         let mut txn = self.begin(TxnOptions { read_only: true, ..TxnOptions::default() }).await?;
         let (mut holds, wanted) = (self.live_holds(&mut txn).await?, self.unheld_horizon().await?);
         holds.retain(|hold| hold.id < wanted);
@@ -50,14 +50,14 @@ impl Client {
     }
 
     /// The holds that are not lost, with those of prepared transactions.
-    async fn live_holds(&self, txn: &mut Transaction) -> Result<Vec<Hold>> {
+    async fn live_holds(&self, txn: &mut Transaction) -> Result<Vec<RetentionHold>> {
         let (mut held, floor) = (holds::list(txn).await?, holds::horizon(txn).await?);
         // Read the records outside of `txn`, or every PREPARE would make it fail. A transaction that is prepared later
         // is open now, and so already bounds the horizon.
         let prepared = self.all_detached(&Span::prefix(&holds::PREPARED)).await?;
         for (key, record) in prepared.iter().filter(|(_, record)| !record.participants.is_empty()) {
             let name = format!("prepared transaction:{}", String::from_utf8_lossy(&key[holds::PREPARED.len()..]));
-            held.push(Hold { name, id: record.attempt.birth, lost: record.attempt.birth < floor });
+            held.push(RetentionHold { name, id: record.attempt.birth, lost: record.attempt.birth < floor });
         }
         held.retain(|hold| !hold.lost);
         Ok(held)
@@ -99,7 +99,7 @@ impl Client {
     /// # Errors
     /// [`crate::Error::Unavailable`].
     #[crate::boxed]
-    pub async fn keep_held_times(&self) -> Result<Vec<Hold>> {
+    pub async fn keep_held_times(&self) -> Result<Vec<RetentionHold>> {
         let mut txn = self.begin(TxnOptions { read_only: true, ..TxnOptions::default() }).await?;
         let holds = self.live_holds(&mut txn).await?;
         txn.commit().await?;
@@ -131,9 +131,9 @@ impl Client {
             let part = Span { start: start.clone(), end: route.descriptor.span.end.clone().min(span.end.clone()) };
             let request = || Request::Discard { span: part.clone(), floor: horizon };
             match self.router().send(&route, request).await.answer {
-                Answer::Reply(Reply::Ok) => {}
-                Answer::Reply(Reply::Declined) => is_whole = false,
-                Answer::Moved => continue,
+                SendOutcome::Reply(Reply::Ok) => {}
+                SendOutcome::Reply(Reply::Declined) => is_whole = false,
+                SendOutcome::Moved => continue,
                 other => return Err(failure(&route, &other)),
             }
             start = part.end;

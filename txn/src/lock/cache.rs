@@ -1,12 +1,12 @@
-//! The read cache: the greatest ID promised to a reader of each key.
+//! The timestamp cache: the greatest ID at which each key has been read.
 //!
 //! Points are kept by a hash of the key and spans as a step function over the keyspace. Two generations bound both:
 //! when the young one is full, it becomes the old one, and what the old one held is folded into one low-water mark
 //! that counts for every key. Each step only ever raises what a writer must exceed (two keys with one hash share their
-//! promises), so forgetting costs a writer another ID, never a wrong answer.
+//! entries), so forgetting costs a writer another ID, never a wrong answer.
 //!
-//! A promise remembers its attempt, because an attempt that promised its own reads at C must still be able to write at C.
-//! Own promises above the ID of a write are not ignored: they may hide another attempt's promise below.
+//! An entry remembers its attempt, because an attempt that recorded its own reads at C must still be able to write at C.
+//! Own entries above the ID of a write are not ignored: they may hide another attempt's read below.
 
 use crate::{Attempt, TxnId};
 use quorate_storage::Span;
@@ -20,37 +20,37 @@ const MAX_STEPS: usize = 8 << 10;
 const MAX_BYTES: usize = 4 << 20;
 
 /// The memory of a point, and of a step beside its keys, in tables that are not quite full.
-const POINT_BYTES: usize = size_of::<(u64, Promise)>() * 8 / 7;
+const POINT_BYTES: usize = size_of::<(u64, ReadTimestamp)>() * 8 / 7;
 const STEP_BYTES: usize = size_of::<(Vec<u8>, Step)>() * 3 / 2;
 
-/// A promise that no write commits at or below `id` any more.
+/// The ID at which a key was read: no write of it commits at or below `id` any more.
 #[derive(Clone, Copy, Debug, Default, PartialEq, Eq)]
-pub struct Promise {
+pub struct ReadTimestamp {
     /// The ID.
     pub id: TxnId,
-    /// The attempt that was promised it, if it was only one.
+    /// The attempt that read at it, if it was only one.
     pub by: Option<Attempt>,
 }
 
-impl Promise {
+impl ReadTimestamp {
     /// Whether `attempt` may write at `at`.
     pub fn allows(self, at: TxnId, attempt: Attempt) -> bool {
         self.id < at || (self.id == at && self.by == Some(attempt))
     }
 
-    fn merge(self, other: Promise) -> Promise {
+    fn merge(self, other: ReadTimestamp) -> ReadTimestamp {
         match self.id.cmp(&other.id) {
             std::cmp::Ordering::Greater => self,
             std::cmp::Ordering::Less => other,
             std::cmp::Ordering::Equal if self.by == other.by => self,
-            std::cmp::Ordering::Equal => Promise { id: self.id, by: None },
+            std::cmp::Ordering::Equal => ReadTimestamp { id: self.id, by: None },
         }
     }
 }
 
-/// Promised IDs of a range's keys, since this leader's floor.
+/// The read timestamps of a range's keys, since this leader's floor.
 #[derive(Debug)]
-pub struct ReadCache {
+pub struct TimestampCache {
     hasher: ahash::RandomState,
     low: TxnId,
     young: Generation,
@@ -59,16 +59,16 @@ pub struct ReadCache {
 
 #[derive(Debug, Default)]
 struct Generation {
-    points: HashMap<u64, Promise, ahash::RandomState>,
+    points: HashMap<u64, ReadTimestamp, ahash::RandomState>,
     spans: Steps,
     /// Approximate size of the keys in `spans`.
     bytes: usize,
     greatest: TxnId,
 }
 
-impl Default for ReadCache {
+impl Default for TimestampCache {
     fn default() -> Self {
-        ReadCache {
+        TimestampCache {
             hasher: ahash::RandomState::with_seeds(0x51, 0x0c, 0xa7, 0x3e),
             low: TxnId(0),
             young: Generation::new(),
@@ -77,34 +77,34 @@ impl Default for ReadCache {
     }
 }
 
-impl ReadCache {
-    /// Promises `key` at `id` to `attempt`.
-    pub fn promise_key(&mut self, key: &[u8], id: TxnId, attempt: Attempt) {
-        let promise = Promise { id, by: Some(attempt) };
+impl TimestampCache {
+    /// Records that `attempt` has read `key` at `id`.
+    pub fn record_key(&mut self, key: &[u8], id: TxnId, attempt: Attempt) {
+        let read = ReadTimestamp { id, by: Some(attempt) };
         let hash = self.hasher.hash_one(key);
         let entry = self.young.points.entry(hash).or_default();
-        *entry = entry.merge(promise);
+        *entry = entry.merge(read);
         self.raised(id);
     }
 
-    /// Promises every key of `span`, also absent ones, at `id` to `attempt`.
-    pub fn promise_span(&mut self, span: &Span, id: TxnId, attempt: Attempt) {
+    /// Records that `attempt` has read every key of `span`, also absent ones, at `id`.
+    pub fn record_span(&mut self, span: &Span, id: TxnId, attempt: Attempt) {
         if let Some(key) = span.single_key() {
-            return self.promise_key(key, id, attempt);
+            return self.record_key(key, id, attempt);
         }
         let steps = self.young.spans.0.len();
-        self.young.spans.raise(span, Promise { id, by: Some(attempt) });
+        self.young.spans.raise(span, ReadTimestamp { id, by: Some(attempt) });
         if self.young.spans.0.len() > steps {
             self.young.bytes += 2 * (span.start.len() + span.end.len());
         }
         self.raised(id);
     }
 
-    /// The promise that covers `key`. Promises below `from` may be left out, so a fresh commit ID needs no search.
-    pub fn promised(&self, key: &[u8], from: TxnId) -> Promise {
+    /// The read timestamp of `key`. Reads below `from` may be left out, so a fresh commit ID needs no search.
+    pub fn last_read(&self, key: &[u8], from: TxnId) -> ReadTimestamp {
         let reaching = [&self.young, &self.old].into_iter().filter(|generation| generation.greatest >= from);
-        let promises = reaching.map(|generation| generation.promised(key, self.hasher.hash_one(key)));
-        promises.fold(Promise { id: self.low, by: None }, Promise::merge)
+        let reads = reaching.map(|generation| generation.last_read(key, self.hasher.hash_one(key)));
+        reads.fold(ReadTimestamp { id: self.low, by: None }, ReadTimestamp::merge)
     }
 
     fn raised(&mut self, id: TxnId) {
@@ -142,46 +142,46 @@ impl Generation {
         }
     }
 
-    fn promised(&self, key: &[u8], hash: u64) -> Promise {
+    fn last_read(&self, key: &[u8], hash: u64) -> ReadTimestamp {
         self.points.get(&hash).copied().unwrap_or_default().merge(self.spans.at(key))
     }
 }
 
-/// A step function from keys to promises: disjoint steps by their first key.
+/// A step function from keys to read timestamps: disjoint steps by their first key.
 #[derive(Debug, Default)]
 struct Steps(BTreeMap<Vec<u8>, Step>);
 
 #[derive(Clone, Debug, PartialEq, Eq)]
 struct Step {
     end: Vec<u8>,
-    promise: Promise,
+    read: ReadTimestamp,
 }
 
 impl Steps {
-    fn at(&self, key: &[u8]) -> Promise {
+    fn at(&self, key: &[u8]) -> ReadTimestamp {
         match self.0.range::<[u8], _>((Bound::Unbounded, Bound::Included(key))).next_back() {
-            Some((_, step)) if key < step.end.as_slice() => step.promise,
-            _ => Promise::default(),
+            Some((_, step)) if key < step.end.as_slice() => step.read,
+            _ => ReadTimestamp::default(),
         }
     }
 
-    fn raise(&mut self, span: &Span, promise: Promise) {
+    fn raise(&mut self, span: &Span, read: ReadTimestamp) {
         if span.start >= span.end {
             return;
         }
         // Fast path: a lookup's span usually lies within a step or overlaps none, and one search shows which.
         match self.0.range_mut::<[u8], _>((Bound::Unbounded, Bound::Excluded(span.end.as_slice()))).next_back() {
             Some((start, step)) if *start <= span.start && span.end <= step.end => {
-                let (before, merged) = (step.promise, step.promise.merge(promise));
+                let (before, merged) = (step.read, step.read.merge(read));
                 if merged == before {
                     return;
                 }
                 let is_first = *start == span.start;
                 if is_first && step.end == span.end {
-                    step.promise = merged;
+                    step.read = merged;
                     return;
                 }
-                let raised = Step { end: span.end.clone(), promise: merged };
+                let raised = Step { end: span.end.clone(), read: merged };
                 let end = if is_first {
                     std::mem::replace(step, raised).end
                 } else {
@@ -190,13 +190,13 @@ impl Steps {
                     end
                 };
                 if span.end < end {
-                    self.0.insert(span.end.clone(), Step { end, promise: before });
+                    self.0.insert(span.end.clone(), Step { end, read: before });
                 }
                 return;
             }
             Some((_, step)) if step.end > span.start => {}
             _ => {
-                self.0.insert(span.start.clone(), Step { end: span.end.clone(), promise });
+                self.0.insert(span.start.clone(), Step { end: span.end.clone(), read });
                 return;
             }
         }
@@ -207,11 +207,11 @@ impl Steps {
         let mut raised = Raised { steps: Vec::with_capacity(inside.len() + 1), at: span.start.clone() };
         for start in inside {
             let Some(step) = self.0.remove(&start) else { continue };
-            raised.up_to(start, promise);
-            let merged = step.promise.merge(promise);
+            raised.up_to(start, read);
+            let merged = step.read.merge(read);
             raised.up_to(step.end, merged);
         }
-        raised.up_to(span.end.clone(), promise);
+        raised.up_to(span.end.clone(), read);
         self.0.extend(raised.steps);
     }
 
@@ -221,27 +221,27 @@ impl Steps {
             return;
         };
         if key < step.end.as_slice() {
-            let right = Step { end: std::mem::replace(&mut step.end, key.to_vec()), promise: step.promise };
+            let right = Step { end: std::mem::replace(&mut step.end, key.to_vec()), read: step.read };
             self.0.insert(key.to_vec(), right);
         }
     }
 }
 
-/// New steps from left to right; neighbours with the same promise become one.
+/// New steps from left to right; neighbours with the same read timestamp become one.
 struct Raised {
     steps: Vec<(Vec<u8>, Step)>,
     at: Vec<u8>,
 }
 
 impl Raised {
-    fn up_to(&mut self, end: Vec<u8>, promise: Promise) {
+    fn up_to(&mut self, end: Vec<u8>, read: ReadTimestamp) {
         if self.at >= end {
             return;
         }
         let start = std::mem::replace(&mut self.at, end.clone());
         match self.steps.last_mut() {
-            Some((_, last)) if last.promise == promise => last.end = end,
-            _ => self.steps.push((start, Step { end, promise })),
+            Some((_, last)) if last.read == read => last.end = end,
+            _ => self.steps.push((start, Step { end, read })),
         }
     }
 }
@@ -256,38 +256,38 @@ mod tests {
     }
 
     #[test]
-    fn own_promise_is_ignored_only_at_its_own_id() {
-        let mut cache = ReadCache::default();
-        cache.promise_key(b"k", TxnId(10), attempt(1));
-        let promise = cache.promised(b"k", TxnId(10));
-        assert!(promise.allows(TxnId(10), attempt(1)));
-        assert!(!promise.allows(TxnId(9), attempt(1)), "a late duplicate must not slip below");
-        assert!(!promise.allows(TxnId(10), attempt(2)));
-        cache.promise_span(&Span::new("a", "z"), TxnId(10), attempt(2));
-        assert!(!cache.promised(b"k", TxnId(10)).allows(TxnId(10), attempt(1)), "shared now");
+    fn own_read_is_ignored_only_at_its_own_id() {
+        let mut cache = TimestampCache::default();
+        cache.record_key(b"k", TxnId(10), attempt(1));
+        let read = cache.last_read(b"k", TxnId(10));
+        assert!(read.allows(TxnId(10), attempt(1)));
+        assert!(!read.allows(TxnId(9), attempt(1)), "a late duplicate must not slip below");
+        assert!(!read.allows(TxnId(10), attempt(2)));
+        cache.record_span(&Span::new("a", "z"), TxnId(10), attempt(2));
+        assert!(!cache.last_read(b"k", TxnId(10)).allows(TxnId(10), attempt(1)), "shared now");
     }
 
     #[test]
-    fn forgotten_promises_count_for_every_key() {
-        let mut cache = ReadCache::default();
-        cache.promise_key(b"k", TxnId(5), attempt(1));
+    fn forgotten_reads_count_for_every_key() {
+        let mut cache = TimestampCache::default();
+        cache.record_key(b"k", TxnId(5), attempt(1));
         for n in 0..2 * MAX_POINTS as u64 {
-            cache.promise_key(&n.to_be_bytes(), TxnId(4), attempt(1));
+            cache.record_key(&n.to_be_bytes(), TxnId(4), attempt(1));
         }
-        assert_eq!(cache.promised(b"k", TxnId(5)), Promise { id: TxnId(5), by: None });
-        assert_eq!(cache.promised(b"other", TxnId(5)).id, TxnId(5));
+        assert_eq!(cache.last_read(b"k", TxnId(5)), ReadTimestamp { id: TxnId(5), by: None });
+        assert_eq!(cache.last_read(b"other", TxnId(5)).id, TxnId(5));
     }
 
     proptest! {
         #[test]
         fn steps_equal_a_map_per_key(spans in prop::collection::vec((0u8..20, 1u8..8, 1u64..6, 1u64..3), 1..40)) {
             let mut steps = Steps::default();
-            let mut model = [Promise::default(); 32];
+            let mut model = [ReadTimestamp::default(); 32];
             for (start, len, id, by) in spans {
-                let promise = Promise { id: TxnId(id), by: Some(attempt(by)) };
-                steps.raise(&Span::new([start], [start + len]), promise);
+                let read = ReadTimestamp { id: TxnId(id), by: Some(attempt(by)) };
+                steps.raise(&Span::new([start], [start + len]), read);
                 for entry in &mut model[start as usize..(start + len) as usize] {
-                    *entry = entry.merge(promise);
+                    *entry = entry.merge(read);
                 }
             }
             for (key, expected) in model.iter().enumerate() {

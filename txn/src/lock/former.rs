@@ -5,24 +5,24 @@
 //!
 //! Invariant: forgetting only raises the answers, and the floor of a leader is above all that earlier ones have noted.
 
-use super::{LockSpec, ReadCache};
+use super::{LockSpec, TimestampCache};
 use crate::api::{LockClass, LockMode, LockTerms};
 use crate::{Attempt, TxnId};
 use quorate_storage::Span;
 
 /// The greatest ID of each key, for each kind of lock that has been noted in a range.
 #[derive(Debug, Default)]
-pub struct FormerHolders(Vec<(LockMode, LockClass, ReadCache)>);
+pub struct FormerHolders(Vec<(LockMode, LockClass, TimestampCache)>);
 
 impl FormerHolders {
     /// Notes that an attempt which holds `lock` on the keys of `span` may commit at `id`.
     pub fn note(&mut self, span: &Span, lock: LockSpec, id: TxnId, attempt: Attempt) {
         let known = self.0.iter().position(|(mode, class, _)| (*mode, *class) == (lock.mode, lock.terms.class));
         let place = known.unwrap_or_else(|| {
-            self.0.push((lock.mode, lock.terms.class, ReadCache::default()));
+            self.0.push((lock.mode, lock.terms.class, TimestampCache::default()));
             self.0.len() - 1
         });
-        self.0[place].2.promise_span(span, id, attempt);
+        self.0[place].2.record_span(span, id, attempt);
     }
 
     /// The greatest ID of a holder of `key` that `lock` conflicts with, or `least` if that is greater.
@@ -30,10 +30,10 @@ impl FormerHolders {
         let conflicts =
             |mode, class| lock.conflicts(LockSpec { mode, terms: LockTerms { class, ..LockTerms::ORDINARY } });
         let rivals = self.0.iter().filter(|(mode, class, _)| conflicts(*mode, *class));
-        rivals.fold(least, |latest, (_, _, ids)| latest.max(ids.promised(key, latest).id))
+        rivals.fold(least, |latest, (_, _, ids)| latest.max(ids.last_read(key, latest).id))
     }
 
-    /// See [`ReadCache::age`].
+    /// See [`TimestampCache::age`].
     pub fn age(&mut self) {
         self.0.iter_mut().for_each(|(_, _, ids)| ids.age());
     }

@@ -8,29 +8,29 @@
 //!   large      holder -> keys  holders of many: a lookup each, and nothing is done key by key when one of them changes
 //! ```
 //! Undecided intents block readers and writers. A decided intent blocks only writers, until its key is resolved;
-//! readers apply the decision themselves ([`crate::mvcc::Unresolved`]). A holder that is committed *early* blocks
+//! readers apply the decision themselves ([`crate::mvcc::UnresolvedAttempts`]). A holder that is committed *early* blocks
 //! neither, because the entry that resolves all its keys is queued ahead of any writer's. Such holders are many and
 //! short-lived, so they are passed only to readers of their keys.
 
-use super::Owner;
-use super::{KeyRange, Keys, Own, Reservation};
+use super::LockOwner;
+use super::{KeyRange, KeySet, OwnAttempts, Reservation};
 use crate::api::{RecordKey, RegisterState};
-use crate::commit::Core;
-use crate::mvcc::Unresolved;
-use crate::record::Header;
+use crate::commit::RegisterCore;
+use crate::mvcc::UnresolvedAttempts;
+use crate::record::RecordHeader;
 use crate::{Attempt, StartId, TxnId};
 use quorate_storage::Span;
 use quorate_storage::mutation::planted;
-use quorate_storage::store::Siblings;
+use quorate_storage::store::SiblingTag;
 use std::collections::{BTreeMap, BTreeSet};
 use std::sync::Arc;
 
 /// A holder of more keys than this counts as large.
-const FEW: usize = 4096;
+const MAX_SMALL_HOLDER_KEYS: usize = 4096;
 
 /// An attempt that holds intents.
 #[derive(Clone, Debug)]
-pub struct Holder {
+pub struct IntentHolder {
     /// The key of the attempt's record.
     pub record: RecordKey,
     /// The transaction's age.
@@ -43,25 +43,25 @@ pub struct Holder {
     pub commit_id: Option<TxnId>,
     /// Whether it is detached, and so may stay prepared indefinitely.
     pub detached: bool,
-    /// The attempt is committed, though its register does not say so yet; see [`Intents::commit_early`].
+    /// The attempt is committed, though its register does not say so yet; see [`IntentTable::commit_early`].
     pub is_early: bool,
     /// The group of votes that its vote was written with.
-    pub siblings: Option<Siblings>,
+    pub siblings: Option<SiblingTag>,
     /// Its keys in this range.
-    pub keys: Keys,
+    pub keys: KeySet,
     /// The ID of the rows under its reserved keys, once there may be any.
     pub fill_id: Option<TxnId>,
     /// Set if its volatile locks are stored, and last until it is decided: a span that covers them.
     pub locked: Option<Span>,
 }
 
-impl Holder {
+impl IntentHolder {
     /// The holder of `keys` whose register is as in `header`.
-    pub fn new(record: RecordKey, header: &Header, keys: Keys) -> Holder {
-        let Core { state, min_commit_id, .. } = header.core;
+    pub fn new(record: RecordKey, header: &RecordHeader, keys: KeySet) -> IntentHolder {
+        let RegisterCore { state, min_commit_id, .. } = header.core;
         let (detached, is_early, siblings, fill_id) = Default::default();
         let (start, commit_id) = (header.start, header.core.only_commit_id(detached));
-        Holder {
+        IntentHolder {
             record,
             start,
             state,
@@ -77,8 +77,8 @@ impl Holder {
     }
 
     /// The attempt, with the age of its transaction.
-    pub fn owner(&self) -> Owner {
-        Owner { attempt: self.record.attempt, start: self.start }
+    pub fn owner(&self) -> LockOwner {
+        LockOwner { attempt: self.record.attempt, start: self.start }
     }
 
     /// The ID of rows that have to be undone.
@@ -97,33 +97,33 @@ impl Holder {
     }
 }
 
-/// Names a [`Holder`] in one [`Intents`].
+/// Names a [`IntentHolder`] in one [`IntentTable`].
 #[derive(Clone, Copy, Debug, PartialEq, Eq, PartialOrd, Ord)]
 pub struct HolderId(u64);
 
 /// All intents of a range.
 #[derive(Debug, Default)]
-pub struct Intents {
+pub struct IntentTable {
     /// The holder of each key, except for large holders.
     by_key: BTreeMap<Vec<u8>, HolderId>,
     large: Vec<HolderId>,
     by_record: BTreeMap<RecordKey, HolderId>,
-    holders: BTreeMap<HolderId, Holder>,
+    holders: BTreeMap<HolderId, IntentHolder>,
     next: u64,
     /// Keys of decided holders that a writer waits for.
     wanted: BTreeMap<HolderId, BTreeSet<Vec<u8>>>,
     /// The committed holders, for readers.
-    unresolved: Option<Arc<Unresolved>>,
+    unresolved: Option<Arc<UnresolvedAttempts>>,
 }
 
-impl Intents {
+impl IntentTable {
     /// Whether there are none.
     pub fn is_empty(&self) -> bool {
         self.holders.is_empty()
     }
 
     /// The holder of `key`.
-    fn holder_of(&self, key: &[u8]) -> Option<(HolderId, &Holder)> {
+    fn holder_of(&self, key: &[u8]) -> Option<(HolderId, &IntentHolder)> {
         let known = |id: &HolderId| Some((*id, self.holders.get(id)?));
         let few = self.by_key.get(key).and_then(known);
         few.or_else(|| self.large.iter().filter_map(known).find(|(_, holder)| holder.keys.contains(key)))
@@ -140,18 +140,18 @@ impl Intents {
     }
 
     /// The holder of `key`, if it is none of `own`.
-    pub fn foreign(&self, key: &[u8], own: Own) -> Option<&Holder> {
+    pub fn foreign(&self, key: &[u8], own: OwnAttempts) -> Option<&IntentHolder> {
         let (_, holder) = self.holder_of(key)?;
         (!own.contains(&holder.record.attempt)).then_some(holder)
     }
 
     /// Whether one of `own` holds `key`.
-    pub fn own(&self, key: &[u8], own: Own) -> bool {
+    pub fn own(&self, key: &[u8], own: OwnAttempts) -> bool {
         self.holder_of(key).is_some_and(|(_, holder)| own.contains(&holder.record.attempt))
     }
 
     /// Whether one of `own` holds any key in `span`.
-    pub fn own_within(&self, span: &Span, own: Own) -> bool {
+    pub fn own_within(&self, span: &Span, own: OwnAttempts) -> bool {
         let mine = self.holders.values().filter(|holder| own.contains(&holder.record.attempt));
         mine.into_iter().any(|holder| holder.keys.within(span).next().is_some())
     }
@@ -162,8 +162,13 @@ impl Intents {
     }
 
     /// The keys of `span` that block a read at `at`, with their holders. Ignores the `own` attempts.
-    pub fn blocks_span(&self, span: &Span, at: TxnId, own: Own) -> impl Iterator<Item = (&[u8], &Holder)> {
-        let blocks = move |holder: &Holder| !own.contains(&holder.record.attempt) && holder.blocks(at);
+    pub fn blocks_span(
+        &self,
+        span: &Span,
+        at: TxnId,
+        own: OwnAttempts,
+    ) -> impl Iterator<Item = (&[u8], &IntentHolder)> {
+        let blocks = move |holder: &IntentHolder| !own.contains(&holder.record.attempt) && holder.blocks(at);
         let few = self.by_key.range::<[u8], _>(super::bounds(span));
         let few = few.filter_map(|(key, id)| Some((key.as_slice(), self.holders.get(id)?)));
         let large = self.large.iter().filter_map(|id| self.holders.get(id)).filter(move |holder| blocks(holder));
@@ -172,7 +177,7 @@ impl Intents {
     }
 
     /// Adds a holder, or keys and a newer state to one that is known.
-    pub fn hold(&mut self, mut holder: Holder) {
+    pub fn hold(&mut self, mut holder: IntentHolder) {
         let next = HolderId(self.next);
         let id = *self.by_record.entry(holder.record.clone()).or_insert(next);
         if id == next {
@@ -183,7 +188,9 @@ impl Intents {
         if holder.keys.has_spans() {
             news.remove_covered(&holder.keys);
         }
-        if !self.large.contains(&id) && (holder.keys.len() + news.len() > FEW || !news.blocks().is_empty()) {
+        if !self.large.contains(&id)
+            && (holder.keys.len() + news.len() > MAX_SMALL_HOLDER_KEYS || !news.blocks().is_empty())
+        {
             unlist(&mut self.by_key, id, holder.keys.iter());
             self.large.push(id);
         }
@@ -202,12 +209,12 @@ impl Intents {
     }
 
     /// The holder with this record.
-    pub fn get(&self, record: &RecordKey) -> Option<&Holder> {
+    pub fn get(&self, record: &RecordKey) -> Option<&IntentHolder> {
         self.holders.get(self.by_record.get(record)?)
     }
 
     /// Notes the new state of an undecided register. An outcome that is known stays, whatever a terminator's ballot does to the register.
-    pub fn update(&mut self, record: &RecordKey, core: &Core) {
+    pub fn update(&mut self, record: &RecordKey, core: &RegisterCore) {
         let holder = self.by_record.get(record).and_then(|id| self.holders.get_mut(id));
         if let Some(holder) = holder.filter(|holder| !holder.is_early) {
             (holder.state, holder.commit_id) = (core.state, core.only_commit_id(holder.detached));
@@ -230,7 +237,7 @@ impl Intents {
     }
 
     /// Notes that a holder of few keys is committed, and that the entry which resolves all of them is queued for the log.
-    pub fn commit_early(&mut self, record: &RecordKey, commit_id: TxnId) -> Option<&Holder> {
+    pub fn commit_early(&mut self, record: &RecordKey, commit_id: TxnId) -> Option<&IntentHolder> {
         let holder = self.holders.get_mut(self.by_record.get(record)?)?;
         (holder.state, holder.commit_id, holder.is_early) = (RegisterState::Committed, Some(commit_id), true);
         Some(holder)
@@ -260,12 +267,12 @@ impl Intents {
     }
 
     /// Whether any attempt but `own` holds a key in `span`.
-    pub fn foreign_within(&self, span: &Span, own: Own) -> bool {
+    pub fn foreign_within(&self, span: &Span, own: OwnAttempts) -> bool {
         self.holders().any(|holder| !own.contains(&holder.record.attempt) && holder.keys.within(span).next().is_some())
     }
 
     /// Forgets a resolved holder; its keys are free.
-    pub fn remove(&mut self, record: &RecordKey) -> Option<Holder> {
+    pub fn remove(&mut self, record: &RecordKey) -> Option<IntentHolder> {
         let id = self.by_record.remove(record)?;
         let holder = self.holders.remove(&id)?;
         if self.large.contains(&id) {
@@ -317,7 +324,7 @@ impl Intents {
     }
 
     /// The committed, unresolved intents that a reader of these keys must treat as versions.
-    pub fn unresolved<'a>(&self, read: impl Iterator<Item = KeyRange<'a>>) -> Option<Arc<Unresolved>> {
+    pub fn unresolved<'a>(&self, read: impl Iterator<Item = KeyRange<'a>>) -> Option<Arc<UnresolvedAttempts>> {
         if self.by_key.is_empty() || planted("early-commit-unseen") {
             return self.unresolved.clone();
         }
@@ -334,16 +341,16 @@ impl Intents {
     }
 
     /// The holders whose registers are decided, and these early ones.
-    fn decided_and(&self, early: impl Iterator<Item = (Attempt, TxnId, Span)>) -> Option<Arc<Unresolved>> {
+    fn decided_and(&self, early: impl Iterator<Item = (Attempt, TxnId, Span)>) -> Option<Arc<UnresolvedAttempts>> {
         let committed = self.holders().filter(|holder| holder.state == RegisterState::Committed && !holder.is_early);
         let spans = committed
             .filter_map(|holder| Some((holder.record.attempt, holder.commit_id?, holder.keys.span_of_intents()?)));
-        let aborted = self.holders().filter_map(Holder::aborted_id).collect();
-        Unresolved::with_aborted(Unresolved::new(spans.chain(early)), aborted).map(Arc::new)
+        let aborted = self.holders().filter_map(IntentHolder::aborted_id).collect();
+        UnresolvedAttempts::with_aborted(UnresolvedAttempts::new(spans.chain(early)), aborted).map(Arc::new)
     }
 
     /// All holders.
-    pub fn holders(&self) -> impl Iterator<Item = &Holder> {
+    pub fn holders(&self) -> impl Iterator<Item = &IntentHolder> {
         self.holders.values()
     }
 }
@@ -361,9 +368,9 @@ fn unlist<'a>(by_key: &mut BTreeMap<Vec<u8>, HolderId>, id: HolderId, keys: impl
 mod tests {
     use super::*;
 
-    fn holder(counter: u64, state: RegisterState, keys: impl Iterator<Item = u32>) -> Holder {
+    fn holder(counter: u64, state: RegisterState, keys: impl Iterator<Item = u32>) -> IntentHolder {
         let attempt = Attempt { gateway: 1, incarnation: 1, counter, birth: TxnId(1) };
-        Holder {
+        IntentHolder {
             locked: None,
             record: RecordKey { part_key: vec![0], attempt },
             start: StartId::default(),
@@ -380,19 +387,20 @@ mod tests {
 
     #[test]
     fn a_large_holder_is_found_like_any_other_until_its_keys_are_free() {
-        let many = FEW as u32 * 2;
-        let (mut intents, own) = (Intents::default(), [Attempt::default(); 2]);
+        let many = MAX_SMALL_HOLDER_KEYS as u32 * 2;
+        let (mut intents, own) = (IntentTable::default(), [Attempt::default(); 2]);
         intents.hold(holder(1, RegisterState::Pending, (0..many).step_by(2)));
         intents.hold(holder(2, RegisterState::Prepared, [1, 5].into_iter()));
         intents.hold(holder(1, RegisterState::Pending, (many..many * 2).step_by(2)));
         let record = holder(1, RegisterState::Pending, 0..0).record;
         let key = |key: u32| key.to_be_bytes().to_vec();
-        let who = |intents: &Intents, at: u32| Some(intents.foreign(&key(at), own)?.record.attempt.counter);
+        let who = |intents: &IntentTable, at: u32| Some(intents.foreign(&key(at), own)?.record.attempt.counter);
         assert_eq!(
             [0, 1, 2, 3, 5, many + 2].map(|at| who(&intents, at)),
             [1, 2, 1, 0, 2, 1].map(|who| Some(who).filter(|who| *who > 0))
         );
-        let blocks = |intents: &Intents, at| intents.blocks_span(&Span::new(key(1), key(7)), TxnId(at), own).count();
+        let blocks =
+            |intents: &IntentTable, at| intents.blocks_span(&Span::new(key(1), key(7)), TxnId(at), own).count();
         assert_eq!((blocks(&intents, 9), blocks(&intents, 10)), (0, 5));
         assert!(intents.unresolved(std::iter::empty()).is_none());
 
@@ -406,7 +414,7 @@ mod tests {
         intents.free(&record, &[key(0)]);
         assert_eq!((who(&intents, 8), who(&intents, 0), who(&intents, 2)), (None, None, Some(1)));
         let (rest, all) = intents.next(&record, usize::MAX);
-        assert_eq!((rest.len(), all), (2 * FEW - 2, true));
+        assert_eq!((rest.len(), all), (2 * MAX_SMALL_HOLDER_KEYS - 2, true));
         assert!(intents.remove(&record).is_some() && intents.unresolved(std::iter::empty()).is_none());
         assert_eq!(who(&intents, 5), Some(2));
     }
@@ -414,12 +422,15 @@ mod tests {
     #[test]
     fn an_early_holder_is_told_to_its_readers_and_leaves_its_keys_to_the_next_holder() {
         let key = |key: u32| key.to_be_bytes();
-        for next_keys in [2, 2 * FEW as u32] {
-            let (mut intents, early) = (Intents::default(), holder(1, RegisterState::Prepared, [1, 9].into_iter()));
+        for next_keys in [2, 2 * MAX_SMALL_HOLDER_KEYS as u32] {
+            let (mut intents, early) = (IntentTable::default(), holder(1, RegisterState::Prepared, [1, 9].into_iter()));
             let record = early.record.clone();
             intents.hold(early);
             intents.commit_early(&record, TxnId(20));
-            intents.update(&record, &Core { state: RegisterState::PreCommit, commit_id: TxnId(20), ..Core::default() });
+            intents.update(
+                &record,
+                &RegisterCore { state: RegisterState::PreCommit, commit_id: TxnId(20), ..RegisterCore::default() },
+            );
             let told = |at| intents.unresolved([crate::lock::point(&key(at))].into_iter()).is_some();
             assert!(told(1) && !told(5) && !intents.blocks_key(&key(1), TxnId(30), Attempt::default()));
             intents.hold(holder(2, RegisterState::Prepared, 0..next_keys));

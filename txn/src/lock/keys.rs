@@ -6,7 +6,7 @@
 use super::Reservation;
 use quorate_storage::Span;
 use quorate_storage::mutation::planted;
-use quorate_storage::sorted::{Disjoint, KeyBounds};
+use quorate_storage::sorted::{DisjointBlocks, KeyBounds};
 use smallvec::{SmallVec, smallvec};
 use std::collections::VecDeque;
 
@@ -14,23 +14,23 @@ type Run = VecDeque<Vec<u8>>;
 
 /// A set of keys.
 #[derive(Clone, Debug, Default)]
-pub struct Keys {
+pub struct KeySet {
     /// Ascending and disjoint; none is empty.
     runs: SmallVec<[Run; 1]>,
-    blocks: Disjoint<Reservation>,
+    blocks: DisjointBlocks<Reservation>,
 }
 
-impl From<Vec<Vec<u8>>> for Keys {
+impl From<Vec<Vec<u8>>> for KeySet {
     /// `keys` ascend.
-    fn from(keys: Vec<Vec<u8>>) -> Keys {
-        if keys.is_empty() { Keys::default() } else { Keys { runs: smallvec![keys.into()], ..Keys::default() } }
+    fn from(keys: Vec<Vec<u8>>) -> KeySet {
+        if keys.is_empty() { KeySet::default() } else { KeySet { runs: smallvec![keys.into()], ..KeySet::default() } }
     }
 }
 
-impl Keys {
+impl KeySet {
     /// The keys of a reservation.
-    pub fn reserved(block: Reservation) -> Keys {
-        let mut keys = Keys::default();
+    pub fn reserved(block: Reservation) -> KeySet {
+        let mut keys = KeySet::default();
         keys.blocks.insert(block);
         keys
     }
@@ -65,7 +65,7 @@ impl Keys {
     }
 
     /// The reserved keys.
-    pub fn blocks(&self) -> &Disjoint<Reservation> {
+    pub fn blocks(&self) -> &DisjointBlocks<Reservation> {
         &self.blocks
     }
 
@@ -90,7 +90,7 @@ impl Keys {
         self.blocks.around(key).is_some_and(Reservation::is_span)
     }
 
-    /// Whether [`Keys::iter`] leaves keys out.
+    /// Whether [`KeySet::iter`] leaves keys out.
     pub fn has_spans(&self) -> bool {
         self.blocks.iter().any(Reservation::is_span)
     }
@@ -106,7 +106,7 @@ impl Keys {
     }
 
     /// Adds keys, some of which may be here already.
-    pub fn add(&mut self, keys: Keys) {
+    pub fn add(&mut self, keys: KeySet) {
         for block in keys.blocks.iter() {
             if self.blocks.has_room_for(block) {
                 self.blocks.insert(block.clone());
@@ -128,7 +128,7 @@ impl Keys {
     }
 
     /// Removes the keys with their own intent that a span of `other` covers.
-    pub fn remove_covered(&mut self, other: &Keys) {
+    pub fn remove_covered(&mut self, other: &KeySet) {
         for run in &mut self.runs {
             run.retain(|key| !other.is_in_span(key));
             run.shrink_to_fit();
@@ -188,7 +188,7 @@ mod tests {
             steps in prop::collection::vec((any::<bool>(), prop::collection::btree_set(0u8..60, 0..12)), 0..20),
             span in (0u8..60, 0u8..60),
         ) {
-            let (mut held, mut model) = (Keys::default(), BTreeSet::new());
+            let (mut held, mut model) = (KeySet::default(), BTreeSet::new());
             for (adds, some) in steps {
                 if adds {
                     held.add(keys(&some).into());

@@ -9,7 +9,7 @@
 //!
 //! A commit of many keys latches them as one sorted block, which keeps its latches until the entry is applied.
 
-use super::{Own, Reservation};
+use super::{OwnAttempts, Reservation};
 use crate::api::Write;
 use crate::{Attempt, TxnId};
 use bytes::Bytes;
@@ -20,7 +20,7 @@ use std::collections::BTreeMap;
 /// The fewest keys that a commit latches as one block.
 pub const BLOCK_KEYS: usize = 256;
 /// Beside so many blocks, commits latch their keys one by one, since every lookup searches each block.
-const MOST_BLOCKS: usize = 4;
+const MAX_BLOCKS: usize = 4;
 
 /// A write in flight.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
@@ -28,7 +28,7 @@ pub struct Latch {
     pub attempt: Attempt,
     /// Its versions will carry at least this ID: readers below pass.
     pub at: TxnId,
-    /// The latch is only a claim, with no write in flight: the attempt was refused because of a promise, and the
+    /// The latch is only a claim, with no write in flight: the attempt was refused because of a read timestamp, and the
     /// transaction's next attempt, with a higher ID, will take the key over.
     pub claim: bool,
 }
@@ -41,7 +41,7 @@ impl Latch {
 
 /// A version whose entry is in the log and not applied yet.
 #[derive(Clone, Debug, PartialEq, Eq)]
-pub struct Proposed {
+pub struct ProposedVersion {
     /// The attempt that wrote it.
     pub attempt: Attempt,
     /// Its commit ID.
@@ -53,7 +53,7 @@ pub struct Proposed {
 /// A proposed version that has replaced its latch.
 #[derive(Debug)]
 struct UnderWay {
-    version: Proposed,
+    version: ProposedVersion,
     /// Number of the latch.
     number: u64,
     /// The entry's result is known. It stays listed as long as an older one does, so that the newest in the list is
@@ -63,7 +63,7 @@ struct UnderWay {
 
 /// Latched keys. A request takes all its latches at once or none, so that it never waits while holding some.
 #[derive(Debug, Default)]
-pub struct Latches {
+pub struct LatchTable {
     /// Each latch with its serial number.
     held: BTreeMap<Vec<u8>, (Latch, u64)>,
     /// Oldest first; no list is empty.
@@ -74,7 +74,7 @@ pub struct Latches {
     taken: u64,
 }
 
-impl Latches {
+impl LatchTable {
     /// Whether a write of `key` is in flight.
     pub fn is_held(&self, key: &[u8]) -> bool {
         self.is_evaluated(key) || self.proposed.contains_key(key)
@@ -97,7 +97,7 @@ impl Latches {
 
     /// Whether a commit of so many keys should latch them as one block, which costs no work for each.
     pub fn prefers_block(&self, keys: usize) -> bool {
-        keys >= BLOCK_KEYS && self.blocks.len() < MOST_BLOCKS
+        keys >= BLOCK_KEYS && self.blocks.len() < MAX_BLOCKS
     }
 
     /// Whether a block was taken with the latch of `record`.
@@ -112,7 +112,7 @@ impl Latches {
     }
 
     /// The newest version of `key` that is not applied yet.
-    pub fn newest_proposed(&self, key: &[u8]) -> Option<&Proposed> {
+    pub fn newest_proposed(&self, key: &[u8]) -> Option<&ProposedVersion> {
         self.proposed.get(key)?.last().map(|newest| &newest.version)
     }
 
@@ -139,7 +139,7 @@ impl Latches {
     }
 
     /// A key of `span` that blocks a read at `at`. Ignores the latches of `own` attempts.
-    pub fn blocks_span(&self, span: &Span, at: TxnId, own: Own) -> Option<&[u8]> {
+    pub fn blocks_span(&self, span: &Span, at: TxnId, own: OwnAttempts) -> Option<&[u8]> {
         let mut blocks = self.blocks.iter().filter(|(.., latch)| latch.at <= at && !own.contains(&latch.attempt));
         if let Some(key) = blocks.find_map(|(_, keys, _)| keys.within(span).next()) {
             return Some(key);
@@ -189,7 +189,7 @@ impl Latches {
     }
 
     /// Replaces the latch of `key` by the version that was proposed under it.
-    pub fn propose(&mut self, key: &[u8], version: Proposed) {
+    pub fn propose(&mut self, key: &[u8], version: ProposedVersion) {
         if let Some((key, (_, number))) = self.held.remove_entry(key) {
             self.proposed.entry(key).or_default().push(UnderWay { version, number, over: false });
         }
@@ -221,12 +221,12 @@ mod tests {
     #[test]
     fn a_proposed_version_is_a_latch_for_all_but_the_next_writer() {
         let attempt = |counter| Attempt { counter, ..Attempt::default() };
-        let mut latches = Latches::default();
-        let take = |latches: &mut Latches, id| {
+        let mut latches = LatchTable::default();
+        let take = |latches: &mut LatchTable, id| {
             latches.take(b"k".to_vec(), Latch { attempt: attempt(id), at: TxnId(id), claim: false });
         };
-        let propose = |latches: &mut Latches, id| {
-            latches.propose(b"k", Proposed { attempt: attempt(id), id: TxnId(id), stored: Bytes::new() });
+        let propose = |latches: &mut LatchTable, id| {
+            latches.propose(b"k", ProposedVersion { attempt: attempt(id), id: TxnId(id), stored: Bytes::new() });
         };
         take(&mut latches, 7);
         propose(&mut latches, 7);
@@ -236,7 +236,7 @@ mod tests {
         take(&mut latches, 12);
         assert_eq!(latches.newest_proposed(b"k").map(|version| version.id), Some(TxnId(9)));
         let span = Span::point(b"k");
-        let seen = |latches: &Latches, at| {
+        let seen = |latches: &LatchTable, at| {
             let by_span = latches.blocks_span(&span, TxnId(at), [attempt(0); 2]).is_some();
             assert_eq!(by_span, latches.blocks_key(b"k", TxnId(at)));
             by_span

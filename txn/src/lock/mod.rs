@@ -1,8 +1,8 @@
 //! A leaseholder's in-memory state about the readers and writers of its range: events in, decisions out.
 //!
 //! ```text
-//!  read cache   span or key -> greatest promised ID             a writer needs C above it
-//!   latches      key -> write in flight, readable below          until the entry is applied
+//!  timestamps   span or key -> greatest ID of a read            a writer needs C above it
+//!  latches      key -> write in flight, readable below          until the entry is applied
 //!  intents      key -> prepared attempt, readable below         until the key is resolved; also in the engine
 //!  locks        key -> holders and queue (four modes)           until the transaction ends; only here, but handed on
 //!  former       key -> commit ID of its last holder             the next holder needs C above it
@@ -11,15 +11,15 @@
 //! ```
 //! The gateway lists the locks of a transaction too (`taken`), to reclaim them from the next leader.
 //!
-//! Readers take no latch: a read at S enters the read cache, after which no write can commit at or below S, and needs to
+//! Readers take no latch: a read at S enters the timestamp cache, after which no write can commit at or below S, and needs to
 //! wait only for a write at or below S that is in flight at that moment (a latch or an intent).
 //!
-//! A blocked request holds a [`Ticket`], which the table later reports as woken. The request then starts over, except
+//! A blocked request holds a [`WaitTicket`], which the table later reports as woken. The request then starts over, except
 //! for volatile locks, which are granted to the requests in their queue.
 //!
 //! Invariant: a read enters the cache and a write takes its latches under one mutex hold of the participant each, so
 //! that of every two one sees the other.
-//! Invariant: losing all of this loses no promise: the next leader's floor is above every promise of this one.
+//! Invariant: losing all of this invalidates no read: the next leader's floor is above every read timestamp of this one.
 
 mod cache;
 mod former;
@@ -39,18 +39,18 @@ use bincode::{Decode, Encode};
 use quorate_storage::Span;
 use std::ops::Bound;
 
-pub use cache::{Promise, ReadCache};
+pub use cache::{ReadTimestamp, TimestampCache};
 pub use former::FormerHolders;
-pub use intent::{Holder, HolderId, Intents};
-pub use keys::Keys;
-pub use latch::{BLOCK_KEYS, Latch, Latches, Proposed};
+pub use intent::{HolderId, IntentHolder, IntentTable};
+pub use keys::KeySet;
+pub use latch::{BLOCK_KEYS, Latch, LatchTable, ProposedVersion};
 pub use pinned::PinnedLocks;
 pub use queue::LockSpec;
-pub use recent::{Change, Recent};
+pub use recent::{RecentWrites, SpanChange};
 pub use reservation::Reservation;
 pub use taken::TakenLocks;
-pub use unclaimed::{KeyUse, LiveGrants, Unclaimed};
-pub use volatile::{Grant, LockTable, Owner, Travelling, Wake};
+pub use unclaimed::{KeyUse, LiveGrants, ReclaimEvidence};
+pub use volatile::{GrantId, LockOwner, LockTable, TransferredLocks, WakeReason};
 
 /// Bounds for a map by key.
 pub type KeyRange<'a> = (Bound<&'a [u8]>, Bound<&'a [u8]>);
@@ -73,8 +73,8 @@ pub fn bounds(span: &Span) -> KeyRange<'_> {
 
 /// The attempts whose latches and intents do not block a request: its own and the one that it supersedes. If it
 /// supersedes none, both are its own.
-pub type Own = [Attempt; 2];
+pub type OwnAttempts = [Attempt; 2];
 
 /// Names a request that waits.
 #[derive(Clone, Copy, Debug, PartialEq, Eq, PartialOrd, Ord, Hash, Encode, Decode)]
-pub struct Ticket(pub u64);
+pub struct WaitTicket(pub u64);

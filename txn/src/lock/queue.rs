@@ -3,10 +3,10 @@
 //! As in PostgreSQL, a request for a row waits only for the holders that it conflicts with, so the queue adds no deadlocks. Any
 //! other key is granted in the order of its queue, so that the statements which share a table do not starve a schema change.
 
-use super::Ticket;
-use super::volatile::{Owner, Wake};
+use super::WaitTicket;
+use super::volatile::{LockOwner, WakeReason};
 use crate::Attempt;
-use crate::api::{Extent, KeepLocks, LockClass, LockMode, LockTerms};
+use crate::api::{KeepLocks, LockClass, LockExtent, LockMode, LockTerms};
 use quorate_storage::invariant;
 use smallvec::SmallVec;
 
@@ -52,8 +52,8 @@ impl LockSpec {
 
 /// A lock that is held or wanted.
 #[derive(Clone, Copy, Debug)]
-pub(super) struct Hold {
-    pub owner: Owner,
+pub(super) struct QueuedLock {
+    pub owner: LockOwner,
     pub lock: LockSpec,
     /// The order of the request for the lock.
     pub order: u32,
@@ -62,15 +62,15 @@ pub(super) struct Hold {
 }
 
 #[derive(Clone, Copy, Debug)]
-pub(super) struct Waiter {
-    pub ticket: Ticket,
-    pub wanted: Hold,
+pub(super) struct LockWaiter {
+    pub ticket: WaitTicket,
+    pub wanted: QueuedLock,
 }
 
 #[derive(Debug)]
 pub(super) struct LockQueue {
-    pub holders: SmallVec<[Hold; 1]>,
-    pub waiters: Vec<Waiter>,
+    pub holders: SmallVec<[QueuedLock; 1]>,
+    pub waiters: Vec<LockWaiter>,
     /// Whether a request also waits for those ahead of it.
     is_fair: bool,
 }
@@ -89,7 +89,7 @@ impl LockQueue {
     }
 
     /// Like [`LockQueue::holds`], and notes that a further request relies on the lock.
-    pub fn renew(&mut self, wanted: Hold) -> bool {
+    pub fn renew(&mut self, wanted: QueuedLock) -> bool {
         let held = self
             .holders
             .iter_mut()
@@ -102,24 +102,24 @@ impl LockQueue {
             || self.waiters.iter().any(|waiter| waiter.wanted.owner.attempt == attempt)
     }
 
-    fn rivals(&self, attempt: Attempt, lock: LockSpec) -> impl Iterator<Item = &Hold> {
+    fn rivals(&self, attempt: Attempt, lock: LockSpec) -> impl Iterator<Item = &QueuedLock> {
         self.holders.iter().filter(move |hold| hold.owner.attempt != attempt && hold.lock.conflicts(lock))
     }
 
     /// Whether a lock that its owner does not hold yet has to be waited for.
-    pub fn blocks(&self, owner: Owner, lock: LockSpec) -> bool {
+    pub fn blocks(&self, owner: LockOwner, lock: LockSpec) -> bool {
         let is_behind =
             self.is_fair && self.waiters.first().is_some_and(|first| first.wanted.owner.start <= owner.start);
         is_behind || !self.holders.is_empty() && self.rivals(owner.attempt, lock).next().is_some()
     }
 
     /// Grants a lock, or queues its request if that has a ticket. Returns whether it is granted.
-    pub fn enter(&mut self, mut wanted: Hold, ticket: Option<Ticket>) -> bool {
+    pub fn enter(&mut self, mut wanted: QueuedLock, ticket: Option<WaitTicket>) -> bool {
         let owner = wanted.owner;
-        if wanted.lock.terms.extent != Extent::WHOLE
+        if wanted.lock.terms.extent != LockExtent::WHOLE
             && self.holders.iter().filter(|hold| hold.owner == owner).count() >= MAX_EXTENTS
         {
-            wanted.lock.terms.extent = Extent::WHOLE;
+            wanted.lock.terms.extent = LockExtent::WHOLE;
         }
         if !self.blocks(owner, wanted.lock) {
             self.admit(wanted);
@@ -129,11 +129,11 @@ impl LockQueue {
         // Age keeps a transaction that is run again from starving. At READ COMMITTED, rows go in the order of arrival.
         let is_by_age = self.is_fair || wanted.lock.terms.class != LockClass::Firm;
         let younger = self.waiters.iter().position(|waiter| is_by_age && waiter.wanted.owner.start > owner.start);
-        self.waiters.insert(younger.unwrap_or(self.waiters.len()), Waiter { ticket, wanted });
+        self.waiters.insert(younger.unwrap_or(self.waiters.len()), LockWaiter { ticket, wanted });
         false
     }
 
-    fn admit(&mut self, hold: Hold) {
+    fn admit(&mut self, hold: QueuedLock) {
         invariant!(
             self.rivals(hold.owner.attempt, hold.lock).next().is_none(),
             "two attempts hold locks that conflict"
@@ -144,13 +144,13 @@ impl LockQueue {
     /// Whether no waiter could have the key now.
     pub fn is_settled(&self) -> bool {
         let mut next = self.waiters.iter().take(if self.is_fair { 1 } else { usize::MAX });
-        next.all(|Waiter { wanted, .. }| self.rivals(wanted.owner.attempt, wanted.lock).next().is_some())
+        next.all(|LockWaiter { wanted, .. }| self.rivals(wanted.owner.attempt, wanted.lock).next().is_some())
     }
 
     /// Grants the key to the waiters that can have it.
-    pub fn grant(&mut self, wakes: &mut Vec<Wake>) {
+    pub fn grant(&mut self, wakes: &mut Vec<WakeReason>) {
         let mut place = 0;
-        while let Some(&Waiter { ticket, wanted }) = self.waiters.get(place) {
+        while let Some(&LockWaiter { ticket, wanted }) = self.waiters.get(place) {
             if self.rivals(wanted.owner.attempt, wanted.lock).next().is_some() {
                 if self.is_fair {
                     return;
@@ -163,13 +163,13 @@ impl LockQueue {
             if !self.renew(wanted) {
                 self.admit(wanted);
             }
-            wakes.push(Wake::Granted(ticket));
+            wakes.push(WakeReason::Granted(ticket));
         }
     }
 
     /// The wait-for edges: to the conflicting holders, or in a fair queue to the request ahead if there is one.
-    pub fn waits(&self) -> impl Iterator<Item = (Ticket, Owner, Attempt)> {
-        self.waiters.iter().enumerate().flat_map(|(place, &Waiter { ticket, wanted })| {
+    pub fn waits(&self) -> impl Iterator<Item = (WaitTicket, LockOwner, Attempt)> {
+        self.waiters.iter().enumerate().flat_map(|(place, &LockWaiter { ticket, wanted })| {
             let ahead = self.waiters[..place].last().filter(|_| self.is_fair).map(|waiter| &waiter.wanted);
             let holders = self.rivals(wanted.owner.attempt, wanted.lock).take_while(move |_| ahead.is_none());
             holders.chain(ahead).map(move |other| (ticket, wanted.owner, other.owner.attempt))

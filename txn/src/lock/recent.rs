@@ -1,11 +1,11 @@
 //! Recent writes: answers most "has this changed since?" questions of refreshes without reading the engine.
 //!
-//! Two generations bound it, as in the read cache; below the low-water mark it knows nothing. The keys of a large commit stay in the
+//! Two generations bound it, as in the timestamp cache; below the low-water mark it knows nothing. The keys of a large commit stay in the
 //! sorted block in which they were latched.
 
 use crate::TxnId;
 use quorate_storage::Span;
-use quorate_storage::sorted::{Block, KeyBounds};
+use quorate_storage::sorted::{KeyBounds, SortedBlock};
 use std::collections::btree_map::Entry;
 use std::collections::{BTreeMap, VecDeque};
 
@@ -22,7 +22,7 @@ const KEY_BYTES: usize = 64;
 
 /// The answer to whether a span has changed.
 #[derive(Clone, Debug, PartialEq, Eq)]
-pub enum Change {
+pub enum SpanChange {
     /// Nothing was written in the interval.
     No,
     /// This key was written in the interval.
@@ -33,7 +33,7 @@ pub enum Change {
 
 /// Newest commit IDs of recently written keys.
 #[derive(Debug)]
-pub struct Recent {
+pub struct RecentWrites {
     /// Writes at or below it are not known.
     low: TxnId,
     young: Generation,
@@ -44,7 +44,7 @@ pub struct Recent {
 #[derive(Debug, Default)]
 struct Generation {
     keys: BTreeMap<Vec<u8>, TxnId>,
-    blocks: Vec<(Block, TxnId)>,
+    blocks: Vec<(SortedBlock, TxnId)>,
     /// The number of keys in `blocks`.
     keys_in_blocks: usize,
     bytes: usize,
@@ -55,7 +55,7 @@ impl Generation {
     /// The keys of `span` that have a version above `after`, each with the ID of one. A key may occur more than once.
     fn written<'a>(&'a self, span: &'a Span, after: TxnId) -> impl Iterator<Item = (&'a [u8], TxnId)> {
         let single = self.keys.range::<[u8], _>(super::bounds(span)).filter(move |(_, id)| **id > after);
-        let overlaps = |block: &Block| *block.first_key() < *span.end && *span.start <= *block.last_key();
+        let overlaps = |block: &SortedBlock| *block.first_key() < *span.end && *span.start <= *block.last_key();
         let blocks = self.blocks.iter().filter(move |(block, id)| *id > after && overlaps(block));
         let in_blocks = blocks.flat_map(|(block, id)| block.within(span).map(|place| (block.key(place), *id)));
         single.map(|(key, id)| (key.as_slice(), *id)).chain(in_blocks)
@@ -66,10 +66,10 @@ impl Generation {
     }
 }
 
-impl Recent {
+impl RecentWrites {
     /// Knows every write above `floor`, from now on.
-    pub fn new(floor: TxnId) -> Recent {
-        Recent { low: floor, young: Generation::default(), old: Generation::default(), spans: VecDeque::new() }
+    pub fn new(floor: TxnId) -> RecentWrites {
+        RecentWrites { low: floor, young: Generation::default(), old: Generation::default(), spans: VecDeque::new() }
     }
 
     /// Notes that `key` got a version at `id`.
@@ -86,7 +86,7 @@ impl Recent {
     }
 
     /// Notes that all `keys` got a version at `id`.
-    pub fn wrote_block(&mut self, keys: Block, id: TxnId) {
+    pub fn wrote_block(&mut self, keys: SortedBlock, id: TxnId) {
         self.young.keys_in_blocks += keys.count();
         self.young.bytes += keys.bytes().len();
         self.young.blocks.push((keys, id));
@@ -139,17 +139,17 @@ impl Recent {
     }
 
     /// Whether a key of `span` got a version in `(from, to]`.
-    pub fn changed(&self, span: &Span, from: TxnId, to: TxnId) -> Change {
+    pub fn changed(&self, span: &Span, from: TxnId, to: TxnId) -> SpanChange {
         if self.has_forgotten(span, from) {
-            return Change::Unknown;
+            return SpanChange::Unknown;
         }
-        let mut answer = Change::No;
+        let mut answer = SpanChange::No;
         for generation in [&self.young, &self.old].into_iter().filter(|generation| generation.greatest > from) {
             for (key, id) in generation.written(span, from) {
                 if id <= to {
-                    return Change::Yes(key.to_vec());
+                    return SpanChange::Yes(key.to_vec());
                 }
-                answer = Change::Unknown;
+                answer = SpanChange::Unknown;
             }
         }
         answer
@@ -162,19 +162,19 @@ mod tests {
 
     #[test]
     fn knows_what_it_saw_and_nothing_else() {
-        let mut recent = Recent::new(TxnId(10));
+        let mut recent = RecentWrites::new(TxnId(10));
         recent.wrote(b"b".to_vec(), TxnId(15));
         let all = Span::new("a", "c");
-        assert_eq!(recent.changed(&all, TxnId(9), TxnId(20)), Change::Unknown);
-        assert_eq!(recent.changed(&all, TxnId(10), TxnId(20)), Change::Yes(b"b".to_vec()));
-        assert_eq!(recent.changed(&all, TxnId(15), TxnId(20)), Change::No);
-        assert_eq!(recent.changed(&all, TxnId(10), TxnId(14)), Change::Unknown, "an older version may lie between");
-        assert_eq!(recent.changed(&Span::new("c", "d"), TxnId(10), TxnId(20)), Change::No);
+        assert_eq!(recent.changed(&all, TxnId(9), TxnId(20)), SpanChange::Unknown);
+        assert_eq!(recent.changed(&all, TxnId(10), TxnId(20)), SpanChange::Yes(b"b".to_vec()));
+        assert_eq!(recent.changed(&all, TxnId(15), TxnId(20)), SpanChange::No);
+        assert_eq!(recent.changed(&all, TxnId(10), TxnId(14)), SpanChange::Unknown, "an older version may lie between");
+        assert_eq!(recent.changed(&Span::new("c", "d"), TxnId(10), TxnId(20)), SpanChange::No);
     }
 
     #[test]
     fn a_block_answers_like_its_keys() {
-        let (mut by_key, mut by_block) = (Recent::new(TxnId(0)), Recent::new(TxnId(0)));
+        let (mut by_key, mut by_block) = (RecentWrites::new(TxnId(0)), RecentWrites::new(TxnId(0)));
         let mut block = quorate_storage::sorted::BlockBuilder::default();
         for key in [2, 4, 6] {
             by_key.wrote(vec![key], TxnId(5));
@@ -189,31 +189,34 @@ mod tests {
             }
         }
         (0..2 * MAX_BLOCKS).for_each(|_| by_block.wrote_block(block.clone(), TxnId(9)));
-        assert_eq!(by_block.changed(&Span::point(&[3]), TxnId(4), TxnId(9)), Change::Unknown);
+        assert_eq!(by_block.changed(&Span::point(&[3]), TxnId(4), TxnId(9)), SpanChange::Unknown);
     }
 
     #[test]
     fn forgetting_raises_the_low_water_mark() {
-        let mut recent = Recent::new(TxnId(0));
+        let mut recent = RecentWrites::new(TxnId(0));
         let (large, nothing) = (Span::new("a", "c"), Span::new("c", "d"));
         recent.wrote_in(large.clone(), TxnId(4));
         assert_eq!(
             [&large, &nothing].map(|span| recent.changed(span, TxnId(3), TxnId(9))),
-            [Change::Unknown, Change::No]
+            [SpanChange::Unknown, SpanChange::No]
         );
         (0..MAX_SPANS).for_each(|_| recent.wrote_in(large.clone(), TxnId(5)));
-        assert_eq!([3, 4].map(|from| recent.changed(&nothing, TxnId(from), TxnId(9))), [Change::Unknown, Change::No]);
-        let mut recent = Recent::new(TxnId(0));
+        assert_eq!(
+            [3, 4].map(|from| recent.changed(&nothing, TxnId(from), TxnId(9))),
+            [SpanChange::Unknown, SpanChange::No]
+        );
+        let mut recent = RecentWrites::new(TxnId(0));
         for n in 1..=MAX_KEYS as u64 {
             recent.wrote(n.to_be_bytes().to_vec(), TxnId(n));
         }
         let first = Span::point(&1u64.to_be_bytes());
-        assert_eq!(recent.changed(&first, TxnId(0), TxnId(9)), Change::Yes(1u64.to_be_bytes().to_vec()));
+        assert_eq!(recent.changed(&first, TxnId(0), TxnId(9)), SpanChange::Yes(1u64.to_be_bytes().to_vec()));
         for n in 1..=MAX_KEYS as u64 {
             recent.wrote((n << 20).to_be_bytes().to_vec(), TxnId(100_000 + n));
         }
-        assert_eq!(recent.changed(&first, TxnId(0), TxnId(9)), Change::Unknown);
-        let mut recent = Recent::new(TxnId(0));
+        assert_eq!(recent.changed(&first, TxnId(0), TxnId(9)), SpanChange::Unknown);
+        let mut recent = RecentWrites::new(TxnId(0));
         for n in 1..=1_000u64 {
             recent.wrote([&n.to_be_bytes()[..], &[0; 30_000]].concat(), TxnId(n));
         }

@@ -3,12 +3,12 @@
 use crate::api::ReservedSpan;
 use quorate_storage::Span;
 use quorate_storage::mutation::planted;
-use quorate_storage::sorted::{Block, KeyBounds};
+use quorate_storage::sorted::{KeyBounds, SortedBlock};
 
 /// Keys that block requests as intents do.
 #[derive(Clone, Debug)]
 pub enum Reservation {
-    Keys(Block),
+    Keys(SortedBlock),
     Span(ReservedSpan),
 }
 

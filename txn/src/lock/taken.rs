@@ -2,16 +2,16 @@
 //!
 //! Invariant: the list has every such lock, or it is given up. A further one only makes a claim less likely to succeed.
 
-use super::{LockSpec, Owner};
+use super::{LockOwner, LockSpec};
 use crate::TxnId;
-use crate::api::{ClaimedLock, Holding, LockClaim};
+use crate::api::{ClaimedLock, HeldLocks, LockClaim};
 use quorate_storage::{Span, invariant};
 use smallvec::SmallVec;
 
 /// Maximum bytes of the list, as in a hand-over: some ten thousand locks.
-const MOST_BYTES: usize = 1 << 20;
+const MAX_BYTES: usize = 1 << 20;
 /// The bytes that a lock counts beside its key.
-const OVERHEAD: usize = 16;
+const OVERHEAD_BYTES: usize = 16;
 
 #[derive(Debug)]
 struct Taken {
@@ -24,7 +24,7 @@ struct Taken {
 #[derive(Debug, Default)]
 pub struct TakenLocks {
     /// Set with the first grant, unless the list is given up.
-    owner: Option<Owner>,
+    owner: Option<LockOwner>,
     locks: Vec<Taken>,
     bytes: usize,
     is_given_up: bool,
@@ -33,8 +33,8 @@ pub struct TakenLocks {
 impl TakenLocks {
     /// Adds a lock that the request of this order was granted.
     pub fn note(&mut self, key: &[u8], lock: LockSpec, order: u32) {
-        self.bytes += key.len() + OVERHEAD;
-        if self.is_given_up || self.bytes > MOST_BYTES {
+        self.bytes += key.len() + OVERHEAD_BYTES;
+        if self.is_given_up || self.bytes > MAX_BYTES {
             return self.give_up();
         }
         invariant!(self.locks.last().is_none_or(|last| last.order <= order), "locks are listed out of order");
@@ -42,14 +42,14 @@ impl TakenLocks {
     }
 
     /// Notes that a range has issued a grant to `owner`.
-    pub fn granted_to(&mut self, owner: Owner) {
+    pub fn granted_to(&mut self, owner: LockOwner) {
         self.owner = (!self.is_given_up).then_some(owner);
     }
 
     /// Removes the locks of the requests after this one.
     pub fn release_after(&mut self, order: u32) {
         while let Some(released) = self.locks.pop_if(|taken| taken.order > order) {
-            self.bytes -= released.key.len() + OVERHEAD;
+            self.bytes -= released.key.len() + OVERHEAD_BYTES;
         }
     }
 
@@ -69,8 +69,8 @@ impl TakenLocks {
     }
 
     /// The claim to the locks in `span`, if `holding` is one of the transaction's own.
-    pub fn claim(&self, holding: Holding, span: &Span) -> Option<LockClaim> {
-        let Owner { start, .. } = self.owner.filter(|owner| owner.attempt == holding.owner)?;
+    pub fn claim(&self, holding: HeldLocks, span: &Span) -> Option<LockClaim> {
+        let LockOwner { start, .. } = self.owner.filter(|owner| owner.attempt == holding.owner)?;
         let claimed = |Taken { key, lock, order }: &Taken| ClaimedLock {
             key: key.to_vec(),
             mode: lock.mode,

@@ -8,8 +8,8 @@
 //!
 //! Invariant: while it is open, it has every use of a key since the predecessor's end.
 
-use super::Grant;
-use crate::api::{Extent, LockClaim, LockMode};
+use super::GrantId;
+use crate::api::{LockClaim, LockExtent, LockMode};
 use crate::{Attempt, StartId, TxnId};
 use bincode::{Decode, Encode};
 use quorate_storage::mutation::planted;
@@ -17,21 +17,21 @@ use quorate_storage::{RangeId, Span};
 use std::collections::BTreeMap;
 
 /// Maximum bytes of the evidence: about 50,000 short keys.
-const MOST_BYTES: usize = 8 << 20;
+const MAX_BYTES: usize = 8 << 20;
 /// The memory of a key beside its bytes and its uses.
 const KEY_BYTES: usize = 80;
 /// The number of uses of one key after which each counts for all its extents, since every further one searches them.
-const MOST_USES: usize = 64;
+const MAX_USES: usize = 64;
 /// Maximum number of spans, which a claim searches for each of its keys.
-const MOST_SPANS: usize = 64;
+const MAX_SPANS: usize = 64;
 
 /// The grants that a leader has not revoked, as its log states them.
 #[derive(Clone, Debug, PartialEq, Eq, Encode, Decode)]
 pub struct LiveGrants {
     /// The leader's most recent grant at that time. All its later ones are live.
-    pub newest: Grant,
+    pub newest: GrantId,
     /// The live ones among the earlier grants, and among those that it has taken over.
-    pub held: Vec<Grant>,
+    pub held: Vec<GrantId>,
 }
 
 impl LiveGrants {
@@ -40,7 +40,7 @@ impl LiveGrants {
         self.newest.range
     }
 
-    fn contains(&self, grant: Grant) -> bool {
+    fn contains(&self, grant: GrantId) -> bool {
         let is_own = (grant.range, grant.term) == (self.newest.range, self.newest.term);
         is_own && grant.number > self.newest.number || self.held.contains(&grant)
     }
@@ -50,14 +50,14 @@ impl LiveGrants {
 #[derive(Clone, Copy, Debug, PartialEq, Eq, Encode, Decode)]
 pub struct KeyUse {
     mode: LockMode,
-    extent: Extent,
+    extent: LockExtent,
     /// The first attempt of the transaction, if it was only one.
     by: Option<Attempt>,
 }
 
 impl KeyUse {
     /// A use by the transaction of this age.
-    pub fn new(by: StartId, mode: LockMode, extent: Extent) -> KeyUse {
+    pub fn new(by: StartId, mode: LockMode, extent: LockExtent) -> KeyUse {
         KeyUse { mode, extent, by: Some(by.first) }
     }
 
@@ -78,13 +78,13 @@ struct Evidence {
 
 /// The evidence; by default it is closed.
 #[derive(Debug, Default, Encode, Decode)]
-pub struct Unclaimed(Option<Box<Evidence>>);
+pub struct ReclaimEvidence(Option<Box<Evidence>>);
 
-impl Unclaimed {
+impl ReclaimEvidence {
     /// The evidence of a leader that has served nothing yet.
-    pub fn new(grants: LiveGrants, floor: TxnId) -> Unclaimed {
+    pub fn new(grants: LiveGrants, floor: TxnId) -> ReclaimEvidence {
         let bytes = size_of_val(grants.held.as_slice());
-        Unclaimed(Some(Box::new(Evidence { grants, floor, keys: BTreeMap::new(), spans: Vec::new(), bytes })))
+        ReclaimEvidence(Some(Box::new(Evidence { grants, floor, keys: BTreeMap::new(), spans: Vec::new(), bytes })))
     }
 
     /// Whether a claim may still succeed.
@@ -114,8 +114,8 @@ impl Unclaimed {
             evidence.bytes += key.len() + KEY_BYTES;
             Vec::with_capacity(1)
         });
-        if uses.len() >= MOST_USES {
-            used.extent = Extent::WHOLE;
+        if uses.len() >= MAX_USES {
+            used.extent = LockExtent::WHOLE;
         }
         if let Some(alike) = uses.iter_mut().find(|known| (known.mode, known.extent) == (used.mode, used.extent)) {
             alike.by.take_if(|by| Some(*by) != used.by);
@@ -123,7 +123,7 @@ impl Unclaimed {
             uses.push(used);
             evidence.bytes += size_of::<KeyUse>();
         }
-        self.0.take_if(|evidence| evidence.bytes > MOST_BYTES);
+        self.0.take_if(|evidence| evidence.bytes > MAX_BYTES);
     }
 
     /// Notes a use of any keys of `span`.
@@ -134,7 +134,7 @@ impl Unclaimed {
         }
         evidence.bytes += span.start.len() + span.end.len() + size_of::<(Span, KeyUse)>();
         evidence.spans.push((span.clone(), used));
-        self.0.take_if(|evidence| evidence.spans.len() > MOST_SPANS);
+        self.0.take_if(|evidence| evidence.spans.len() > MAX_SPANS);
     }
 
     /// Whether the claimed locks were held until the predecessor's end, and would have stopped nothing since.

@@ -11,7 +11,7 @@
 //! key's versions from one view of Lock, Data and History. So the first step may list too many keys, but must miss
 //! none. A [piece] comes in place of the tombstone that has its ID.
 
-use super::{Unresolved, Version, piece, version};
+use super::{UnresolvedAttempts, Version, piece, version};
 use crate::TxnId;
 use crate::api::{Blob, ChangedVersion, ChangesResume};
 use bytes::Bytes;
@@ -29,7 +29,7 @@ const ENTRY_BYTES: usize = 64;
 /// Builds one page of changes.
 pub struct ChangePage<'a> {
     view: &'a dyn EngineView,
-    unresolved: Option<&'a Unresolved>,
+    unresolved: Option<&'a UnresolvedAttempts>,
     after: TxnId,
     upto: TxnId,
     old_values: bool,
@@ -42,7 +42,7 @@ impl<'a> ChangePage<'a> {
     /// A page of `(after, upto]`. The view and `unresolved` were taken once a read at `upto` was admitted.
     pub fn new(
         view: &'a dyn EngineView,
-        unresolved: Option<&'a Unresolved>,
+        unresolved: Option<&'a UnresolvedAttempts>,
         (after, upto): (TxnId, TxnId),
         old_values: bool,
     ) -> ChangePage<'a> {

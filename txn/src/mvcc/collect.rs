@@ -11,12 +11,12 @@
 
 use super::version;
 use crate::TxnId;
-use quorate_storage::large_value::{self, Reference};
+use quorate_storage::large_value::{self, LargeValueRef};
 use quorate_storage::mutation::planted;
 use quorate_storage::{Engine, Error, Keyspace, Span};
 
 /// Old versions looked at in one step.
-const STEP: usize = 8 << 10;
+const VERSIONS_PER_STEP: usize = 8 << 10;
 
 /// Garbage found in one step.
 #[derive(Debug, Default, PartialEq, Eq)]
@@ -31,7 +31,7 @@ pub struct Garbage {
 
 /// A walk through the history of a span.
 #[derive(Debug)]
-pub struct Sweep {
+pub struct GarbageSweep {
     /// The remaining span, in engine keys of History.
     rest: Span,
     floor: TxnId,
@@ -48,13 +48,13 @@ struct At {
     /// The tombstone in Data below the floor.
     tombstone: Option<TxnId>,
     /// The references of the last version that was looked at for large values. They are in use, or listed as garbage.
-    settled: Option<Vec<Reference>>,
+    settled: Option<Vec<LargeValueRef>>,
 }
 
-impl Sweep {
+impl GarbageSweep {
     /// Starts a search in `span` for versions that no read at or above `floor` sees.
-    pub fn new(span: &Span, floor: TxnId) -> Sweep {
-        Sweep { rest: span.in_keyspace(Keyspace::History), floor, at: None }
+    pub fn new(span: &Span, floor: TxnId) -> GarbageSweep {
+        GarbageSweep { rest: span.in_keyspace(Keyspace::History), floor, at: None }
     }
 
     /// The next garbage, at most about `most` versions; `None` at the end.
@@ -74,7 +74,9 @@ impl Sweep {
                 self.leave(&mut garbage)?;
                 self.at = Some(At { prefix: prefix.to_vec(), newer: None, tombstone: None, settled: None });
             }
-            if (seen >= STEP || garbage.history.len() + garbage.values.len() >= most) && self.may_stop(&garbage) {
+            if (seen >= VERSIONS_PER_STEP || garbage.history.len() + garbage.values.len() >= most)
+                && self.may_stop(&garbage)
+            {
                 self.rest.start = engine_key.to_vec();
                 self.keep_one(&mut garbage);
                 return Ok(Some(garbage));

@@ -32,11 +32,11 @@ mod walk;
 mod write;
 
 pub use changes::ChangePage;
-pub use collect::{Garbage, Sweep};
-pub use read::{Gets, Limits, Looked, Scanned, Versions, newest};
-pub use unresolved::Unresolved;
+pub use collect::{Garbage, GarbageSweep};
+pub use read::{ChangeSearch, KeyReader, ScanLimits, ScanResult, Versions, newest};
+pub use unresolved::UnresolvedAttempts;
 pub use version::{Version, decode_history, decode_newest, encode_newest, history_id, is_version, newest_id, push_row};
-pub use walk::Walk;
+pub use walk::VersionIter;
 pub use write::EntryBatch;
 
 #[cfg(test)]

@@ -1,7 +1,7 @@
 //! Reading versions from an engine.
 
 use super::piece;
-use super::unresolved::Unresolved;
+use super::unresolved::UnresolvedAttempts;
 use super::version::{self, Version};
 use crate::TxnId;
 use bytes::Bytes;
@@ -31,13 +31,13 @@ const ABSENT: Version = Version { id: TxnId(0), value: None };
 #[derive(Clone, Copy, Debug)]
 pub struct Versions<'a> {
     engine: &'a dyn Engine,
-    unresolved: Option<&'a Unresolved>,
+    unresolved: Option<&'a UnresolvedAttempts>,
     /// Scans visit the tombstones above this ID, whatever their own.
     deletions_after: TxnId,
 }
 
 /// Reads the keys of one admitted request, in its order.
-pub struct Gets<'a> {
+pub struct KeyReader<'a> {
     versions: Versions<'a>,
     at: TxnId,
     /// Set if the keys are many and ascend.
@@ -54,7 +54,7 @@ struct Top {
 
 /// Where a scan stops before the end of its span.
 #[derive(Clone, Copy, Debug)]
-pub struct Limits {
+pub struct ScanLimits {
     /// After so many pairs.
     pub pairs: usize,
     /// After the key that reaches so many bytes of keys and values. Versions that are deleted, too new or aborted count too, so a scan
@@ -64,7 +64,7 @@ pub struct Limits {
 
 /// The result of a scan.
 #[derive(Debug, Default, PartialEq, Eq)]
-pub struct Scanned {
+pub struct ScanResult {
     /// Pairs in scan order.
     pub pairs: Vec<Pair>,
     /// The rest of the span if a limit stopped the scan.
@@ -77,7 +77,7 @@ pub struct Scanned {
 
 /// The result of a search for changes.
 #[derive(Clone, Debug, PartialEq, Eq)]
-pub enum Looked {
+pub enum ChangeSearch {
     /// Nothing has changed.
     Unchanged,
     /// The first key that has changed.
@@ -88,11 +88,11 @@ pub enum Looked {
 
 impl<'a> Versions<'a> {
     /// Reads from `engine`. `unresolved` must have been taken no earlier than the reader was admitted.
-    pub fn new(engine: &'a dyn Engine, unresolved: Option<&'a Unresolved>) -> Versions<'a> {
+    pub fn new(engine: &'a dyn Engine, unresolved: Option<&'a UnresolvedAttempts>) -> Versions<'a> {
         Versions { engine, unresolved, deletions_after: TxnId(u64::MAX) }
     }
 
-    /// Makes [`Scanned::greatest`] count all deletions above `id`, for a scan at a later ID.
+    /// Makes [`ScanResult::greatest`] count all deletions above `id`, for a scan at a later ID.
     #[must_use]
     pub fn with_deletions_after(self, id: TxnId) -> Versions<'a> {
         Versions { deletions_after: id, ..self }
@@ -101,7 +101,7 @@ impl<'a> Versions<'a> {
     /// The least ID of the tombstones that a scan at `at` must visit: a later or an aborted one may hide a row that it sees.
     pub(super) fn needed_from(&self, at: TxnId) -> u64 {
         let later = at.min(self.deletions_after).0.saturating_add(1);
-        self.unresolved.and_then(Unresolved::first_aborted).map_or(later, |aborted| later.min(aborted.0))
+        self.unresolved.and_then(UnresolvedAttempts::first_aborted).map_or(later, |aborted| later.min(aborted.0))
     }
 
     /// The newest version of `key`, if it ever had one.
@@ -116,17 +116,17 @@ impl<'a> Versions<'a> {
     }
 
     /// A reader of `keys` at `at`. It must not be kept over a wait: its cursor would miss the write that was waited for.
-    pub fn gets<'k>(self, keys: impl Iterator<Item = &'k [u8]> + Clone, at: TxnId) -> Gets<'a> {
+    pub fn gets<'k>(self, keys: impl Iterator<Item = &'k [u8]> + Clone, at: TxnId) -> KeyReader<'a> {
         let is_many = keys.clone().nth(SortedLookup::FIRST_SINGLES).is_some();
         let ascend = is_many && keys.clone().is_sorted_by(|key, next| key < next);
         let bounds = if ascend { keys.clone().next().zip(keys.last()) } else { None };
         let span = bounds.map(|(first, last)| Span::new(first, Span::point(last).end));
         let lookup = span.map(|span| Box::new(SortedLookup::live(self.engine, span, self.needed_from(at))));
-        Gets { versions: self, at, lookup }
+        KeyReader { versions: self, at, lookup }
     }
 
     /// The pairs of `span` as of `at`, ascending or descending.
-    pub fn scan_at(&self, span: &Span, at: TxnId, reverse: bool, limits: Limits) -> Result<Scanned, Error> {
+    pub fn scan_at(&self, span: &Span, at: TxnId, reverse: bool, limits: ScanLimits) -> Result<ScanResult, Error> {
         let aborted = Cell::new(0);
         self.scan_tops(self.tops(span, reverse, at, &aborted), &aborted, (span, reverse), at, limits)
     }
@@ -142,8 +142,8 @@ impl<'a> Versions<'a> {
         cursor: &mut dyn SpanCursor,
         span: &Span,
         at: TxnId,
-        limits: Limits,
-    ) -> Result<Scanned, Error> {
+        limits: ScanLimits,
+    ) -> Result<ScanResult, Error> {
         // Intents must be read before Data, which the cursor may show as of an earlier moment.
         if self.unresolved.is_some_and(|known| known.span().intersect(span).is_some()) {
             return self.scan_at(span, at, false, limits);
@@ -164,9 +164,9 @@ impl<'a> Versions<'a> {
         aborted: &Cell<usize>,
         (span, reverse): (&Span, bool),
         at: TxnId,
-        limits: Limits,
-    ) -> Result<Scanned, Error> {
-        let (mut scanned, mut bytes) = (Scanned::default(), 0);
+        limits: ScanLimits,
+    ) -> Result<ScanResult, Error> {
+        let (mut scanned, mut bytes) = (ScanResult::default(), 0);
         for top in tops {
             let (key, top) = top?;
             if bytes >= limits.bytes {
@@ -204,15 +204,15 @@ impl<'a> Versions<'a> {
         interval: (TxnId, TxnId),
         same: Harmless<'_>,
         room: &mut usize,
-    ) -> Result<Looked, Error> {
+    ) -> Result<ChangeSearch, Error> {
         if let Some(key) = span.single_key() {
             if *room == 0 {
-                return Ok(Looked::UpTo(key.to_vec()));
+                return Ok(ChangeSearch::UpTo(key.to_vec()));
             }
             *room = room.saturating_sub(LOOK_BYTES);
             return match self.top(key)? {
-                Some(top) if self.changed(key, &top, interval, same)? => Ok(Looked::Changed(key.to_vec())),
-                _ => Ok(Looked::Unchanged),
+                Some(top) if self.changed(key, &top, interval, same)? => Ok(ChangeSearch::Changed(key.to_vec())),
+                _ => Ok(ChangeSearch::Unchanged),
             };
         }
         let aborted = Cell::new(0);
@@ -220,15 +220,15 @@ impl<'a> Versions<'a> {
         for top in self.tops(span, false, unchanged_at, &aborted) {
             let (key, top) = top?;
             if *room == 0 {
-                return Ok(Looked::UpTo(key.to_vec()));
+                return Ok(ChangeSearch::UpTo(key.to_vec()));
             }
             let bytes = key.len() + top.newest.value.as_ref().map_or(0, Bytes::len);
             *room = room.saturating_sub(LOOK_BYTES + bytes + aborted.take());
             if self.changed(&key, &top, interval, same)? {
-                return Ok(Looked::Changed(key.to_vec()));
+                return Ok(ChangeSearch::Changed(key.to_vec()));
             }
         }
-        Ok(Looked::Unchanged)
+        Ok(ChangeSearch::Unchanged)
     }
 
     fn changed(&self, key: &[u8], top: &Top, (from, to): (TxnId, TxnId), same: Harmless<'_>) -> Result<bool, Error> {
@@ -315,7 +315,7 @@ impl<'a> Versions<'a> {
     }
 }
 
-impl Gets<'_> {
+impl KeyReader<'_> {
     /// The newest version of the next key up to the reader's ID. A tombstone may be left out, as in a scan.
     pub fn version(&mut self, key: &[u8]) -> Result<Option<Version>, Error> {
         let versions = self.versions;

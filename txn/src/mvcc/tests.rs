@@ -6,7 +6,7 @@ use crate::{Attempt, TxnId};
 use proptest::prelude::*;
 use quorate_storage::engine::MemoryEngine;
 use quorate_storage::mutation::assert_noticed;
-use quorate_storage::{Engine, Expect, Keyspace, Span, range};
+use quorate_storage::{Engine, GuardCondition, Keyspace, Span, range};
 use std::collections::BTreeMap;
 
 /// (key, value or deletion), one transaction each; the n-th commits at ID 10 (n + 1).
@@ -54,7 +54,7 @@ fn pages(engine: &MemoryEngine, at: TxnId, reverse: bool) -> Vec<(u8, u8)> {
     let mut found = Vec::new();
     let mut rest = Some(Span::new([0], [0xff]));
     while let Some(span) = rest {
-        let scanned = versions(engine).scan_at(&span, at, reverse, Limits { pairs: 2, bytes: 2048 }).unwrap();
+        let scanned = versions(engine).scan_at(&span, at, reverse, ScanLimits { pairs: 2, bytes: 2048 }).unwrap();
         found.extend(scanned.pairs.iter().map(|(key, value)| (key[0], value[0])));
         rest = scanned.resume;
     }
@@ -73,9 +73,9 @@ fn read_together(versions: Versions<'_>, at: TxnId) -> Vec<(u8, u8)> {
 fn first_change(engine: &MemoryEngine, mut span: Span, interval: (TxnId, TxnId)) -> Option<Vec<u8>> {
     loop {
         match versions(engine).changed_in(&span, interval, &|_, _| false, &mut 1).unwrap() {
-            Looked::Unchanged => return None,
-            Looked::Changed(key) => return Some(key),
-            Looked::UpTo(key) => {
+            ChangeSearch::Unchanged => return None,
+            ChangeSearch::Changed(key) => return Some(key),
+            ChangeSearch::UpTo(key) => {
                 assert!(key > span.start, "it gets on");
                 span.start = key;
             }
@@ -85,7 +85,7 @@ fn first_change(engine: &MemoryEngine, mut span: Span, interval: (TxnId, TxnId))
 
 /// Deletes the garbage below `floor`, at most `most` versions at a time.
 fn collect(engine: &MemoryEngine, floor: TxnId, most: usize) {
-    let mut sweep = Sweep::new(&Span::new([0], [0xff]), floor);
+    let mut sweep = GarbageSweep::new(&Span::new([0], [0xff]), floor);
     while let Some(Garbage { history, tombstones, .. }) = sweep.next(engine, most).unwrap() {
         let with_history = |key: &[u8]| {
             let prefix = quorate_storage::keys::escape_terminated(key);
@@ -187,7 +187,7 @@ fn seen(versions: Versions<'_>, steps: u64) -> Vec<String> {
     let ids = || (0..=steps).map(|n| TxnId(SPACING * n + 5));
     for at in ids() {
         for reverse in [false, true] {
-            let limits = Limits { pairs: 3, bytes: usize::MAX };
+            let limits = ScanLimits { pairs: 3, bytes: usize::MAX };
             let scanned = versions.scan_at(&Span::new([1], [8]), at, reverse, limits).unwrap();
             seen.push(format!("{:?} {:?}", scanned.pairs, scanned.resume));
         }
@@ -242,7 +242,7 @@ proptest! {
         }
         let left: Vec<u8> = large.keys().copied().filter(|key| !resolved.contains(key)).collect();
         let span = left.first().zip(left.last()).map(|(first, last)| Span::new([*first], [last + 1]));
-        let unresolved = Unresolved::new(span.into_iter().map(|span| (attempt(7), commit_id, span)));
+        let unresolved = UnresolvedAttempts::new(span.into_iter().map(|span| (attempt(7), commit_id, span)));
         let steps = (before.len() + after.len() + 2) as u64;
         let expected = seen(Versions::new(&by_versions, None), steps);
         prop_assert_eq!(seen(Versions::new(&by_intents, unresolved.as_ref()), steps), expected);
@@ -257,7 +257,7 @@ fn a_commit_moves_the_old_version_and_guards_it() {
     batch.version(vec![7], TxnId(20), None, stored.as_ref()).unwrap();
     let old = [0, 0, 0, 0, 0, 0, 0, 10];
     assert_eq!(batch.guards.len(), 1);
-    assert!(matches!(&batch.guards[0].expect, Expect::Moves { prefix, .. } if *prefix == old));
+    assert!(matches!(&batch.guards[0].expect, GuardCondition::Moves { prefix, .. } if *prefix == old));
     assert_eq!(batch.ops.len(), 1, "the old value does not travel");
     apply(&engine, batch);
     assert_eq!(newest(&engine, &[7]).unwrap(), Some(Version { id: TxnId(20), value: None }));
@@ -270,16 +270,19 @@ fn a_walk_stops_among_rows_that_are_too_new_or_aborted() {
     let (engine, mut batch) = (MemoryEngine::new(), EntryBatch::default());
     (0..100).for_each(|key| batch.version(vec![key], TxnId(50), Some(b""), None).unwrap());
     apply(&engine, batch);
-    let (all, limits) = (Span::new([0], [100]), Limits { pairs: 1, bytes: 10 << 10 });
-    let aborted = Unresolved::with_aborted(None, vec![TxnId(50)]);
+    let (all, limits) = (Span::new([0], [100]), ScanLimits { pairs: 1, bytes: 10 << 10 });
+    let aborted = UnresolvedAttempts::with_aborted(None, vec![TxnId(50)]);
     let aborted = Versions::new(&engine, aborted.as_ref());
     for (versions, at) in [(versions(&engine), TxnId(40)), (aborted, TxnId(60))] {
         for (reverse, rest) in [(false, Span::new([10], [100])), (true, Span::new([0], [89, 0]))] {
-            let Scanned { pairs, resume, .. } = versions.scan_at(&all, at, reverse, limits).unwrap();
+            let ScanResult { pairs, resume, .. } = versions.scan_at(&all, at, reverse, limits).unwrap();
             assert_eq!((pairs, resume), (Vec::new(), Some(rest)));
         }
     }
-    assert_eq!(aborted.changed_in(&all, (TxnId(40), TxnId(60)), &|_, _| false, &mut 1).unwrap(), Looked::UpTo(vec![1]));
+    assert_eq!(
+        aborted.changed_in(&all, (TxnId(40), TxnId(60)), &|_, _| false, &mut 1).unwrap(),
+        ChangeSearch::UpTo(vec![1])
+    );
 }
 
 #[test]
@@ -287,12 +290,12 @@ fn a_walk_stops_among_the_tombstones_that_it_needs_and_skips_the_others() {
     let (engine, mut batch) = (MemoryEngine::new(), EntryBatch::default());
     (0..100).for_each(|key| batch.put(Keyspace::Data, vec![key], encode_newest(TxnId(50), None)));
     apply(&engine, batch);
-    let (all, limits) = (Span::new([0], [100]), Limits { pairs: 1, bytes: 650 });
+    let (all, limits) = (Span::new([0], [100]), ScanLimits { pairs: 1, bytes: 650 });
     for (reverse, rest) in [(false, Span::new([10], [100])), (true, Span::new([0], [89, 0]))] {
-        let Scanned { pairs, resume, .. } =
+        let ScanResult { pairs, resume, .. } =
             versions(&engine).with_deletions_after(TxnId(49)).scan_at(&all, TxnId(60), reverse, limits).unwrap();
         assert_eq!((pairs, resume), (Vec::new(), Some(rest)));
-        assert_eq!(versions(&engine).scan_at(&all, TxnId(50), reverse, limits).unwrap(), Scanned::default());
+        assert_eq!(versions(&engine).scan_at(&all, TxnId(50), reverse, limits).unwrap(), ScanResult::default());
     }
 }
 
@@ -308,11 +311,11 @@ fn emptied() -> MemoryEngine {
 
 #[test]
 fn a_run_of_aborted_deletions_hides_no_row() {
-    let (engine, aborted) = (emptied(), Unresolved::with_aborted(None, vec![TxnId(700), TxnId(500)]));
-    let limits = Limits { pairs: 100, bytes: usize::MAX };
+    let (engine, aborted) = (emptied(), UnresolvedAttempts::with_aborted(None, vec![TxnId(700), TxnId(500)]));
+    let limits = ScanLimits { pairs: 100, bytes: usize::MAX };
     let scanned = Versions::new(&engine, aborted.as_ref()).scan_at(&Span::all(), TxnId(600), false, limits).unwrap();
     let mut walked = 0;
-    Walk::new(&engine, aborted.as_ref(), Span::all(), TxnId(600)).step(|_, _| walked += 1).unwrap();
+    VersionIter::new(&engine, aborted.as_ref(), Span::all(), TxnId(600)).step(|_, _| walked += 1).unwrap();
     assert_eq!((scanned.pairs.len(), walked), (20, 20));
 }
 
@@ -321,7 +324,7 @@ fn a_refresh_finds_a_run_of_deletions_and_skips_earlier_ones() {
     let engine = emptied();
     let look =
         |from| versions(&engine).changed_in(&Span::all(), (TxnId(from), TxnId(600)), &|_, _| false, &mut 1).unwrap();
-    assert_eq!([499, 500].map(look), [Looked::Changed(vec![0]), Looked::Unchanged]);
+    assert_eq!([499, 500].map(look), [ChangeSearch::Changed(vec![0]), ChangeSearch::Unchanged]);
 }
 
 #[test]
@@ -330,10 +333,10 @@ fn a_committed_intent_may_delete_a_key_whose_tombstone_is_skipped() {
     let attempt = Attempt::default();
     batch.put(Keyspace::Lock, vec![7], Intent::encode(attempt, &[7], None));
     apply(&engine, batch);
-    let unresolved = Unresolved::new(std::iter::once((attempt, TxnId(600), Span::all())));
+    let unresolved = UnresolvedAttempts::new(std::iter::once((attempt, TxnId(600), Span::all())));
     let versions = Versions::new(&engine, unresolved.as_ref());
     let looked = versions.changed_in(&Span::all(), (TxnId(500), TxnId(600)), &|_, _| false, &mut 1);
-    assert_eq!(looked.unwrap(), Looked::Changed(vec![7]));
+    assert_eq!(looked.unwrap(), ChangeSearch::Changed(vec![7]));
 }
 
 #[test]

@@ -21,25 +21,25 @@ use super::Version;
 use crate::record::Intent;
 use crate::{Attempt, TxnId};
 use bytes::Bytes;
-use quorate_storage::large_value::Envelope;
+use quorate_storage::large_value::LargeRow;
 use quorate_storage::mutation::planted;
 use quorate_storage::{Error, Span};
 use std::collections::BTreeMap;
 
 /// The decided attempts of a range that are not cleaned up yet.
 #[derive(Clone, Debug, PartialEq, Eq)]
-pub struct Unresolved {
+pub struct UnresolvedAttempts {
     committed: BTreeMap<Attempt, TxnId>,
     /// Covers all intents of these attempts.
     span: Span,
     aborted: Vec<TxnId>,
 }
 
-impl Unresolved {
+impl UnresolvedAttempts {
     /// Attempts, their commit IDs, and where their intents are; `None` if there are none.
-    pub fn new(holders: impl Iterator<Item = (Attempt, TxnId, Span)>) -> Option<Unresolved> {
-        holders.fold(None, |known: Option<Unresolved>, (attempt, id, span)| {
-            let mut known = known.unwrap_or_else(|| Unresolved {
+    pub fn new(holders: impl Iterator<Item = (Attempt, TxnId, Span)>) -> Option<UnresolvedAttempts> {
+        holders.fold(None, |known: Option<UnresolvedAttempts>, (attempt, id, span)| {
+            let mut known = known.unwrap_or_else(|| UnresolvedAttempts {
                 committed: BTreeMap::new(),
                 span: span.clone(),
                 aborted: Vec::new(),
@@ -52,11 +52,11 @@ impl Unresolved {
     }
 
     /// Adds the IDs of aborted versions to `known`.
-    pub fn with_aborted(known: Option<Unresolved>, aborted: Vec<TxnId>) -> Option<Unresolved> {
+    pub fn with_aborted(known: Option<UnresolvedAttempts>, aborted: Vec<TxnId>) -> Option<UnresolvedAttempts> {
         match known {
-            Some(known) => Some(Unresolved { aborted, ..known }),
+            Some(known) => Some(UnresolvedAttempts { aborted, ..known }),
             None if aborted.is_empty() => None,
-            None => Some(Unresolved { committed: BTreeMap::new(), span: Span::new([], []), aborted }),
+            None => Some(UnresolvedAttempts { committed: BTreeMap::new(), span: Span::new([], []), aborted }),
         }
     }
 
@@ -77,7 +77,7 @@ impl Unresolved {
     /// The version that a stored intent stands for, if it belongs to one of the committed attempts.
     pub fn version(&self, stored: &Bytes) -> Result<Option<Version>, Error> {
         let Intent { attempt, value, reserved, .. } = Intent::decode(stored)?;
-        let value = value.map(|row| Envelope::parse(&row).map(|it| Bytes::copy_from_slice(it.head)).unwrap_or(row));
+        let value = value.map(|row| LargeRow::parse(&row).map(|it| Bytes::copy_from_slice(it.head)).unwrap_or(row));
         Ok(self.committed.get(&attempt).filter(|_| reserved.is_none()).map(|id| Version { id: *id, value }))
     }
 }

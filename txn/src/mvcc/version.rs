@@ -6,7 +6,7 @@
 //!  kind            0 tombstone (no bytes follow), 1 value
 //! ```
 //! The ID comes first so that a guard can compare it without the value, and move the rest to History when the next version
-//! replaces it ([`quorate_storage::Expect::Moves`]).
+//! replaces it ([`quorate_storage::GuardCondition::Moves`]).
 
 use super::piece;
 use crate::TxnId;

@@ -1,7 +1,7 @@
 //! Long ascending scans as of an ID, in steps that pass borrowed pairs to a visitor.
 
-use super::read::{Limits, SEARCH_BYTES, Versions, older};
-use super::unresolved::Unresolved;
+use super::read::{SEARCH_BYTES, ScanLimits, Versions, older};
+use super::unresolved::UnresolvedAttempts;
 use super::version::split_newest;
 use crate::TxnId;
 use quorate_storage::engine::PairCursor;
@@ -15,9 +15,9 @@ const KEY_BYTES: usize = 128;
 const PAGE_BYTES: usize = 256 << 10;
 
 /// The pairs of a span as of an ID.
-pub struct Walk<'a> {
+pub struct VersionIter<'a> {
     engine: &'a dyn Engine,
-    unresolved: Option<&'a Unresolved>,
+    unresolved: Option<&'a UnresolvedAttempts>,
     at: TxnId,
     /// The keys that no step has visited.
     rest: Span,
@@ -25,13 +25,18 @@ pub struct Walk<'a> {
     cursor: Option<Box<dyn PairCursor + 'a>>,
 }
 
-impl<'a> Walk<'a> {
+impl<'a> VersionIter<'a> {
     /// `unresolved` is as for [`Versions::new`].
-    pub fn new(engine: &'a dyn Engine, unresolved: Option<&'a Unresolved>, span: Span, at: TxnId) -> Walk<'a> {
+    pub fn new(
+        engine: &'a dyn Engine,
+        unresolved: Option<&'a UnresolvedAttempts>,
+        span: Span,
+        at: TxnId,
+    ) -> VersionIter<'a> {
         let has_intents = unresolved.is_some_and(|known| known.span().intersect(&span).is_some());
         let needed_from = Versions::new(engine, unresolved).needed_from(at);
         let cursor = (!has_intents).then(|| engine.cursor(&span, needed_from));
-        Walk { engine, unresolved, at, rest: span, cursor }
+        VersionIter { engine, unresolved, at, rest: span, cursor }
     }
 
     /// The least key that is still to be visited; `None` at the end.
@@ -42,7 +47,7 @@ impl<'a> Walk<'a> {
     /// Passes the next pairs to `visit`. A step may find none although the walk is not finished.
     pub fn step(&mut self, mut visit: impl FnMut(&[u8], &[u8])) -> Result<(), Error> {
         let Some(cursor) = &mut self.cursor else {
-            let limits = Limits { pairs: usize::MAX, bytes: PAGE_BYTES };
+            let limits = ScanLimits { pairs: usize::MAX, bytes: PAGE_BYTES };
             let page = Versions::new(self.engine, self.unresolved).scan_at(&self.rest, self.at, false, limits)?;
             page.pairs.iter().for_each(|(key, value)| visit(key, value));
             self.rest.start = page.resume.map_or_else(|| self.rest.end.clone(), |rest| rest.start);

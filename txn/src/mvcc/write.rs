@@ -4,10 +4,10 @@ use super::{piece, version};
 use crate::TxnId;
 use bytes::Bytes;
 use quorate_storage::engine::{EngineView, SortedLookup};
-use quorate_storage::large_value::{self, Envelope};
+use quorate_storage::large_value::{self, LargeRow};
 use quorate_storage::mutation::planted;
-use quorate_storage::sorted::{Block, KeyBounds};
-use quorate_storage::{Error, Expect, Guard, Keyspace, Op};
+use quorate_storage::sorted::{KeyBounds, SortedBlock};
+use quorate_storage::{Error, Guard, GuardCondition, Keyspace, Op};
 
 /// Maximum number of keys that one entry undoes, and the bytes after which the entry ends.
 const UNDONE_KEYS: usize = 2048;
@@ -28,7 +28,7 @@ impl EntryBatch {
     }
 
     /// Adds a condition.
-    pub fn guard(&mut self, keyspace: Keyspace, key: Vec<u8>, expect: Expect) {
+    pub fn guard(&mut self, keyspace: Keyspace, key: Vec<u8>, expect: GuardCondition) {
         self.guards.push(Guard { keyspace, key, expect });
     }
 
@@ -53,7 +53,7 @@ impl EntryBatch {
 
     /// Restores the versions that those at `id` replaced, for `keys` from index `from` on, until the entry is full.
     /// Returns the index at which to resume.
-    pub fn undo(&mut self, view: &dyn EngineView, keys: &Block, from: usize, id: TxnId) -> Result<usize, Error> {
+    pub fn undo(&mut self, view: &dyn EngineView, keys: &SortedBlock, from: usize, id: TxnId) -> Result<usize, Error> {
         let mut stored = SortedLookup::new(view, Keyspace::Data, keys.span());
         let has_history = view.scan(Keyspace::History, &keys.span().in_keyspace(Keyspace::History)).next().is_some();
         let (mut place, mut bytes) = (from, 0);
@@ -96,14 +96,14 @@ impl EntryBatch {
         if let Some(piece) = value.filter(|value| piece::is_piece(value)) {
             return self.piece(key, id, piece, stored);
         }
-        if let Some(envelope) = value.and_then(Envelope::parse) {
+        if let Some(envelope) = value.and_then(LargeRow::parse) {
             for (reference, large) in envelope.attached() {
                 self.put(Keyspace::Values, reference.key(&key), large.to_vec());
             }
             value = Some(envelope.head);
         }
         let Some(stored) = stored else {
-            self.guard(Keyspace::Data, key.clone(), Expect::Absent);
+            self.guard(Keyspace::Data, key.clone(), GuardCondition::Absent);
             if value.is_some() {
                 self.put(Keyspace::Data, key, version::encode_newest(id, value));
             }
@@ -111,7 +111,11 @@ impl EntryBatch {
         };
         let old = replaced_id(stored, id)?;
         let (prefix, moved) = (old.0.to_be_bytes().to_vec(), version::history_key(&key, old));
-        self.guard(Keyspace::Data, key.clone(), Expect::Moves { prefix, keyspace: Keyspace::History, key: moved });
+        self.guard(
+            Keyspace::Data,
+            key.clone(),
+            GuardCondition::Moves { prefix, keyspace: Keyspace::History, key: moved },
+        );
         self.put(Keyspace::Data, key, version::encode_newest(id, value));
         Ok(())
     }
@@ -119,7 +123,7 @@ impl EntryBatch {
     /// Writes a piece with its tombstone. The tombstone that it replaces is not moved: History has a piece under that ID.
     fn piece(&mut self, key: Vec<u8>, id: TxnId, piece: &[u8], stored: Option<&Bytes>) -> Result<(), Error> {
         let old = stored.map(|stored| replaced_id(stored, id)).transpose()?;
-        let expect = old.map_or(Expect::Absent, |old| Expect::StartsWith(old.0.to_be_bytes().to_vec()));
+        let expect = old.map_or(GuardCondition::Absent, |old| GuardCondition::StartsWith(old.0.to_be_bytes().to_vec()));
         self.guard(Keyspace::Data, key.clone(), expect);
         self.put(Keyspace::History, version::history_key(&key, id), version::encode_history(piece));
         self.put(Keyspace::Data, key, version::encode_newest(id, None));

@@ -15,15 +15,15 @@
 //!
 //! Invariant: a caller's answer is produced after the caller asked: it never joins a request that is in flight.
 
-use super::machine::{Allocation, Ask};
-use super::marks::{MOST_MARKS, MarkService, MarksRequest, TimeMarks};
+use super::machine::{IdAllocation, IdRequest};
+use super::marks::{MAX_MARKS, MarkService, MarksRequest, TimeMarks};
 use super::service::OracleService;
 use crate::TxnId;
 use crate::admission::waiting;
 use crate::error::{Error, Result};
-use crate::participant::Ids;
-use crate::router::NEAR;
-use crate::service::{Caller, Peers};
+use crate::participant::IdSource;
+use crate::router::NEAR_ROUND_TRIP;
+use crate::service::{PeerAccess, ServiceCaller};
 use async_trait::async_trait;
 use bincode::{Decode, Encode};
 use parking_lot::Mutex;
@@ -35,7 +35,7 @@ use tokio::sync::oneshot;
 
 /// An S, with the catalog ID as of it.
 #[derive(Clone, Copy, Debug, PartialEq, Eq, Encode, Decode)]
-pub struct Reading {
+pub struct OracleReading {
     /// The largest ID handed out.
     pub read_id: TxnId,
     /// The newest change of the catalog at or below it.
@@ -44,8 +44,8 @@ pub struct Reading {
 
 /// An S, and a time of this node's clock at which it was not yet chosen: it includes every commit acknowledged before then.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
-pub struct Dated {
-    pub reading: Reading,
+pub struct DatedReading {
+    pub reading: OracleReading,
     pub asked: Instant,
 }
 
@@ -66,8 +66,8 @@ pub struct OracleClient {
 
 #[derive(Debug)]
 struct Shared {
-    caller: Caller<OracleService>,
-    marks: Caller<MarkService>,
+    caller: ServiceCaller<OracleService>,
+    marks: ServiceCaller<MarkService>,
     /// Readers that wait for S. Like the other queues, locked for a few instructions.
     reads: Mutex<Queue>,
     /// Writers that wait for S, with or without a commit ID.
@@ -75,7 +75,7 @@ struct Shared {
     /// Callers that wait for an unconfirmed commit ID.
     commits: Mutex<Queue>,
     /// The newest S that this node has got. Held for a copy.
-    latest: Mutex<Option<Dated>>,
+    latest: Mutex<Option<DatedReading>>,
     /// Whether any node is farther away than a local network.
     is_spread: AtomicBool,
 }
@@ -91,13 +91,13 @@ impl Shared {
 }
 
 /// Maximum number of requests in flight per queue.
-const MOST_REQUESTS: usize = 4;
+const MAX_REQUESTS: usize = 4;
 /// With more callers in flight than this, CPU is the bottleneck, and one request for all is cheapest.
-const FEW: usize = 8;
+const BUSY_CALLERS: usize = 8;
 /// The number of callers that are woken before other tasks get a turn.
-const HANDFUL: usize = 16;
+const WAKE_BATCH: usize = 16;
 
-type Waiting = (Want, oneshot::Sender<Result<Allocation>>);
+type Waiting = (Want, oneshot::Sender<Result<IdAllocation>>);
 
 #[derive(Debug, Default)]
 struct Queue {
@@ -117,8 +117,8 @@ impl Queue {
 
     /// Whether to send a request for the waiting callers; if so, notes that one is about to be sent.
     fn leaves(&mut self) -> bool {
-        let worth = self.asking <= FEW && self.waiting.len() >= self.asking.max(1);
-        let most = if self.is_busy { 1 } else { MOST_REQUESTS };
+        let worth = self.asking <= BUSY_CALLERS && self.waiting.len() >= self.asking.max(1);
+        let most = if self.is_busy { 1 } else { MAX_REQUESTS };
         let leaves = worth && self.requests < most && !self.leaving;
         self.leaving |= leaves;
         leaves
@@ -178,27 +178,27 @@ impl Want {
 }
 
 /// Combines `wants`, which wait in one queue, into one request.
-fn ask_for(wants: impl Iterator<Item = Want>) -> Ask {
-    wants.fold(Ask::default(), |ask, want| Ask {
+fn ask_for(wants: impl Iterator<Item = Want>) -> IdRequest {
+    wants.fold(IdRequest::default(), |ask, want| IdRequest {
         commits: ask.commits.saturating_add(u32::from(want.takes_commit_id())),
         confirm: want.is_confirmed(),
         ..ask
     })
 }
 
-fn reading_of(given: Allocation) -> Reading {
-    Reading { read_id: given.read_id, catalog_id: given.catalog_id }
+fn reading_of(given: IdAllocation) -> OracleReading {
+    OracleReading { read_id: given.read_id, catalog_id: given.catalog_id }
 }
 
-fn both_of(given: Allocation) -> (Reading, CommitIds) {
+fn both_of(given: IdAllocation) -> (OracleReading, CommitIds) {
     (reading_of(given), CommitIds { commit_id: given.first_commit, catalog_id: given.catalog_id })
 }
 
 impl OracleClient {
     /// Asks the oracle of this node, or whichever node leads r2.
-    pub(crate) fn new(node: NodeId, service: OracleService, peers: Peers) -> OracleClient {
-        let marks = Caller::new(node, Arc::new(MarkService(service.clone())), peers.clone());
-        let caller = Caller::new(node, Arc::new(service), peers);
+    pub(crate) fn new(node: NodeId, service: OracleService, peers: PeerAccess) -> OracleClient {
+        let marks = ServiceCaller::new(node, Arc::new(MarkService(service.clone())), peers.clone());
+        let caller = ServiceCaller::new(node, Arc::new(service), peers);
         let [reads, writes, commits] = [const { Mutex::new(Queue::NEW) }; 3];
         let (latest, is_spread) = Default::default();
         OracleClient { shared: Arc::new(Shared { caller, marks, reads, writes, commits, latest, is_spread }) }
@@ -215,17 +215,17 @@ impl OracleClient {
     }
 
     /// The newest S that this node has got. A node that is the oracle's only voter keeps none.
-    pub fn latest(&self) -> Option<Dated> {
+    pub fn latest(&self) -> Option<DatedReading> {
         *self.shared.latest.lock()
     }
 
     /// Notes a confirmed S.
-    pub(crate) fn learn(&self, dated: Dated) {
+    pub(crate) fn learn(&self, dated: DatedReading) {
         let mut latest = self.shared.latest.lock();
         let before = latest.unwrap_or(dated);
         // Answers may cross. The greater S includes all that either one had to.
         let reading = std::cmp::max_by_key(before.reading, dated.reading, |reading| reading.read_id);
-        *latest = Some(Dated { reading, asked: before.asked.max(dated.asked) });
+        *latest = Some(DatedReading { reading, asked: before.asked.max(dated.asked) });
     }
 
     /// The other node that seems to lead the oracle.
@@ -234,31 +234,31 @@ impl OracleClient {
     }
 
     /// A fresh S: every transaction acknowledged before this call has an ID at or below it.
-    pub async fn read_id(&self) -> Result<Reading> {
+    pub async fn read_id(&self) -> Result<OracleReading> {
         self.reading(Want::Read).await
     }
 
     /// A fresh S for a transaction that is about to write: it does not queue behind readers.
-    pub async fn read_id_to_write(&self) -> Result<Reading> {
+    pub async fn read_id_to_write(&self) -> Result<OracleReading> {
         self.reading(Want::Write).await
     }
 
-    async fn reading(&self, want: Want) -> Result<Reading> {
+    async fn reading(&self, want: Want) -> Result<OracleReading> {
         self.batched(want).await.map(reading_of)
     }
 
     /// A fresh S, and a commit ID above it.
-    pub async fn read_and_commit_id(&self) -> Result<(Reading, CommitIds)> {
+    pub async fn read_and_commit_id(&self) -> Result<(OracleReading, CommitIds)> {
         self.batched(Want::Both).await.map(both_of)
     }
 
     /// [`OracleClient::read_id`] as a plain call; `None` if the oracle must be waited for.
-    pub(crate) fn read_id_now(&self) -> Option<Reading> {
+    pub(crate) fn read_id_now(&self) -> Option<OracleReading> {
         self.allocate_now(Want::Read).map(reading_of)
     }
 
     /// [`OracleClient::read_and_commit_id`] as a plain call; `None` if the oracle must be waited for.
-    pub(crate) fn read_and_commit_id_now(&self) -> Option<(Reading, CommitIds)> {
+    pub(crate) fn read_and_commit_id_now(&self) -> Option<(OracleReading, CommitIds)> {
         self.allocate_now(Want::Both).map(both_of)
     }
 
@@ -266,7 +266,7 @@ impl OracleClient {
     /// than the oracle remembers. A time in the future counts as now.
     #[crate::boxed]
     pub async fn read_id_at(&self, time: u64) -> Result<Option<TxnId>> {
-        let ask = Ask { as_of: Some(time), confirm: true, ..Ask::default() };
+        let ask = IdRequest { as_of: Some(time), confirm: true, ..IdRequest::default() };
         let id = self.ask_alone(ask).await?.read_id;
         Ok((id > TxnId(0)).then_some(id))
     }
@@ -284,7 +284,7 @@ impl OracleClient {
             let known = all.last().map(|(_, id)| *id);
             let request = MarksRequest { after: known.unwrap_or(after), upto, spacing };
             let TimeMarks(marks) = self.shared.marks.ask(&request).await?;
-            let is_cut = marks.len() >= MOST_MARKS;
+            let is_cut = marks.len() >= MAX_MARKS;
             all.extend(marks.into_iter().filter(|(_, id)| Some(*id) > known));
             if !is_cut {
                 return Ok(TimeMarks(all));
@@ -292,7 +292,7 @@ impl OracleClient {
         }
     }
 
-    /// A commit ID above `above`, which is the transaction's confirmed S or the promise that its last commit ID ran
+    /// A commit ID above `above`, which is the transaction's confirmed S or the read timestamp that its last commit ID ran
     /// into.
     pub async fn commit_id(&self, above: TxnId) -> Result<CommitIds> {
         let got = self.batched(Want::Commit).await?;
@@ -315,7 +315,7 @@ impl OracleClient {
 
     /// A commit ID above `above` for a change of the catalog, reported in every later answer.
     pub async fn catalog_commit_id(&self, above: TxnId) -> Result<CommitIds> {
-        let ask = Ask { catalog: true, confirm: true, ..Ask::default() };
+        let ask = IdRequest { catalog: true, confirm: true, ..IdRequest::default() };
         let mut got = self.ask_alone(ask).await?;
         if got.first_commit <= above {
             self.advance_to(above).await?;
@@ -326,43 +326,43 @@ impl OracleClient {
 
     /// Makes every ID handed out later larger than `above`.
     pub async fn advance_to(&self, above: TxnId) -> Result<()> {
-        let ask = Ask { above: Some(above), confirm: true, ..Ask::default() };
+        let ask = IdRequest { above: Some(above), confirm: true, ..IdRequest::default() };
         self.ask_alone(ask).await.map(drop)
     }
 
     /// Sends a request that shares no queue. A task does so: on the oracle's node the request may run a round of confirmation for the
     /// whole cluster, and an embedded caller may stop polling its statement.
-    async fn ask_alone(&self, ask: Ask) -> Result<Allocation> {
+    async fn ask_alone(&self, ask: IdRequest) -> Result<IdAllocation> {
         let (client, (sender, answer)) = (self.clone(), oneshot::channel());
         self.shared.caller.tasks().spawn(async move { drop(sender.send(client.ask(ask).await)) });
         self.answered(answer).await
     }
 
-    async fn answered(&self, answer: oneshot::Receiver<Result<Allocation>>) -> Result<Allocation> {
+    async fn answered(&self, answer: oneshot::Receiver<Result<IdAllocation>>) -> Result<IdAllocation> {
         let answer = waiting(answer, || self.shared.caller.wait_for_leader());
         answer.await.unwrap_or(Err(Error::Unavailable(Some(ORACLE_RANGE))))
     }
 
     /// Sends a request, and completes the leadership check if the oracle left that to this node.
-    async fn ask(&self, ask: Ask) -> Result<Allocation> {
+    async fn ask(&self, ask: IdRequest) -> Result<IdAllocation> {
         let caller = &self.shared.caller;
         let asker = Some(caller.node()).filter(|_| ask.confirm);
         let asked = caller.tasks().runtime().now();
-        let mut given = caller.ask(&Ask { asker, ..ask }).await?;
+        let mut given = caller.ask(&IdRequest { asker, ..ask }).await?;
         if given.witness.is_some_and(|witness| !witness.confirms(caller.node(), caller.store())) {
             given = caller.ask(&ask).await?;
         }
         if ask.confirm && !ask.catalog && ask.as_of.is_none() {
-            self.learn(Dated { reading: reading_of(given), asked });
+            self.learn(DatedReading { reading: reading_of(given), asked });
         }
         Ok(given)
     }
 
-    fn allocate_now(&self, want: Want) -> Option<Allocation> {
+    fn allocate_now(&self, want: Want) -> Option<IdAllocation> {
         self.service().serve_now(&ask_for(std::iter::once(want))).inspect(|_| crate::trace::count_oracle_request())
     }
 
-    async fn batched(&self, want: Want) -> Result<Allocation> {
+    async fn batched(&self, want: Want) -> Result<IdAllocation> {
         if let Some(allocation) = self.allocate_now(want) {
             return Ok(allocation);
         }
@@ -370,7 +370,7 @@ impl OracleClient {
         self.answered(self.enqueue(want)).await
     }
 
-    fn enqueue(&self, want: Want) -> oneshot::Receiver<Result<Allocation>> {
+    fn enqueue(&self, want: Want) -> oneshot::Receiver<Result<IdAllocation>> {
         let (sender, answer) = oneshot::channel();
         let line = want.line();
         let mut queue = self.shared.queue(line).lock();
@@ -396,7 +396,7 @@ impl OracleClient {
             let ask = ask_for(batch.iter().map(|(want, _)| *want));
             let began = runtime.now();
             let answer = self.ask(ask).await;
-            let is_busy = runtime.now() - began > NEAR && !self.shared.is_spread.load(Relaxed);
+            let is_busy = runtime.now() - began > NEAR_ROUND_TRIP && !self.shared.is_spread.load(Relaxed);
             // Callers that were just answered often ask again at once: one round for all of them, not one for the first.
             fan_out(batch, answer).await;
             let mut queue = queue.lock();
@@ -423,7 +423,7 @@ impl Drop for Abandoned {
 }
 
 #[async_trait]
-impl Ids for OracleClient {
+impl IdSource for OracleClient {
     async fn newest_id(&self) -> Option<TxnId> {
         self.read_id().await.ok().map(|reading| reading.read_id)
     }
@@ -438,15 +438,15 @@ impl Ids for OracleClient {
 }
 
 /// Gives every waiting caller its share, and yields after each group. The ID of a cancelled caller stays unused.
-async fn fan_out(batch: Vec<Waiting>, answer: Result<Allocation>) {
+async fn fan_out(batch: Vec<Waiting>, answer: Result<IdAllocation>) {
     let (last, mut used) = (batch.len(), 0);
     for (number, (want, sender)) in (1..).zip(batch) {
-        let share = answer.clone().map(|all| Allocation { first_commit: TxnId(all.first_commit.0 + used), ..all });
+        let share = answer.clone().map(|all| IdAllocation { first_commit: TxnId(all.first_commit.0 + used), ..all });
         used += u64::from(want.takes_commit_id());
         if sender.send(share).is_err() {
             tracing::trace!("a caller of the oracle has gone");
         }
-        if number == last || number % HANDFUL == 0 {
+        if number == last || number % WAKE_BATCH == 0 {
             tokio::task::yield_now().await;
         }
     }
@@ -477,10 +477,10 @@ mod tests {
         queue.returned(3);
         assert!(!queue.leaves(), "nobody waits");
         queue.requests = 1;
-        queue.asking = FEW + 1;
-        assert!((0..2 * FEW).all(|_| !come(&mut queue)), "many are under way");
+        queue.asking = BUSY_CALLERS + 1;
+        assert!((0..2 * BUSY_CALLERS).all(|_| !come(&mut queue)), "many are under way");
         queue.asking = 1;
-        queue.requests = MOST_REQUESTS;
+        queue.requests = MAX_REQUESTS;
         assert!(!come(&mut queue), "enough requests are under way");
         (queue.requests, queue.is_busy) = (1, true);
         assert!(!come(&mut queue), "a busy oracle gets one request at a time");
@@ -488,7 +488,7 @@ mod tests {
         assert!(queue.leaves());
     }
 
-    fn waiting(wants: &[Want]) -> (Vec<Waiting>, Vec<oneshot::Receiver<Result<Allocation>>>) {
+    fn waiting(wants: &[Want]) -> (Vec<Waiting>, Vec<oneshot::Receiver<Result<IdAllocation>>>) {
         let waiting = |want: &Want| {
             let (sender, answer) = oneshot::channel();
             ((*want, sender), answer)
@@ -502,7 +502,7 @@ mod tests {
         let ask = ask_for(wants.into_iter());
         assert_eq!((ask.commits, ask.confirm), (3, true));
         let (batch, answers) = waiting(&wants);
-        let all = Allocation { read_id: TxnId(9), first_commit: TxnId(10), catalog_id: TxnId(3), witness: None };
+        let all = IdAllocation { read_id: TxnId(9), first_commit: TxnId(10), catalog_id: TxnId(3), witness: None };
         fan_out(batch, Ok(all)).await;
         let got: Vec<_> = answers.into_iter().map(|mut answer| answer.try_recv().unwrap().unwrap()).collect();
         let commits: Vec<_> = got
@@ -517,8 +517,8 @@ mod tests {
 
     #[tokio::test]
     async fn others_have_a_turn_among_the_many_who_are_answered() {
-        let (batch, mut answers) = waiting(&[Want::Read; 2 * HANDFUL + 1]);
-        let all = Allocation { read_id: TxnId(9), first_commit: TxnId(10), catalog_id: TxnId(3), witness: None };
+        let (batch, mut answers) = waiting(&[Want::Read; 2 * WAKE_BATCH + 1]);
+        let all = IdAllocation { read_id: TxnId(9), first_commit: TxnId(10), catalog_id: TxnId(3), witness: None };
         let answering = tokio::spawn(fan_out(batch, Ok(all)));
         let mut answered = || answers.iter_mut().filter_map(|answer| answer.try_recv().ok()).count();
         let mut turns = Vec::new();
@@ -527,7 +527,7 @@ mod tests {
             turns.push(answered());
         }
         turns.retain(|count| *count > 0);
-        assert_eq!(turns, [HANDFUL, HANDFUL, 1]);
+        assert_eq!(turns, [WAKE_BATCH, WAKE_BATCH, 1]);
     }
 
     #[test]

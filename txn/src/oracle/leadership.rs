@@ -20,8 +20,8 @@
 //! Source: the same question as that of Raft's read index (Ongaro, Consensus: Bridging Theory and Practice, 6.4), which
 //! asks it by heartbeats. Reading published terms spares the threads that keep the log, on both sides.
 
-use crate::admission::Wait;
-use crate::service::{Peers, kind};
+use crate::admission::WaitReason;
+use crate::service::{PeerAccess, kind};
 use bincode::{Decode, Encode};
 use bytes::Bytes;
 use futures::StreamExt as _;
@@ -36,39 +36,39 @@ use std::sync::atomic::{AtomicU64, Ordering};
 use std::time::Duration;
 
 /// How long a voter may take before others are asked too.
-const HEDGE: Duration = Duration::from_millis(20);
+const HEDGE_DELAY: Duration = Duration::from_millis(20);
 /// How long all of them may take.
-const CALL: Duration = Duration::from_secs(1);
+const CALL_TIMEOUT: Duration = Duration::from_secs(1);
 
 /// A replica of the oracle's range, and a term. If the replica is still in that term after the term's leader has
 /// answered, the answer is current.
 #[derive(Clone, Copy, Debug, PartialEq, Eq, Encode, Decode)]
-pub struct Witness {
+pub struct TermWitness {
     /// The replica.
     pub replica: ReplicaId,
     /// The term.
     pub term: u64,
 }
 
-impl Witness {
+impl TermWitness {
     /// The replica of `node`, whose store this is, with its present term.
-    pub(crate) fn of(node: NodeId, store: &StoreHandle) -> Option<Witness> {
+    pub(crate) fn of(node: NodeId, store: &StoreHandle) -> Option<TermWitness> {
         let view = store.view(ORACLE_RANGE).filter(|_| store.failure().is_none())?;
-        Some(Witness { replica: view.descriptor.replica_on(node)?.replica, term: view.term })
+        Some(TermWitness { replica: view.descriptor.replica_on(node)?.replica, term: view.term })
     }
 
     /// Whether the replica is `node`'s, whose store this is, and in the term now.
     #[must_use]
     pub fn confirms(&self, node: NodeId, store: &StoreHandle) -> bool {
-        Witness::of(node, store) == Some(*self) || planted("witness-unasked")
+        TermWitness::of(node, store) == Some(*self) || planted("witness-unasked")
     }
 }
 
 /// Asks voters of r2 for their terms, on behalf of its leader.
 #[derive(Debug)]
-pub(super) struct Confirming {
+pub(super) struct TermConfirmer {
     node: NodeId,
-    peers: Peers,
+    peers: PeerAccess,
     /// The voters that answered last time, which are asked first. Locked only to copy the set.
     prompt: Mutex<BTreeSet<NodeId>>,
     /// The number of shared rounds that have begun.
@@ -86,24 +86,24 @@ struct Round {
     is_confirmed: bool,
 }
 
-impl Confirming {
-    pub fn new(node: NodeId, peers: Peers) -> Confirming {
+impl TermConfirmer {
+    pub fn new(node: NodeId, peers: PeerAccess) -> TermConfirmer {
         let (prompt, begun, last) = Default::default();
-        Confirming { node, peers, prompt, begun, last }
+        TermConfirmer { node, peers, prompt, begun, last }
     }
 
     /// The replica of `asker`, if it forms a majority with the leader of `view`.
-    pub fn witness(&self, view: &ReplicaView, asker: Option<NodeId>) -> Option<Witness> {
+    pub fn witness(&self, view: &ReplicaView, asker: Option<NodeId>) -> Option<TermWitness> {
         let asker = asker.filter(|asker| *asker != self.node)?;
         let replica = view.descriptor.replica_on(asker)?.replica;
         let enough = is_majority(&view.descriptor, &[self.node, asker].into());
-        enough.then_some(Witness { replica, term: view.term })
+        enough.then_some(TermWitness { replica, term: view.term })
     }
 
     /// Whether enough voters are still in the term of `view` to prove that no later leader was elected before this
     /// call. Other requests wait for this one, so it must be polled until it ends or is dropped.
     pub async fn outlived(&self, view: &ReplicaView) -> bool {
-        if self.prompt.lock().iter().any(|voter| self.peers.wait_for(*voter) == Wait::Idle) {
+        if self.prompt.lock().iter().any(|voter| self.peers.wait_for(*voter) == WaitReason::Idle) {
             return self.ask_voters(view).await;
         }
         let (begun_before, asked) = (self.begun.load(Ordering::SeqCst), (view.term, view.descriptor.conf_ver));
@@ -141,7 +141,7 @@ impl Confirming {
                 }
                 return true;
             }
-            match self.peers.runtime.timeout(HEDGE, asked.next()).await {
+            match self.peers.runtime.timeout(HEDGE_DELAY, asked.next()).await {
                 Some(Some((node, true))) => confirmed.insert(node),
                 Some(Some((node, false))) => likely.remove(&node),
                 Some(None) => return false,
@@ -155,9 +155,9 @@ impl Confirming {
 
     async fn is_in(&self, member: ReplicaDescriptor, term: u64) -> (NodeId, bool) {
         let Some(transport) = &self.peers.transport else { return (member.node, false) };
-        let witness = Witness { replica: member.replica, term };
+        let witness = TermWitness { replica: member.replica, term };
         let message = Message { kind: kind::TERM, payload: Bytes::from(codec::encode(&witness)) };
-        let answer = transport.call(PeerId(member.node.0), message, CALL).await;
+        let answer = transport.call(PeerId(member.node.0), message, CALL_TIMEOUT).await;
         (member.node, answer.is_ok_and(|bytes| codec::decode(&bytes, bytes.len() + 1).unwrap_or(false)))
     }
 }

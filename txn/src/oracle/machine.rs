@@ -1,22 +1,22 @@
 //! The oracle's state at the leader, as calls in, values out.
 //!
 //! ```text
-//!   start(limit found) ─► propose limit + WINDOW ─► limit_applied ─► allocate ... ─► renewal ─► limit_applied ...
+//!   start(limit found) ─► propose limit + IDS_PER_RESERVATION ─► limit_applied ─► allocate ... ─► renewal ─► limit_applied ...
 //! ```
 //! Invariant: `next` never exceeds `limit`, and `limit` is what the log holds in this term.
 
-use super::Witness;
+use super::TermWitness;
 use crate::TxnId;
 use bincode::{Decode, Encode};
 use quorate_storage::NodeId;
 use quorate_storage::invariant;
 
 /// IDs reserved by one log entry.
-pub const WINDOW: u64 = 4 << 20;
+pub const IDS_PER_RESERVATION: u64 = 4 << 20;
 
 /// A gateway's request: S alone, or commit IDs too.
 #[derive(Clone, Copy, Debug, Default, PartialEq, Eq, Encode, Decode)]
-pub struct Ask {
+pub struct IdRequest {
     /// How many commit IDs.
     pub commits: u32,
     /// Whether the commit ID becomes the catalog ID (then one is allocated).
@@ -34,7 +34,7 @@ pub struct Ask {
 
 /// The oracle's answer.
 #[derive(Clone, Copy, Debug, PartialEq, Eq, Encode, Decode)]
-pub struct Allocation {
+pub struct IdAllocation {
     /// An S: the largest ID handed out before this request, or at the past time that was asked for. 0 if that time is
     /// older than the oracle remembers.
     pub read_id: TxnId,
@@ -43,28 +43,28 @@ pub struct Allocation {
     /// The newest ID of a change of the catalog.
     pub catalog_id: TxnId,
     /// A check of leadership that the asker must complete before it uses this answer.
-    pub witness: Option<Witness>,
+    pub witness: Option<TermWitness>,
 }
 
 /// IDs of one term of leadership.
 #[derive(Clone, Debug, PartialEq, Eq)]
-pub struct Machine {
+pub struct IdAllocator {
     next: u64,
     limit: u64,
     catalog_id: u64,
     serving: bool,
 }
 
-impl Machine {
-    /// A new leader that found this limit and catalog ID in its state. It serves after [`Machine::limit_applied`].
-    pub fn start(limit: u64, catalog_id: u64) -> Machine {
+impl IdAllocator {
+    /// A new leader that found this limit and catalog ID in its state. It serves after [`IdAllocator::limit_applied`].
+    pub fn start(limit: u64, catalog_id: u64) -> IdAllocator {
         let next = limit.max(1);
-        Machine { next, limit: next, catalog_id, serving: false }
+        IdAllocator { next, limit: next, catalog_id, serving: false }
     }
 
     /// The limit to write next so that a whole window is free, and IDs above `above` can be handed out.
     pub fn next_limit(&self, above: u64) -> u64 {
-        self.next.max(above.saturating_add(1)).saturating_add(WINDOW)
+        self.next.max(above.saturating_add(1)).saturating_add(IDS_PER_RESERVATION)
     }
 
     /// Notes that the log holds this limit, in this term.
@@ -91,11 +91,11 @@ impl Machine {
 
     /// Whether half of the window is used up.
     pub fn wants_renewal(&self) -> bool {
-        self.limit - self.next < WINDOW / 2
+        self.limit - self.next < IDS_PER_RESERVATION / 2
     }
 
     /// Allocates IDs; `None` if that would pass the limit. A catalog change becomes visible in later answers at once.
-    pub fn allocate(&mut self, ask: &Ask) -> Option<Allocation> {
+    pub fn allocate(&mut self, ask: &IdRequest) -> Option<IdAllocation> {
         let count = if ask.catalog { 1 } else { u64::from(ask.commits) };
         if !self.serving || self.limit - self.next < count {
             return None;
@@ -106,7 +106,7 @@ impl Machine {
         if ask.catalog {
             self.catalog_id = first;
         }
-        Some(Allocation {
+        Some(IdAllocation {
             read_id: TxnId(first - 1),
             first_commit: TxnId(first),
             catalog_id: TxnId(self.catalog_id),
@@ -119,21 +119,21 @@ impl Machine {
 mod tests {
     use super::*;
 
-    fn commits(commits: u32) -> Ask {
-        Ask { commits, ..Ask::default() }
+    fn commits(commits: u32) -> IdRequest {
+        IdRequest { commits, ..IdRequest::default() }
     }
 
-    fn given(read_id: u64, catalog_id: u64) -> Option<Allocation> {
+    fn given(read_id: u64, catalog_id: u64) -> Option<IdAllocation> {
         let first_commit = TxnId(read_id + 1);
-        Some(Allocation { read_id: TxnId(read_id), first_commit, catalog_id: TxnId(catalog_id), witness: None })
+        Some(IdAllocation { read_id: TxnId(read_id), first_commit, catalog_id: TxnId(catalog_id), witness: None })
     }
 
     #[test]
     fn serves_only_after_its_limit_and_hands_out_densely() {
-        let mut machine = Machine::start(0, 0);
+        let mut machine = IdAllocator::start(0, 0);
         assert_eq!(machine.allocate(&commits(0)), None);
-        assert_eq!(machine.next_limit(0), 1 + WINDOW);
-        machine.limit_applied(1 + WINDOW);
+        assert_eq!(machine.next_limit(0), 1 + IDS_PER_RESERVATION);
+        machine.limit_applied(1 + IDS_PER_RESERVATION);
         assert_eq!(machine.allocate(&commits(0)), given(0, 0));
         assert_eq!(machine.allocate(&commits(3)), given(0, 0));
         assert_eq!(machine.allocate(&commits(1)), given(3, 0));
@@ -142,42 +142,42 @@ mod tests {
 
     #[test]
     fn the_next_leader_begins_where_no_id_was_given() {
-        let mut first = Machine::start(0, 0);
+        let mut first = IdAllocator::start(0, 0);
         first.limit_applied(first.next_limit(0));
         let last = first.allocate(&commits(1_000)).unwrap().first_commit.0 + 999;
-        let mut second = Machine::start(1 + WINDOW, 0);
+        let mut second = IdAllocator::start(1 + IDS_PER_RESERVATION, 0);
         second.limit_applied(second.next_limit(0));
         assert!(second.allocate(&commits(1)).unwrap().first_commit.0 > last);
     }
 
     #[test]
     fn stops_at_the_limit_and_renews_before() {
-        let mut machine = Machine::start(0, 0);
-        machine.limit_applied(1 + WINDOW);
+        let mut machine = IdAllocator::start(0, 0);
+        machine.limit_applied(1 + IDS_PER_RESERVATION);
         assert!(!machine.wants_renewal());
-        let half = u32::try_from(WINDOW / 2 + 1).unwrap();
+        let half = u32::try_from(IDS_PER_RESERVATION / 2 + 1).unwrap();
         machine.allocate(&commits(half)).unwrap();
         assert!(machine.wants_renewal());
         assert_eq!(machine.allocate(&commits(half)), None);
         machine.limit_applied(machine.next_limit(0));
-        assert_eq!(machine.allocate(&commits(half)), given(WINDOW / 2 + 1, 0));
+        assert_eq!(machine.allocate(&commits(half)), given(IDS_PER_RESERVATION / 2 + 1, 0));
     }
 
     #[test]
     fn a_late_renewal_never_lowers_the_limit_and_advancing_skips() {
-        let mut machine = Machine::start(0, 0);
+        let mut machine = IdAllocator::start(0, 0);
         machine.limit_applied(machine.next_limit(9_000_000));
-        machine.limit_applied(1 + WINDOW);
+        machine.limit_applied(1 + IDS_PER_RESERVATION);
         machine.advance(9_000_000);
         assert_eq!(machine.allocate(&commits(1)), given(9_000_000, 0));
     }
 
     #[test]
     fn a_catalog_change_shows_in_every_later_answer() {
-        let mut machine = Machine::start(0, 5);
+        let mut machine = IdAllocator::start(0, 5);
         machine.limit_applied(machine.next_limit(0));
         assert_eq!(machine.allocate(&commits(1)), given(0, 5));
-        assert_eq!(machine.allocate(&Ask { catalog: true, ..Ask::default() }), given(1, 2));
+        assert_eq!(machine.allocate(&IdRequest { catalog: true, ..IdRequest::default() }), given(1, 2));
         assert_eq!(machine.allocate(&commits(0)), given(2, 2));
     }
 }

@@ -1,14 +1,14 @@
 //! Maps the IDs of past commits to times, for readers of changes. `past.rs` maps the other way.
 
 use super::OracleService;
-use super::past::{self, Sample};
+use super::past::{self, TimeSample};
 use crate::TxnId;
-use crate::service::{Answer, Service, kind};
+use crate::service::{RangeService, ServiceAnswer, kind};
 use bincode::{Decode, Encode};
 use quorate_storage::{ORACLE_RANGE, RangeId};
 
 /// Maximum number of marks in one answer.
-pub(super) const MOST_MARKS: usize = 64 << 10;
+pub(super) const MAX_MARKS: usize = 64 << 10;
 
 /// Times in microseconds since 1970, each with the largest ID handed out by then; both ascend.
 #[derive(Clone, Debug, Default, PartialEq, Eq, Encode, Decode)]
@@ -41,22 +41,22 @@ pub struct MarksRequest {
 #[derive(Debug)]
 pub struct MarkService(pub OracleService);
 
-impl Service for MarkService {
+impl RangeService for MarkService {
     const RANGE: RangeId = ORACLE_RANGE;
     const KIND: u16 = kind::MARKS;
     type Request = MarksRequest;
     type Reply = TimeMarks;
 
-    async fn serve(&self, request: &MarksRequest) -> Answer<TimeMarks> {
+    async fn serve(&self, request: &MarksRequest) -> ServiceAnswer<TimeMarks> {
         self.0.marks(request)
     }
 }
 
 /// The answer to `request`, from marks in the order of their times.
-pub(super) fn select(marks: impl Iterator<Item = Sample>, request: &MarksRequest) -> TimeMarks {
+pub(super) fn select(marks: impl Iterator<Item = TimeSample>, request: &MarksRequest) -> TimeMarks {
     let period = |time: u64| time / request.spacing.max(1);
-    let mut chosen: Vec<Sample> = Vec::new();
-    let mut last: Option<Sample> = None;
+    let mut chosen: Vec<TimeSample> = Vec::new();
+    let mut last: Option<TimeSample> = None;
     for (time, id) in marks {
         let before = last.replace((time, id));
         if id <= request.after {
@@ -68,7 +68,7 @@ pub(super) fn select(marks: impl Iterator<Item = Sample>, request: &MarksRequest
                 chosen.pop_if(|known| period(known.0) == period(time));
             }
             chosen.push((time, id));
-            if id >= request.upto || chosen.len() >= MOST_MARKS {
+            if id >= request.upto || chosen.len() >= MAX_MARKS {
                 break;
             }
         }

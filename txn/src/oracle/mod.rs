@@ -11,7 +11,7 @@
 //!
 //! An answer must be produced after the request arrived, by a node that led at some moment in between. A sole voter
 //! knows that it leads. In a larger group a majority must still be in the leader's term, which is checked once for a
-//! whole batch ([`Witness`]; among three voters the asker's own replica is enough, and no message is sent). A commit ID
+//! whole batch ([`TermWitness`]; among three voters the asker's own replica is enough, and no message is sent). A commit ID
 //! above a confirmed S needs no confirmation: windows keep IDs unique, and the S was above everything that was
 //! acknowledged before the transaction began.
 //!
@@ -31,9 +31,9 @@ mod marks;
 mod past;
 mod service;
 
-pub use client::{CommitIds, Dated, OracleClient, Reading};
-pub use leadership::Witness;
-pub use machine::{Allocation, Ask};
+pub use client::{CommitIds, DatedReading, OracleClient, OracleReading};
+pub use leadership::TermWitness;
+pub use machine::{IdAllocation, IdRequest};
 pub(crate) use marks::MarkService;
 pub use marks::TimeMarks;
 pub use service::OracleService;

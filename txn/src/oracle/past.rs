@@ -5,17 +5,17 @@
 //!   sample             [7 ]   [19]          [42]     when it began and ended, and the largest ID handed out before
 //! ```
 //! No ID was handed out between two samples, so there the newest ID is exactly that of the next sample. Within a sample
-//! the answer is rounded down. A sample covers [`FINE`], and much more only when there were so many that older ones had
+//! the answer is rounded down. A sample covers [`FINE_SAMPLE_SPAN`], and much more only when there were so many that older ones had
 //! to be merged.
 //!
 //! The leader keeps the last minutes in memory this way. For its successors, and for as long as old versions are kept,
 //! it writes marks to the log, each a time with the largest ID handed out before it:
 //!
 //! ```text
-//!   opening   before an ID is handed out, if the last opening is [`COARSE`] old
+//!   opening   before an ID is handed out, if the last opening is [`OPENING_INTERVAL`] old
 //!   closing   after the last ID of each [`spacing`]
 //! ```
-//! A time maps to the ID of the last mark before it. If that mark is [`COARSE`] old, nothing was handed out up to the
+//! A time maps to the ID of the last mark before it. If that mark is [`OPENING_INTERVAL`] old, nothing was handed out up to the
 //! next mark, whose ID is then exact. So a lost closing costs only seconds of precision.
 //!
 //! A leader that is killed leaves its last IDs without a closing. So during a *burst*, a period in which it hands out
@@ -31,31 +31,31 @@ use std::collections::VecDeque;
 use std::time::Duration;
 
 /// The time that one sample covers: less than a client needs to learn of a commit and to ask for the time.
-const FINE: Duration = Duration::from_micros(100);
+const FINE_SAMPLE_SPAN: Duration = Duration::from_micros(100);
 /// The minimum time that a sample covers once it was merged with others.
-const JOINED: Duration = Duration::from_millis(10);
+const MERGED_SAMPLE_SPAN: Duration = Duration::from_millis(10);
 /// Maximum number of samples in memory.
-const MOST: usize = 32 << 10;
+const MAX_SAMPLES: usize = 32 << 10;
 /// The interval between two openings in the log.
-const COARSE: Duration = Duration::from_secs(5);
+const OPENING_INTERVAL: Duration = Duration::from_secs(5);
 /// The minimum interval between two closings, and their maximum number per retention period.
-const CLOSINGS: (Duration, u32) = (Duration::from_millis(100), 1 << 16);
+const CLOSING_LIMITS: (Duration, u32) = (Duration::from_millis(100), 1 << 16);
 
 /// A time in microseconds since 1970, and the largest ID handed out before.
-pub(super) type Sample = (u64, TxnId);
+pub(super) type TimeSample = (u64, TxnId);
 
 /// A run of IDs that were handed out in quick succession.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
 struct Moment {
     /// The time of the first ID, and the largest ID before it.
-    first: Sample,
+    first: TimeSample,
     /// The time of the last ID.
     end: u64,
 }
 
 /// The samples that a leader keeps of its term.
 #[derive(Clone, Debug, Default, PartialEq, Eq)]
-pub(super) struct Past {
+pub(super) struct TimeSamples {
     fine: VecDeque<Moment>,
     /// The last opening that was (or is being) written to the log.
     written: Option<u64>,
@@ -65,19 +65,19 @@ pub(super) struct Past {
     pub burst: Option<u64>,
 }
 
-impl Past {
+impl TimeSamples {
     /// Notes that IDs are about to be handed out; `newest` is the largest so far. Returns whether an opening is due in
     /// the log.
     pub fn note(&mut self, now: u64, newest: TxnId) -> bool {
         match self.fine.back_mut() {
             // Also absorbs all IDs after the clock was set back, until it has caught up.
-            Some(last) if now < last.first.0.saturating_add(micros(FINE)) => last.end = last.end.max(now),
+            Some(last) if now < last.first.0.saturating_add(micros(FINE_SAMPLE_SPAN)) => last.end = last.end.max(now),
             _ => self.fine.push_back(Moment { first: (now, newest), end: now }),
         }
-        if self.fine.len() > MOST {
+        if self.fine.len() > MAX_SAMPLES {
             self.join();
         }
-        let due = self.written.is_none_or(|last| now >= last.saturating_add(micros(COARSE)));
+        let due = self.written.is_none_or(|last| now >= last.saturating_add(micros(OPENING_INTERVAL)));
         if due {
             self.written = Some(now);
         }
@@ -103,18 +103,20 @@ impl Past {
         let mut joined: VecDeque<Moment> = VecDeque::with_capacity(self.fine.len());
         for moment in &self.fine {
             match joined.back_mut() {
-                Some(last) if moment.end < last.first.0.saturating_add(micros(JOINED)) => last.end = moment.end,
+                Some(last) if moment.end < last.first.0.saturating_add(micros(MERGED_SAMPLE_SPAN)) => {
+                    last.end = moment.end
+                }
                 _ => joined.push_back(*moment),
             }
         }
-        if joined.len() > MOST / 4 * 3 {
-            joined.drain(..MOST / 4);
+        if joined.len() > MAX_SAMPLES / 4 * 3 {
+            joined.drain(..MAX_SAMPLES / 4);
         }
         self.fine = joined;
     }
 
     /// The closings that are not written yet; `newest` is the largest ID so far.
-    pub fn closings(&mut self, newest: TxnId, spacing: Duration) -> Vec<Sample> {
+    pub fn closings(&mut self, newest: TxnId, spacing: Duration) -> Vec<TimeSample> {
         let open = self.fine.partition_point(|moment| moment.end <= self.closed);
         let period = |time: u64| time / micros(spacing).max(1);
         let closing = |at: usize| match (self.fine[at].end, self.fine.get(at + 1)) {
@@ -127,7 +129,7 @@ impl Past {
     }
 
     /// The marks of this term, from the last one at or below `after`; `newest` is the largest ID so far.
-    pub fn marks(&self, after: TxnId, newest: TxnId) -> Vec<Sample> {
+    pub fn marks(&self, after: TxnId, newest: TxnId) -> Vec<TimeSample> {
         let from = self.fine.partition_point(|moment| moment.first.1 <= after).saturating_sub(1);
         let both_ends = |at: usize| {
             let next = self.fine.get(at + 1).map_or(newest, |next| next.first.1);
@@ -137,7 +139,7 @@ impl Past {
     }
 
     /// The newest ID at `time`, as far as this term knows; else the oldest sample of the term.
-    pub fn at(&self, time: u64, newest: TxnId) -> Result<TxnId, Option<Sample>> {
+    pub fn at(&self, time: u64, newest: TxnId) -> Result<TxnId, Option<TimeSample>> {
         let after = self.fine.partition_point(|moment| moment.first.0 <= time);
         let Some(before) = after.checked_sub(1) else { return Err(self.fine.front().map(|moment| moment.first)) };
         let next = self.fine.get(after).map_or(newest, |moment| moment.first.1);
@@ -147,18 +149,18 @@ impl Past {
 }
 
 /// The newest ID at `time`, or an older one: `before` is the last mark of the log before it, and the next mark has `next`.
-pub(super) fn between(before: Sample, next: TxnId, time: u64) -> TxnId {
-    if time.saturating_sub(before.0) >= micros(COARSE) { next } else { before.1 }
+pub(super) fn between(before: TimeSample, next: TxnId, time: u64) -> TxnId {
+    if time.saturating_sub(before.0) >= micros(OPENING_INTERVAL) { next } else { before.1 }
 }
 
 /// The latest time at which the IDs between the mark `before` and the next one, at `time`, were handed out.
-pub(super) fn latest_after(before: Sample, time: u64) -> u64 {
-    time.min(before.0.saturating_add(micros(COARSE)))
+pub(super) fn latest_after(before: TimeSample, time: u64) -> u64 {
+    time.min(before.0.saturating_add(micros(OPENING_INTERVAL)))
 }
 
 /// The time between two closings in the log, if they are kept for `retention`.
 pub(super) fn spacing(retention: Duration) -> Duration {
-    (retention / CLOSINGS.1).clamp(CLOSINGS.0, COARSE)
+    (retention / CLOSING_LIMITS.1).clamp(CLOSING_LIMITS.0, OPENING_INTERVAL)
 }
 
 /// The next closings are due after one spacing, and their timer may be a little late.
@@ -176,7 +178,7 @@ mod tests {
 
     #[test]
     fn a_time_has_the_newest_id_before_it() {
-        let mut past = Past::default();
+        let mut past = TimeSamples::default();
         assert!(past.note(1_000_000, TxnId(7)), "the first is written");
         assert!(!past.note(1_000_080, TxnId(9)), "too soon for a sample");
         assert!(!past.note(1_002_000, TxnId(17)));
@@ -192,25 +194,25 @@ mod tests {
 
     #[test]
     fn a_busy_past_is_remembered_roughly_and_a_quiet_one_exactly() {
-        let mut past = Past::default();
+        let mut past = TimeSamples::default();
         past.note(1_000, TxnId(1));
         past.note(5_000_000, TxnId(2));
-        for n in 0..2 * MOST as u64 {
+        for n in 0..2 * MAX_SAMPLES as u64 {
             past.note(10_000_000 + n * 100, TxnId(3 + n));
         }
-        assert!(past.fine.len() <= MOST);
+        assert!(past.fine.len() <= MAX_SAMPLES);
         assert_eq!(past.at(4_999_999, TxnId(9)), Ok(TxnId(2)));
-        let middle = past.at(10_000_000 + MOST as u64 * 50, TxnId(9)).unwrap().0;
-        assert!(middle.abs_diff(3 + MOST as u64 / 2) <= 100, "{middle}");
-        for n in 0..4 * MOST as u64 {
+        let middle = past.at(10_000_000 + MAX_SAMPLES as u64 * 50, TxnId(9)).unwrap().0;
+        assert!(middle.abs_diff(3 + MAX_SAMPLES as u64 / 2) <= 100, "{middle}");
+        for n in 0..4 * MAX_SAMPLES as u64 {
             past.note(100_000_000 + n * 20_000, TxnId(1_000_000 + n));
         }
-        assert!(past.fine.len() <= MOST, "the oldest are forgotten");
+        assert!(past.fine.len() <= MAX_SAMPLES, "the oldest are forgotten");
     }
 
     #[test]
     fn a_burst_lasts_while_ids_are_handed_out() {
-        let (mut past, hour) = (Past::default(), Duration::from_hours(1));
+        let (mut past, hour) = (TimeSamples::default(), Duration::from_hours(1));
         assert_eq!(past.begin_burst(1_000_000, hour), Some(1_125_000));
         assert_eq!(past.begin_burst(1_090_000, hour), None);
         past.note(1_090_000, TxnId(1));
@@ -223,7 +225,7 @@ mod tests {
 
     #[test]
     fn each_period_is_closed_once_after_its_last_id() {
-        let (mut past, spacing) = (Past::default(), spacing(Duration::from_hours(1)));
+        let (mut past, spacing) = (TimeSamples::default(), spacing(Duration::from_hours(1)));
         for (now, newest) in [(1_000_000, 1), (1_020_000, 2), (1_500_000, 3)] {
             past.note(now, TxnId(newest));
         }

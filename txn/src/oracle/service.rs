@@ -12,19 +12,21 @@
 //! ```
 //! Lock order: `writing` (held over a proposal), then `state` (held for a few instructions).
 
-use super::client::Reading;
-use super::leadership::{Confirming, Witness};
-use super::machine::{Allocation, Ask, Machine};
+use super::client::OracleReading;
+use super::leadership::{TermConfirmer, TermWitness};
+use super::machine::{IdAllocation, IdAllocator, IdRequest};
 use super::marks::{self, MarksRequest, TimeMarks};
-use super::past::{self, Past, Sample};
-use crate::service::{Answer, Peers, Service, kind};
-use crate::{TxnId, Usage};
+use super::past::{self, TimeSample, TimeSamples};
+use crate::service::{PeerAccess, RangeService, ServiceAnswer, kind};
+use crate::{MainUser, TxnId};
 use bytes::Bytes;
 use parking_lot::Mutex;
 use quorate_storage::keys::{ORACLE_PREFIX, prefix_end};
 use quorate_storage::mutation::planted;
 use quorate_storage::store::ReplicaView;
-use quorate_storage::{Command, Engine, Feature, Keyspace, NodeId, ORACLE_RANGE, Op, Outcome, RangeId, Role, Span};
+use quorate_storage::{
+    Command, Engine, Feature, Keyspace, NodeId, ORACLE_RANGE, Op, ProposalOutcome, RangeId, Role, Span,
+};
 use std::cell::Cell;
 use std::sync::Arc;
 use std::sync::atomic::{AtomicBool, AtomicU64, Ordering};
@@ -37,10 +39,10 @@ const SAMPLE_PREFIX: [u8; 2] = [ORACLE_PREFIX, b't'];
 const BURST_KEY: [u8; 2] = [ORACLE_PREFIX, b'b'];
 
 /// Maximum number of old samples deleted at once.
-const MOST_PRUNED: usize = 1000;
+const MAX_PRUNED: usize = 1000;
 
 /// No oracle comes near this ID, so a request for a higher one is invalid.
-const MOST_ID: u64 = u64::MAX / 2;
+const MAX_ID: u64 = u64::MAX / 2;
 
 /// Hands out IDs while this node leads r2. Cheap to clone.
 #[derive(Clone, Debug)]
@@ -50,13 +52,13 @@ pub struct OracleService {
 
 #[derive(Debug)]
 struct Shared {
-    peers: Peers,
+    peers: PeerAccess,
     engine: Arc<dyn Engine>,
-    confirming: Confirming,
+    confirming: TermConfirmer,
     /// The term served, its IDs, and when they were handed out.
     state: Mutex<Option<Serving>>,
     /// Counts confirmed requests by the node that asks. Locked for a count or a copy.
-    usage: Mutex<Usage>,
+    usage: Mutex<MainUser>,
     /// How long samples are kept; with `None`, none are taken. Locked for one lookup.
     retention: Mutex<Option<Duration>>,
     /// The ID from which samples are kept beyond the retention. Held for one lookup.
@@ -73,27 +75,27 @@ struct Shared {
 #[derive(Debug)]
 struct Serving {
     term: u64,
-    machine: Machine,
-    past: Past,
+    machine: IdAllocator,
+    past: TimeSamples,
 }
 
-impl Service for OracleService {
+impl RangeService for OracleService {
     const RANGE: RangeId = ORACLE_RANGE;
     const KIND: u16 = kind::ORACLE;
-    type Request = Ask;
-    type Reply = Allocation;
+    type Request = IdRequest;
+    type Reply = IdAllocation;
 
-    async fn serve(&self, ask: &Ask) -> Answer<Allocation> {
+    async fn serve(&self, ask: &IdRequest) -> ServiceAnswer<IdAllocation> {
         if let Some(allocation) = self.serve_now(ask) {
-            return Answer::Done(allocation);
+            return ServiceAnswer::Done(allocation);
         }
         let Some(view) = self.shared.peers.store.view(ORACLE_RANGE) else {
-            return Answer::NotLeader(None);
+            return ServiceAnswer::NotLeader(None);
         };
         match view.role {
             Role::Leader => {}
-            Role::Candidate => return Answer::NotReady,
-            Role::Follower(leader) => return Answer::NotLeader(leader),
+            Role::Candidate => return ServiceAnswer::NotReady,
+            Role::Follower(leader) => return ServiceAnswer::NotLeader(leader),
         }
         if let Some(asker) = ask.asker {
             self.shared.usage.lock().count(asker);
@@ -102,11 +104,11 @@ impl Service for OracleService {
         if ask.confirm && !planted("oracle-unconfirmed") && view.descriptor.only_voter().is_none() {
             witness = self.shared.confirming.witness(&view, ask.asker);
             if witness.is_none() && !self.shared.confirming.outlived(&view).await {
-                return Answer::NotReady;
+                return ServiceAnswer::NotReady;
             }
         }
         let allocation = self.allocate(ask, &view).await;
-        allocation.map_or(Answer::NotReady, |given| Answer::Done(Allocation { witness, ..given }))
+        allocation.map_or(ServiceAnswer::NotReady, |given| ServiceAnswer::Done(IdAllocation { witness, ..given }))
     }
 }
 
@@ -123,8 +125,8 @@ impl OracleService {
     }
 
     /// The oracle of this node's replica of r2, if it has one.
-    pub(crate) fn new(node: NodeId, peers: Peers, engine: Arc<dyn Engine>) -> OracleService {
-        let confirming = Confirming::new(node, peers.clone());
+    pub(crate) fn new(node: NodeId, peers: PeerAccess, engine: Arc<dyn Engine>) -> OracleService {
+        let confirming = TermConfirmer::new(node, peers.clone());
         let shared = Shared {
             peers,
             engine,
@@ -141,7 +143,7 @@ impl OracleService {
     }
 
     /// The node that sent most requests while this one led.
-    pub fn usage(&self) -> Usage {
+    pub fn usage(&self) -> MainUser {
         *self.shared.usage.lock()
     }
 
@@ -151,7 +153,7 @@ impl OracleService {
     }
 
     /// An S for a statement that had begun on `asker` before that read the term of its `witness`; `None` if this node does not lead.
-    pub async fn read_for(&self, asker: NodeId, witness: Option<Witness>) -> Option<Reading> {
+    pub async fn read_for(&self, asker: NodeId, witness: Option<TermWitness>) -> Option<OracleReading> {
         let view = self.shared.peers.store.view(ORACLE_RANGE).filter(|view| view.role == Role::Leader)?;
         self.shared.usage.lock().count(asker);
         let confirming = &self.shared.confirming;
@@ -159,13 +161,13 @@ impl OracleService {
         if !is_witnessed && !planted("witness-of-any-term") && !confirming.outlived(&view).await {
             return None;
         }
-        let Allocation { read_id, catalog_id, .. } = self.allocate(&Ask::default(), &view).await?;
-        Some(Reading { read_id, catalog_id })
+        let IdAllocation { read_id, catalog_id, .. } = self.allocate(&IdRequest::default(), &view).await?;
+        Some(OracleReading { read_id, catalog_id })
     }
 
     /// The fast path of a single node: answers without waiting if this node is the only voter of r2, serves its term
     /// and has IDs left.
-    pub fn serve_now(&self, ask: &Ask) -> Option<Allocation> {
+    pub fn serve_now(&self, ask: &IdRequest) -> Option<IdAllocation> {
         if ask.catalog || ask.above.is_some() || ask.as_of.is_some() {
             return None;
         }
@@ -179,7 +181,7 @@ impl OracleService {
     }
 
     /// Allocates if the term is served and the limit allows; starts a renewal in time.
-    fn allocate_in_memory(&self, ask: &Ask, term: u64) -> Option<Allocation> {
+    fn allocate_in_memory(&self, ask: &IdRequest, term: u64) -> Option<IdAllocation> {
         let retention = *self.shared.retention.lock();
         let mut state = self.shared.state.lock();
         let serving = state.as_mut().filter(|serving| serving.term == term)?;
@@ -202,7 +204,7 @@ impl OracleService {
     }
 
     /// Starts writing an opening and the beginning of a burst. No request waits for them.
-    fn mark_soon(&self, term: u64, opening: Option<Sample>, burst: Option<u64>, retention: Duration) {
+    fn mark_soon(&self, term: u64, opening: Option<TimeSample>, burst: Option<u64>, retention: Duration) {
         let (tasks, service) = (&self.shared.peers.tasks, self.clone());
         tasks.spawn(async move {
             let pruned = opening.and_then(|(now, _)| service.pruned(now, retention)).unwrap_or_default();
@@ -273,12 +275,12 @@ impl OracleService {
     }
 
     /// The requested marks: from this term's memory, and from the log for earlier terms.
-    pub(super) fn marks(&self, request: &MarksRequest) -> Answer<TimeMarks> {
-        let Some(view) = self.shared.peers.store.view(ORACLE_RANGE) else { return Answer::NotLeader(None) };
+    pub(super) fn marks(&self, request: &MarksRequest) -> ServiceAnswer<TimeMarks> {
+        let Some(view) = self.shared.peers.store.view(ORACLE_RANGE) else { return ServiceAnswer::NotLeader(None) };
         match view.role {
             Role::Leader => {}
-            Role::Candidate => return Answer::NotReady,
-            Role::Follower(leader) => return Answer::NotLeader(leader),
+            Role::Candidate => return ServiceAnswer::NotReady,
+            Role::Follower(leader) => return ServiceAnswer::NotLeader(leader),
         }
         let recent = {
             let state = self.shared.state.lock();
@@ -294,11 +296,11 @@ impl OracleService {
             }
         };
         let marks = marks::select(stored.into_iter().flatten().chain(recent), request);
-        if failed.get() { Answer::NotReady } else { Answer::Done(marks) }
+        if failed.get() { ServiceAnswer::NotReady } else { ServiceAnswer::Done(marks) }
     }
 
     /// The samples of the log with a time in `[from, to)`. One that cannot be read ends them, and sets `failed`.
-    fn stored_marks(&self, from: u64, to: u64, failed: &Cell<bool>) -> impl Iterator<Item = Sample> {
+    fn stored_marks(&self, from: u64, to: u64, failed: &Cell<bool>) -> impl Iterator<Item = TimeSample> {
         let span = Span::new(sample_key(from), sample_key(to.max(from)));
         self.shared.engine.scan(Keyspace::Data, &span).map_while(move |pair| {
             failed.set(failed.get() || pair.is_err());
@@ -319,14 +321,14 @@ impl OracleService {
         low
     }
 
-    async fn allocate(&self, ask: &Ask, view: &ReplicaView) -> Option<Allocation> {
+    async fn allocate(&self, ask: &IdRequest, view: &ReplicaView) -> Option<IdAllocation> {
         if let Some(time) = ask.as_of {
             if self.with_machine(view.term, |_| ()).is_none() {
                 let turn = self.shared.writing.lock().await;
                 self.take_over(&turn, view).await?;
             }
-            let allocation = self.allocate_in_memory(&Ask { as_of: None, ..*ask }, view.term)?;
-            return Some(Allocation { read_id: self.newest_at(time, view.term, allocation.read_id)?, ..allocation });
+            let allocation = self.allocate_in_memory(&IdRequest { as_of: None, ..*ask }, view.term)?;
+            return Some(IdAllocation { read_id: self.newest_at(time, view.term, allocation.read_id)?, ..allocation });
         }
         if !ask.catalog
             && ask.above.is_none()
@@ -350,11 +352,11 @@ impl OracleService {
 
     /// Begins to serve the term of `view`, if it does not yet. The caller holds the `writing` lock: otherwise two tasks
     /// could both begin the term, and the later would hand out the same IDs again.
-    async fn take_over(&self, _turn: &MutexGuard<'_, ()>, view: &ReplicaView) -> Option<Machine> {
+    async fn take_over(&self, _turn: &MutexGuard<'_, ()>, view: &ReplicaView) -> Option<IdAllocator> {
         if let Some(machine) = self.with_machine(view.term, |machine| machine.clone()) {
             return Some(machine);
         }
-        let mut machine = Machine::start(self.read(&LIMIT_KEY)?, self.read(&CATALOG_KEY)?);
+        let mut machine = IdAllocator::start(self.read(&LIMIT_KEY)?, self.read(&CATALOG_KEY)?);
         let limit = machine.next_limit(0);
         if !planted("limit-unwritten") {
             let mut ops = self.closing_of_predecessor(machine.newest())?;
@@ -362,7 +364,7 @@ impl OracleService {
             self.propose(view, ops).await?;
         }
         machine.limit_applied(limit);
-        let serving = Serving { term: view.term, machine: machine.clone(), past: Past::default() };
+        let serving = Serving { term: view.term, machine: machine.clone(), past: TimeSamples::default() };
         *self.shared.state.lock() = Some(serving);
         tracing::info!(term = view.term, limit, "the oracle serves");
         Some(machine)
@@ -383,8 +385,8 @@ impl OracleService {
         Some(vec![put(&sample_key(time), newest.0), delete(&BURST_KEY)])
     }
 
-    async fn advance(&self, view: &ReplicaView, machine: &Machine, above: u64) -> Option<()> {
-        if above > MOST_ID {
+    async fn advance(&self, view: &ReplicaView, machine: &IdAllocator, above: u64) -> Option<()> {
+        if above > MAX_ID {
             return None;
         }
         // After a restart every range asks for the same ID: only the first costs an entry.
@@ -413,7 +415,7 @@ impl OracleService {
         self.shared.renewing.store(false, Ordering::Release);
     }
 
-    fn with_machine<T>(&self, term: u64, act: impl FnOnce(&mut Machine) -> T) -> Option<T> {
+    fn with_machine<T>(&self, term: u64, act: impl FnOnce(&mut IdAllocator) -> T) -> Option<T> {
         self.with_serving(term, |serving| act(&mut serving.machine))
     }
 
@@ -451,11 +453,11 @@ impl OracleService {
         let kept = held.map_or(kept, |held| kept.min(self.last_time_of(held, &Cell::new(false))));
         let old = self.shared.engine.scan_reverse(Keyspace::Data, &Span::new(sample_key(0), sample_key(kept)));
         // Keep the newest of the old samples: it answers for the time right after it.
-        old.skip(1).take(MOST_PRUNED).map(|pair| pair.ok().map(|(key, _)| delete(&key))).collect()
+        old.skip(1).take(MAX_PRUNED).map(|pair| pair.ok().map(|(key, _)| delete(&key))).collect()
     }
 
     /// Writes samples and the present state of the burst to the log, in one entry with `ops`.
-    async fn write_marks(&self, term: u64, samples: Vec<Sample>, mut ops: Vec<Op>) {
+    async fn write_marks(&self, term: u64, samples: Vec<TimeSample>, mut ops: Vec<Op>) {
         let store = &self.shared.peers.store;
         let Some(view) = store.view(ORACLE_RANGE).filter(|view| view.term == term) else { return };
         ops.extend(samples.into_iter().map(|(time, newest)| put(&sample_key(time), newest.0)));
@@ -479,7 +481,7 @@ impl OracleService {
         }
     }
 
-    fn sample_of(&self, pair: Result<(Bytes, Bytes), quorate_storage::Error>) -> Option<Sample> {
+    fn sample_of(&self, pair: Result<(Bytes, Bytes), quorate_storage::Error>) -> Option<TimeSample> {
         let (key, value) = pair.map_err(|error| self.unreadable(error)).ok()?;
         let time = key.last_chunk::<8>().map(|bytes| u64::from_be_bytes(*bytes))?;
         Some((time, TxnId(value.as_ref().try_into().ok().map(u64::from_be_bytes)?)))
@@ -500,7 +502,7 @@ impl OracleService {
         let (generation, term) = (view.descriptor.generation, view.term);
         let command = Command { generation, term, guards: Vec::new(), ops, admin: None };
         match self.shared.peers.store.propose(ORACLE_RANGE, command).await {
-            Outcome::Applied { .. } => Some(()),
+            ProposalOutcome::Applied { .. } => Some(()),
             _ => None,
         }
     }

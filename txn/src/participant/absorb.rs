@@ -2,26 +2,26 @@
 //!
 //! | state of the sealed range | its replacement |
 //! |---|---|
-//! | promises to readers | a floor at an ID drawn after the seal; every bound that was ever granted there has been handed out by then |
+//! | read timestamps | a floor at an ID drawn after the seal; every bound that was ever granted there has been handed out by then |
 //! | recent writes | a note that anything in its span may have changed up to that ID |
 //! | floors of collection | raised before the seal, when this range may still decline |
 //! | locks that it had lost | the locks of the same grants are given up here too, and none of its keys can be reclaimed |
 //!
 //! Afterwards the leader asks all members whether the entry is durable in their engines, and then lets the range split again.
 
-use super::propose::{Applied, Entry};
+use super::propose::{AppliedEntry, PendingEntry};
 use super::registry::Participants;
-use super::service::{Halt, Participant};
+use super::service::{EarlyReply, Participant};
 use super::start::FLOOR;
-use super::state::{Floors, State};
-use crate::api::{Extent, LockMode, MergeOffer, MergeProposal, Reply, Request};
+use super::state::{GcFloors, ParticipantState};
+use crate::api::{LockExtent, LockMode, MergeOffer, MergeProposal, Reply, Request};
 use crate::lock::KeyUse;
 use crate::mvcc::EntryBatch;
 use crate::{StartId, TxnId};
 use async_trait::async_trait;
 use quorate_net::Backoff;
 use quorate_storage::mutation::planted;
-use quorate_storage::range::Admin;
+use quorate_storage::range::AdminAction;
 use quorate_storage::range::merge::UNFLUSHED;
 use quorate_storage::store::ReplicaView;
 use quorate_storage::{Engine, Keyspace, NodeId, RangeId, Span, keys};
@@ -31,13 +31,13 @@ use std::time::Duration;
 
 /// How long a range that has agreed to absorb its neighbour declines to be sealed itself. This only keeps sealed ranges
 /// from queueing.
-const EXPECTING: Duration = Duration::from_secs(3);
+const MERGE_AGREEMENT_TTL: Duration = Duration::from_secs(3);
 /// Pauses before the members are asked for a flush. The first lets the next absorption share it.
 const FLUSHING: Backoff = Backoff::new(Duration::from_millis(100), Duration::from_secs(5));
 
 /// The calls that a merge makes to other ranges and nodes; the router implements them.
 #[async_trait]
-pub(crate) trait Neighbours: Send + Sync {
+pub(crate) trait MergeCalls: Send + Sync {
     /// The reply of the range that holds the keys just below `key`; `None` if it cannot be reached now.
     async fn ask_below(&self, key: &[u8], request: &Request) -> Option<Reply>;
 
@@ -51,7 +51,7 @@ impl Participant {
         self: &Arc<Self>,
         view: &ReplicaView,
         proposal: MergeProposal,
-    ) -> Result<Reply, Halt> {
+    ) -> Result<Reply, EarlyReply> {
         let span = view.descriptor.span.clone();
         if span.end != proposal.key {
             return Ok(Reply::Busy);
@@ -72,11 +72,11 @@ impl Participant {
         if self.has_large_transaction() {
             return Ok(Reply::Busy);
         }
-        let floors = Floors { history: proposal.history, attempts: proposal.attempts };
+        let floors = GcFloors { history: proposal.history, attempts: proposal.attempts };
         if !planted("merge-history-kept") && self.raise(view, floors).await.is_err() {
             return Ok(Reply::Busy);
         }
-        let until = self.runtime.now() + EXPECTING;
+        let until = self.runtime.now() + MERGE_AGREEMENT_TTL;
         let mut state = self.state.lock();
         if state.leaving || state.locks.shared_attempts().next().is_some() {
             return Ok(Reply::Busy);
@@ -86,7 +86,7 @@ impl Participant {
     }
 
     /// Handles a [`crate::api::Request::Absorb`].
-    pub(super) async fn absorb(self: &Arc<Self>, view: &ReplicaView, offer: MergeOffer) -> Result<Reply, Halt> {
+    pub(super) async fn absorb(self: &Arc<Self>, view: &ReplicaView, offer: MergeOffer) -> Result<Reply, EarlyReply> {
         let MergeOffer { sealed, content } = offer;
         if sealed.was_absorbed(self.engine.view().as_ref(), self.range).map_err(|error| self.failed(error))? {
             return Ok(Reply::Ok);
@@ -99,21 +99,21 @@ impl Participant {
         batch.put(Keyspace::Local, keys::local_key(self.range, FLOOR), floor.0.to_be_bytes().to_vec());
         self.revoke_shared(&mut batch);
         let (span, generation) = (sealed.span.clone(), view.descriptor.absorb(&sealed).generation);
-        let entry = Entry::new(view.descriptor.generation, batch);
-        let entry = Entry { admin: Some(Admin::Absorb(sealed)), latched: Some(latched), ..entry };
+        let entry = PendingEntry::new(view.descriptor.generation, batch);
+        let entry = PendingEntry { admin: Some(AdminAction::Absorb(sealed)), latched: Some(latched), ..entry };
         let this = self.clone();
-        let applied = move |state: &mut State| {
+        let applied = move |state: &mut ParticipantState| {
             state.take_over(span, floor);
             this.runtime.spawn(this.clone().await_flush(generation));
         };
         match self.propose(entry, applied).await? {
-            Applied::Yes(_) => Ok(Reply::Ok),
-            Applied::Guard(_) => Err(Box::new(Reply::NotReady)),
+            AppliedEntry::Yes(_) => Ok(Reply::Ok),
+            AppliedEntry::Guard(_) => Err(Box::new(Reply::NotReady)),
         }
     }
 
     /// Clears [`UNFLUSHED`] once every member holds the range durably in `generation`. A member that is added later begins
-    /// with an image of that generation.
+    /// with a snapshot of that generation.
     pub(super) async fn await_flush(self: Arc<Self>, generation: u64) {
         let (mut flushed, mut backoff) = (BTreeSet::new(), FLUSHING);
         loop {
@@ -129,18 +129,18 @@ impl Participant {
             }
             let mut batch = EntryBatch::default();
             batch.delete(Keyspace::Local, keys::local_key(self.range, UNFLUSHED));
-            if self.propose(Entry::new(generation, batch), |_| {}).await.is_ok() {
+            if self.propose(PendingEntry::new(generation, batch), |_| {}).await.is_ok() {
                 return;
             }
         }
     }
 
-    pub(super) fn neighbours(&self) -> Option<Arc<dyn Neighbours>> {
+    pub(super) fn neighbours(&self) -> Option<Arc<dyn MergeCalls>> {
         self.seams.neighbours.get()?.upgrade()
     }
 }
 
-impl State {
+impl ParticipantState {
     /// Takes over the keys of `span`, which were neither read nor written above `floor`.
     fn take_over(&mut self, span: Span, floor: TxnId) {
         if !planted("merge-floor-low") {
@@ -148,7 +148,7 @@ impl State {
             self.saw(floor);
         }
         // The absorbed range may have had rivals of a grant that both halves of a split knew.
-        self.unclaimed.note_span(&span, KeyUse::new(StartId::default(), LockMode::Update, Extent::WHOLE));
+        self.unclaimed.note_span(&span, KeyUse::new(StartId::default(), LockMode::Update, LockExtent::WHOLE));
         if !planted("recent-kept") {
             self.recent.wrote_in(span, floor);
         }
@@ -160,7 +160,7 @@ impl State {
 
 impl Participants {
     /// Gives the ranges a way to call their neighbours and members. Without it, none is merged.
-    pub(crate) fn route_by(&self, neighbours: Weak<dyn Neighbours>) {
+    pub(crate) fn route_by(&self, neighbours: Weak<dyn MergeCalls>) {
         if self.parts.seams.neighbours.set(neighbours).is_err() {
             tracing::warn!("participants have a router already");
         }

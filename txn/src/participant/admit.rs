@@ -1,10 +1,10 @@
 //! Admission: whether a request may proceed now, decided under one hold of the mutex.
 
 use super::registers::superseded_latch;
-use super::state::{RAISING, State, WHOLE_RANGE};
-use crate::api::{Base, Extent, LockClass, LockMode, LockTerms, Prepare, Read, TxnMeta, Write};
-use crate::lock::{self, Change, Holder, KeyUse, Latch, LockSpec, Own, Reservation};
-use crate::mvcc::Unresolved;
+use super::state::{ParticipantState, RAISING, WHOLE_RANGE};
+use crate::api::{BaseVersion, LockClass, LockExtent, LockMode, LockTerms, PrepareRequest, Read, TxnMeta, Write};
+use crate::lock::{self, IntentHolder, KeyUse, Latch, LockSpec, OwnAttempts, Reservation, SpanChange};
+use crate::mvcc::UnresolvedAttempts;
 use crate::{Attempt, ImpliedLock, ReadSpan, TxnId};
 use either::Either::{self, Left, Right};
 use quorate_storage::Span;
@@ -18,14 +18,14 @@ const MAX_AWAITED: usize = 1024;
 
 /// The reason why a request may not proceed.
 #[derive(Debug)]
-pub(super) enum Block {
+pub(super) enum Blocker {
     /// Wait until the latch on this key, or on the whole range, changes.
     Busy(Vec<u8>),
     /// Wait until the intent on this key is decided or resolved.
     Intent(Vec<u8>),
     /// Wait until the decided intents on these keys, which the request writes, are resolved.
     Unresolved(Vec<Vec<u8>>),
-    /// The commit ID must exceed this promise to a reader, or this floor.
+    /// The commit ID must exceed this read timestamp, or this floor.
     NeedHigherId(TxnId),
     /// The request needs versions below this ID, which are garbage collected.
     TooOld(TxnId),
@@ -38,12 +38,12 @@ pub(super) enum Block {
     Locked(Vec<u8>),
 }
 
-impl Block {
+impl Blocker {
     /// Whether the blocker may be a queued entry that resolves intents under the latch of their record.
     pub fn may_await_resolution(&self) -> bool {
         match self {
-            Block::Busy(key) => key.first().is_none_or(|first| *first == 0),
-            other => matches!(other, Block::Unresolved(_)),
+            Blocker::Busy(key) => key.first().is_none_or(|first| *first == 0),
+            other => matches!(other, Blocker::Unresolved(_)),
         }
     }
 }
@@ -56,7 +56,7 @@ impl Block {
 /// for those votes. The time-out of the successor's votes breaks such a cycle; while the successor refreshes reads,
 /// recovery of the old votes does.
 #[derive(Clone, Copy, Debug)]
-enum Patience<'a> {
+enum WaitPolicy<'a> {
     /// It has no intents itself, so it waits for any holder except a detached one, which could block an uncancellable
     /// COMMIT for days.
     Unprepared,
@@ -68,7 +68,7 @@ enum Patience<'a> {
 
 /// The state on top of which a write is evaluated.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
-pub(super) enum Over {
+pub(super) enum WriteBase {
     /// The engine alone, so that no guard can fail.
     Applied,
     /// The engine, plus intents that are committed early. Only a refusal based on these is permanent.
@@ -78,11 +78,11 @@ pub(super) enum Over {
 }
 
 /// The key or the span of a read. A plain read of one key has no [`Read`], which would own it.
-pub(super) trait Target {
+pub(super) trait ReadTarget {
     fn key_or_span(&self) -> Either<&[u8], &Span>;
 }
 
-impl Target for Read {
+impl ReadTarget for Read {
     fn key_or_span(&self) -> Either<&[u8], &Span> {
         match self {
             Read::Get { key } => Left(key),
@@ -91,23 +91,23 @@ impl Target for Read {
     }
 }
 
-impl Target for &[u8] {
+impl ReadTarget for &[u8] {
     fn key_or_span(&self) -> Either<&[u8], &Span> {
         Left(self)
     }
 }
 
-impl Target for &Span {
+impl ReadTarget for &Span {
     fn key_or_span(&self) -> Either<&[u8], &Span> {
         Right(self)
     }
 }
 
 /// A read that asks for admission.
-pub(super) struct Reading<'a, T = Read> {
+pub(super) struct PendingRead<'a, T = Read> {
     pub attempt: Attempt,
     pub reads: &'a [T],
-    /// The ID to promise.
+    /// The ID of the read.
     pub at: TxnId,
     /// Writes that may become visible at or below this ID must have finished.
     pub settled: TxnId,
@@ -115,16 +115,19 @@ pub(super) struct Reading<'a, T = Read> {
     pub skipped: &'a BTreeSet<Vec<u8>>,
 }
 
-impl State {
-    /// Enters reads into the read cache, unless a conflicting write is in flight. Returns the intents that the reads
+impl ParticipantState {
+    /// Enters reads into the timestamp cache, unless a conflicting write is in flight. Returns the intents that the reads
     /// must treat as versions.
-    pub fn admit_read(&mut self, reading: &Reading<'_, impl Target>) -> Result<Option<Arc<Unresolved>>, Block> {
+    pub fn admit_read(
+        &mut self,
+        reading: &PendingRead<'_, impl ReadTarget>,
+    ) -> Result<Option<Arc<UnresolvedAttempts>>, Blocker> {
         self.may_read(reading)?;
-        Ok(self.promise_read(reading))
+        Ok(self.record_read(reading))
     }
 
-    /// The first half of [`State::admit_read`]: checks that the reads need not wait, and that their versions exist.
-    pub fn may_read(&self, reading: &Reading<'_, impl Target>) -> Result<(), Block> {
+    /// The first half of [`ParticipantState::admit_read`]: checks that the reads need not wait, and that their versions exist.
+    pub fn may_read(&self, reading: &PendingRead<'_, impl ReadTarget>) -> Result<(), Blocker> {
         self.not_frozen()?;
         self.has_history(reading.at)?;
         reading.reads.iter().try_for_each(|read| match read.key_or_span() {
@@ -133,45 +136,45 @@ impl State {
         })
     }
 
-    /// The second half of [`State::admit_read`], under the same hold of the mutex.
-    pub fn promise_read(&mut self, reading: &Reading<'_, impl Target>) -> Option<Arc<Unresolved>> {
+    /// The second half of [`ParticipantState::admit_read`], under the same hold of the mutex.
+    pub fn record_read(&mut self, reading: &PendingRead<'_, impl ReadTarget>) -> Option<Arc<UnresolvedAttempts>> {
         self.saw(reading.at);
-        for read in reading.reads.iter().filter(|_| !planted("promise-forgotten")) {
+        for read in reading.reads.iter().filter(|_| !planted("read-unrecorded")) {
             match read.key_or_span() {
-                Left(key) => self.cache.promise_key(key, reading.at, reading.attempt),
-                Right(span) => self.cache.promise_span(span, reading.at, reading.attempt),
+                Left(key) => self.cache.record_key(key, reading.at, reading.attempt),
+                Right(span) => self.cache.record_span(span, reading.at, reading.attempt),
             }
         }
         let keys = reading.reads.iter().map(|read| read.key_or_span().either(lock::point, lock::bounds));
         self.intents.unresolved(keys).filter(|_| !planted("committed-unseen"))
     }
 
-    fn key_settled(&self, reading: &Reading<'_, impl Target>, key: &[u8]) -> Result<(), Block> {
+    fn key_settled(&self, reading: &PendingRead<'_, impl ReadTarget>, key: &[u8]) -> Result<(), Blocker> {
         if !planted("latches-unseen") && self.latches.blocks_key(key, reading.settled) {
-            return Err(Block::Busy(key.to_vec()));
+            return Err(Blocker::Busy(key.to_vec()));
         }
         let blocked = self.intents.blocks_key(key, reading.settled, reading.attempt);
         if blocked && !reading.skipped.contains(key) {
-            return Err(Block::Intent(key.to_vec()));
+            return Err(Blocker::Intent(key.to_vec()));
         }
         Ok(())
     }
 
-    fn span_settled(&self, reading: &Reading<'_, impl Target>, span: &Span) -> Result<(), Block> {
+    fn span_settled(&self, reading: &PendingRead<'_, impl ReadTarget>, span: &Span) -> Result<(), Blocker> {
         if let Some(key) = self.latches.blocks_span(span, reading.settled, [reading.attempt; 2]) {
-            return Err(Block::Busy(key.to_vec()));
+            return Err(Blocker::Busy(key.to_vec()));
         }
         let mut blocking = self.intents.blocks_span(span, reading.settled, [reading.attempt; 2]);
         // The rows in a reserved span are not known, so they cannot be skipped.
-        let is_span = |key: &[u8], holder: &Holder| holder.keys.is_in_span(key) && !planted("span-skipped");
+        let is_span = |key: &[u8], holder: &IntentHolder| holder.keys.is_in_span(key) && !planted("span-skipped");
         match blocking.find(|(key, holder)| !reading.skipped.contains(*key) || is_span(key, holder)) {
-            Some((key, _)) if reading.skipped.contains(key) => Err(Block::Busy(key.to_vec())),
-            Some((key, _)) => Err(Block::Intent(key.to_vec())),
+            Some((key, _)) if reading.skipped.contains(key) => Err(Blocker::Busy(key.to_vec())),
+            Some((key, _)) => Err(Blocker::Intent(key.to_vec())),
             None => Ok(()),
         }
     }
 
-    /// Promises `spans` at `to` to the attempt of `meta`, unless another attempt's write at or below `to` is in flight.
+    /// Records `spans` as read at `to` by the attempt of `meta`, unless another attempt's write at or below `to` is in flight.
     /// Returns for each span whether the recent writes show a change since it was read: at `from`, unless it has its
     /// own ID.
     pub fn admit_refresh(
@@ -180,34 +183,34 @@ impl State {
         spans: &[ReadSpan],
         interval: (TxnId, TxnId),
         prepared: bool,
-    ) -> Result<Vec<Change>, Block> {
-        let patience = if prepared { Patience::Older(meta) } else { Patience::Unprepared };
-        self.promise_spans(meta, [meta.attempt; 2], spans, interval, patience)
+    ) -> Result<Vec<SpanChange>, Blocker> {
+        let policy = if prepared { WaitPolicy::Older(meta) } else { WaitPolicy::Unprepared };
+        self.record_spans(meta, [meta.attempt; 2], spans, interval, policy)
     }
 
-    fn promise_spans(
+    fn record_spans(
         &mut self,
         meta: &TxnMeta,
-        own: Own,
+        own: OwnAttempts,
         spans: &[ReadSpan],
         (from, to): (TxnId, TxnId),
-        patience: Patience<'_>,
-    ) -> Result<Vec<Change>, Block> {
+        policy: WaitPolicy<'_>,
+    ) -> Result<Vec<SpanChange>, Blocker> {
         self.not_frozen()?;
         self.has_history(ReadSpan::oldest(spans, from))?;
         for ReadSpan { span, .. } in spans {
             if let Some(key) = self.latches.blocks_span(span, to, own) {
-                return Err(Block::Busy(key.to_vec()));
+                return Err(Blocker::Busy(key.to_vec()));
             }
             if let Some((key, holder)) = self.intents.blocks_span(span, to, own).next() {
-                return Err(intent_block(key, holder, patience));
+                return Err(intent_block(key, holder, policy));
             }
         }
         self.saw(to);
         spans.iter().try_for_each(|read| self.order_locks(meta, read, to))?;
         let mut changes = Vec::with_capacity(spans.len());
         for ReadSpan { span, since, .. } in spans {
-            self.cache.promise_span(span, to, meta.attempt);
+            self.cache.record_span(span, to, meta.attempt);
             changes.push(self.recent.changed(span, since.unwrap_or(from), to));
         }
         Ok(changes)
@@ -215,7 +218,7 @@ impl State {
 
     /// Notes that later holders of the locks which a read has taken or implies must commit above `id`. Refuses an implied lock that is
     /// not free.
-    fn order_locks(&mut self, meta: &TxnMeta, read: &ReadSpan, id: TxnId) -> Result<(), Block> {
+    fn order_locks(&mut self, meta: &TxnMeta, read: &ReadSpan, id: TxnId) -> Result<(), Blocker> {
         let implied = read.columns.as_deref().and_then(ImpliedLock::of).filter(|_| !planted("implied-lock-unchecked"));
         let implied = implied.map(ImpliedLock::mode_and_extent).map(|(mode, extent)| LockSpec {
             mode,
@@ -225,7 +228,7 @@ impl State {
             if holder == meta.start {
                 self.former.note(&Span::point(key), lock, id, meta.attempt);
             } else if implied.is_some_and(|implied| implied.conflicts(lock)) {
-                return Err(Block::Locked(key.to_vec()));
+                return Err(Blocker::Locked(key.to_vec()));
             }
         }
         if let Some(lock) = implied {
@@ -235,52 +238,57 @@ impl State {
         Ok(())
     }
 
-    /// Latches the record and keys of a path-ONE commit; readers below its commit ID may pass. Promises its reads at
+    /// Latches the record and keys of a path-ONE commit; readers below its commit ID may pass. Records its reads at
     /// that ID, and returns whether the recent writes show a change of them since its S.
-    pub fn admit_commit(&mut self, prepare: &Prepare, record: &[u8], over: Over) -> Result<Vec<Change>, Block> {
-        let changes = self.admit_at(prepare, record, Patience::Unprepared, over)?;
+    pub fn admit_commit(
+        &mut self,
+        prepare: &PrepareRequest,
+        record: &[u8],
+        over: WriteBase,
+    ) -> Result<Vec<SpanChange>, Blocker> {
+        let changes = self.admit_at(prepare, record, WaitPolicy::Unprepared, over)?;
         self.latch_commit(prepare, record, prepare.commit_id);
         Ok(changes)
     }
 
     /// Like `admit_commit`, for a vote on path FAST.
-    pub fn admit_fast(&mut self, prepare: &Prepare, record: &[u8]) -> Result<Vec<Change>, Block> {
-        let changes = self.admit_at(prepare, record, Patience::Below(prepare.commit_id), Over::Committed)?;
+    pub fn admit_fast(&mut self, prepare: &PrepareRequest, record: &[u8]) -> Result<Vec<SpanChange>, Blocker> {
+        let changes = self.admit_at(prepare, record, WaitPolicy::Below(prepare.commit_id), WriteBase::Committed)?;
         self.latch(prepare, record, prepare.commit_id);
         Ok(changes)
     }
 
     fn admit_at(
         &mut self,
-        prepare: &Prepare,
+        prepare: &PrepareRequest,
         record: &[u8],
-        patience: Patience<'_>,
-        over: Over,
-    ) -> Result<Vec<Change>, Block> {
+        policy: WaitPolicy<'_>,
+        over: WriteBase,
+    ) -> Result<Vec<SpanChange>, Blocker> {
         let (meta, at) = (&prepare.meta, prepare.commit_id);
-        self.keys_free(prepare, record, patience, over)?;
-        self.nothing_promised(prepare)?;
-        self.promise_spans(meta, prepare.own(), &prepare.reads, (meta.read_id, at), patience)
+        self.keys_free(prepare, record, policy, over)?;
+        self.no_read_above(prepare)?;
+        self.record_spans(meta, prepare.own(), &prepare.reads, (meta.read_id, at), policy)
     }
 
-    /// Checks that no promise or proposed version on the keys of `prepare` rules out its commit ID.
-    fn nothing_promised(&self, prepare: &Prepare) -> Result<(), Block> {
+    /// Checks that no read timestamp or proposed version on the keys of `prepare` rules out its commit ID.
+    fn no_read_above(&self, prepare: &PrepareRequest) -> Result<(), Blocker> {
         let (at, attempt) = (prepare.commit_id, prepare.meta.attempt);
-        let promised = prepare.writes.iter().map(|write| self.cache.promised(&write.key, at));
-        let above = promised.filter(|promise| !promise.allows(at, attempt)).map(|promise| promise.id).max();
+        let recorded = prepare.writes.iter().map(|write| self.cache.last_read(&write.key, at));
+        let above = recorded.filter(|read| !read.allows(at, attempt)).map(|read| read.id).max();
         let proposed = prepare.writes.iter().filter_map(|write| self.latches.newest_proposed(&write.key));
         let above = above.max(proposed.map(|version| version.id).filter(|id| *id >= at).max());
-        let floor = self.floor.max(self.raising.history).max(self.whole.promised);
+        let floor = self.floor.max(self.raising.history).max(self.whole.closed);
         match above.max((at <= floor).then_some(floor)) {
-            Some(above) => Err(Block::NeedHigherId(above)),
+            Some(above) => Err(Blocker::NeedHigherId(above)),
             None => Ok(()),
         }
     }
 
     /// Latches a path-ONE commit whose ID is too low, before a new ID is drawn. Readers at IDs handed out so far pass,
     /// and the new ID will be above them; later readers wait. Returns the greatest ID that may pass.
-    pub fn admit_claim(&mut self, prepare: &Prepare, record: &[u8]) -> Result<TxnId, Block> {
-        self.keys_free(prepare, record, Patience::Unprepared, Over::Proposed)?;
+    pub fn admit_claim(&mut self, prepare: &PrepareRequest, record: &[u8]) -> Result<TxnId, Blocker> {
+        self.keys_free(prepare, record, WaitPolicy::Unprepared, WriteBase::Proposed)?;
         // The new ID is unconfirmed, and this range has not seen the S of a transaction that read nothing here.
         if !planted("drawn-below-read-id") {
             self.saw(prepare.meta.read_id);
@@ -290,24 +298,24 @@ impl State {
         Ok(above)
     }
 
-    /// Once the new ID is drawn, promises the reads at it as [`State::admit_commit`] does. The commit holds latches, so
+    /// Once the new ID is drawn, records the reads at it as [`ParticipantState::admit_commit`] does. The commit holds latches, so
     /// it must not wait: anything that would block it refuses it.
-    pub fn admit_claimed(&mut self, prepare: &Prepare) -> Result<Vec<Change>, Block> {
-        self.nothing_promised(prepare)?;
+    pub fn admit_claimed(&mut self, prepare: &PrepareRequest) -> Result<Vec<SpanChange>, Blocker> {
+        self.no_read_above(prepare)?;
         let (meta, at) = (&prepare.meta, prepare.commit_id);
         let (reads, interval) = (&prepare.reads, (meta.read_id, at));
-        let promised = self.promise_spans(meta, prepare.own(), reads, interval, Patience::Unprepared);
-        promised.map_err(|block| match block {
-            Block::Busy(_) | Block::Intent(_) | Block::Unresolved(_) => Block::NeedHigherId(at),
+        let recorded = self.record_spans(meta, prepare.own(), reads, interval, WaitPolicy::Unprepared);
+        recorded.map_err(|block| match block {
+            Blocker::Busy(_) | Blocker::Intent(_) | Blocker::Unresolved(_) => Blocker::NeedHigherId(at),
             other => other,
         })
     }
 
     /// After a FAST vote was refused for its ID, claims its keys for the next attempt, unless another attempt uses
     /// them. Readers at IDs handed out so far pass, and the next attempt's ID will be above them. Later readers wait,
-    /// or their promises would refuse the next attempt too. Returns the keys.
-    pub fn claim(&mut self, prepare: &Prepare, record: &[u8]) -> Option<Vec<Vec<u8>>> {
-        self.keys_free(prepare, record, Patience::Below(prepare.commit_id), Over::Committed).ok()?;
+    /// or their read timestamps would refuse the next attempt too. Returns the keys.
+    pub fn claim(&mut self, prepare: &PrepareRequest, record: &[u8]) -> Option<Vec<Vec<u8>>> {
+        self.keys_free(prepare, record, WaitPolicy::Below(prepare.commit_id), WriteBase::Committed).ok()?;
         let above = self.max_seen.max(self.floor).max(self.raising.history);
         let latch = Latch { attempt: prepare.meta.attempt, at: TxnId(above.0 + 1), claim: true };
         let keys: Vec<Vec<u8>> = prepare.writes.iter().map(|write| write.key.clone()).collect();
@@ -330,8 +338,8 @@ impl State {
     /// Latches a prepare. Returns the lower bound of its commit ID: greater than every ID that a request here has
     /// carried, since the ID is drawn after the vote. An arbiter writes nothing and sets no bound, so the ID may be
     /// drawn before its prepare.
-    pub fn admit_prepare(&mut self, prepare: &Prepare, record: &[u8]) -> Result<TxnId, Block> {
-        self.keys_free(prepare, record, Patience::Older(&prepare.meta), Over::Committed)?;
+    pub fn admit_prepare(&mut self, prepare: &PrepareRequest, record: &[u8]) -> Result<TxnId, Blocker> {
+        self.keys_free(prepare, record, WaitPolicy::Older(&prepare.meta), WriteBase::Committed)?;
         self.saw(prepare.meta.read_id);
         let min_commit_id = TxnId(self.max_seen.max(self.floor).0 + 1);
         self.latch(prepare, record, min_commit_id);
@@ -340,35 +348,41 @@ impl State {
 
     /// Checks that no other attempt writes the keys of `prepare`, except by a proposed write that this one may be
     /// evaluated on top of.
-    fn keys_free(&self, prepare: &Prepare, record: &[u8], patience: Patience<'_>, over: Over) -> Result<(), Block> {
+    fn keys_free(
+        &self,
+        prepare: &PrepareRequest,
+        record: &[u8],
+        policy: WaitPolicy<'_>,
+        over: WriteBase,
+    ) -> Result<(), Blocker> {
         self.not_frozen()?;
         for record in [Some(record.to_vec()), superseded_latch(prepare)].into_iter().flatten() {
             if self.latches.is_held(&record) {
-                return Err(Block::Busy(record));
+                return Err(Blocker::Busy(record));
             }
         }
         self.is_remembered(prepare.meta.attempt)?;
         let mut unresolved = Vec::new();
         for write in &prepare.writes {
-            if let Base::NotAfter(read_id) | Base::Unshared(read_id) = write.base {
+            if let BaseVersion::NotAfter(read_id) | BaseVersion::Unshared(read_id) = write.base {
                 self.has_history(read_id)?;
             }
-            let busy = match self.latches.newest_proposed(&write.key).filter(|_| over == Over::Proposed) {
+            let busy = match self.latches.newest_proposed(&write.key).filter(|_| over == WriteBase::Proposed) {
                 Some(version) => self.latches.is_evaluated(&write.key) || !write.base.accepts(version.id),
                 None => self.latches.is_held_besides(&write.key, prepare.supersedes),
             };
             if busy {
-                return Err(Block::Busy(write.key.clone()));
+                return Err(Blocker::Busy(write.key.clone()));
             }
-            self.not_held((&write.key, write.value.is_none()), prepare, patience, over, &mut unresolved)?;
-            if matches!(write.base, Base::Unshared(_))
+            self.not_held((&write.key, write.value.is_none()), prepare, policy, over, &mut unresolved)?;
+            if matches!(write.base, BaseVersion::Unshared(_))
                 && self.locks.foreign_within(&Span::point(&write.key), prepare.meta.start)
                 && !self.intents.own(&write.key, prepare.own())
             {
-                return Err(Block::Locked(write.key.clone()));
+                return Err(Blocker::Locked(write.key.clone()));
             }
         }
-        if unresolved.is_empty() { Ok(()) } else { Err(Block::Unresolved(unresolved)) }
+        if unresolved.is_empty() { Ok(()) } else { Err(Blocker::Unresolved(unresolved)) }
     }
 
     /// Checks that no other transaction has a lock or an undecided intent on `key`. If its intent is decided, adds the
@@ -376,19 +390,19 @@ impl State {
     fn not_held(
         &self,
         (key, is_deletion): (&[u8], bool),
-        prepare: &Prepare,
-        patience: Patience<'_>,
-        over: Over,
+        prepare: &PrepareRequest,
+        policy: WaitPolicy<'_>,
+        over: WriteBase,
         unresolved: &mut Vec<Vec<u8>>,
-    ) -> Result<(), Block> {
-        match self.intents.foreign(key, prepare.own()).filter(|holder| over == Over::Applied || !holder.is_early) {
+    ) -> Result<(), Blocker> {
+        match self.intents.foreign(key, prepare.own()).filter(|holder| over == WriteBase::Applied || !holder.is_early) {
             Some(holder) if holder.state.is_decided() => unresolved.push(key.to_vec()),
-            Some(holder) => return Err(intent_block(key, holder, patience)),
+            Some(holder) => return Err(intent_block(key, holder, policy)),
             // An earlier vote outlives its lock in a change of leader, so another transaction may have been granted that since.
             None if self.locks.keeps_out(key, prepare.meta.start, is_deletion)
                 && !self.intents.own(key, prepare.own()) =>
             {
-                return Err(Block::Locked(key.to_vec()));
+                return Err(Blocker::Locked(key.to_vec()));
             }
             None => {}
         }
@@ -396,14 +410,19 @@ impl State {
     }
 
     /// The committed intents that stand for the versions which `writes` replace.
-    pub fn committed_under(&self, writes: &[Write]) -> Option<Arc<Unresolved>> {
+    pub fn committed_under(&self, writes: &[Write]) -> Option<Arc<UnresolvedAttempts>> {
         self.intents.unresolved(writes.iter().map(|write| lock::point(&write.key)))
     }
 
-    /// Latches a block of keys that is to be reserved; otherwise as [`State::admit_prepare`].
-    pub fn admit_reservation(&mut self, prepare: &Prepare, keys: &Reservation, record: &[u8]) -> Result<TxnId, Block> {
+    /// Latches a block of keys that is to be reserved; otherwise as [`ParticipantState::admit_prepare`].
+    pub fn admit_reservation(
+        &mut self,
+        prepare: &PrepareRequest,
+        keys: &Reservation,
+        record: &[u8],
+    ) -> Result<TxnId, Blocker> {
         let meta = &prepare.meta;
-        self.keys_free(prepare, record, Patience::Older(meta), Over::Applied)?;
+        self.keys_free(prepare, record, WaitPolicy::Older(meta), WriteBase::Applied)?;
         // None of its rows has a base older than the attempt's birth.
         self.has_history(meta.attempt.birth)?;
         self.reservation_free(prepare, keys)?;
@@ -411,14 +430,14 @@ impl State {
         let at = TxnId(self.max_seen.max(self.floor).0 + 1);
         self.latch(prepare, record, at);
         if self.unclaimed.is_open() {
-            self.unclaimed.note_span(&keys.span(), KeyUse::new(meta.start, LockMode::NoKeyUpdate, Extent::WHOLE));
+            self.unclaimed.note_span(&keys.span(), KeyUse::new(meta.start, LockMode::NoKeyUpdate, LockExtent::WHOLE));
         }
         self.latches.take_block(record.to_vec(), keys.clone(), Latch { attempt: meta.attempt, at, claim: false });
         Ok(at)
     }
 
     /// Checks that no other transaction writes or has locked a key of `reservation`.
-    fn reservation_free(&self, prepare: &Prepare, reservation: &Reservation) -> Result<(), Block> {
+    fn reservation_free(&self, prepare: &PrepareRequest, reservation: &Reservation) -> Result<(), Blocker> {
         let (meta, span) = (&prepare.meta, reservation.span());
         let is_span = reservation.is_span() && !planted("span-admitted-by-first-key");
         let mut latched = self.latches.blocks_span(&span, TxnId(u64::MAX), [meta.attempt; 2]);
@@ -426,11 +445,12 @@ impl State {
             latched = reservation.keys().find(|key| self.latches.is_held(key));
         }
         if let Some(key) = latched {
-            return Err(Block::Busy(key.to_vec()));
+            return Err(Blocker::Busy(key.to_vec()));
         }
         let mut unresolved = Vec::new();
-        let check =
-            |key: &[u8]| self.not_held((key, false), prepare, Patience::Older(meta), Over::Applied, &mut unresolved);
+        let check = |key: &[u8]| {
+            self.not_held((key, false), prepare, WaitPolicy::Older(meta), WriteBase::Applied, &mut unresolved)
+        };
         if is_span {
             let others = self.intents.holders().filter(|holder| holder.record.attempt != meta.attempt);
             let held = others.flat_map(|holder| holder.keys.within(&span).take(MAX_AWAITED));
@@ -438,18 +458,18 @@ impl State {
         } else if self.intents.foreign_within(&span, prepare.own()) || self.locks.foreign_within(&span, meta.start) {
             reservation.keys().try_for_each(check)?;
         }
-        if unresolved.is_empty() { Ok(()) } else { Err(Block::Unresolved(unresolved)) }
+        if unresolved.is_empty() { Ok(()) } else { Err(Blocker::Unresolved(unresolved)) }
     }
 
-    /// Like [`State::latch`], for path ONE, which may latch many keys as one block. It has no claims to take over.
-    fn latch_commit(&mut self, prepare: &Prepare, record: &[u8], at: TxnId) {
+    /// Like [`ParticipantState::latch`], for path ONE, which may latch many keys as one block. It has no claims to take over.
+    fn latch_commit(&mut self, prepare: &PrepareRequest, record: &[u8], at: TxnId) {
         let block = if self.latches.prefers_block(prepare.writes.len()) { block_of(&prepare.writes) } else { None };
         let Some(keys) = block else { return self.latch(prepare, record, at) };
         let latch = self.latch_record(prepare, record, at);
         self.latches.take_block(record.to_vec(), keys, latch);
     }
 
-    fn latch(&mut self, prepare: &Prepare, record: &[u8], at: TxnId) {
+    fn latch(&mut self, prepare: &PrepareRequest, record: &[u8], at: TxnId) {
         let latch = self.latch_record(prepare, record, at);
         for write in &prepare.writes {
             self.latches.take(write.key.clone(), latch);
@@ -457,7 +477,7 @@ impl State {
     }
 
     /// Latches the records of `prepare`, and notes its writes. Returns the latch for their keys.
-    fn latch_record(&mut self, prepare: &Prepare, record: &[u8], at: TxnId) -> Latch {
+    fn latch_record(&mut self, prepare: &PrepareRequest, record: &[u8], at: TxnId) -> Latch {
         self.write_rate.wrote();
         let latch = Latch { attempt: prepare.meta.attempt, at, claim: false };
         for record in [Some(record.to_vec()), superseded_latch(prepare)].into_iter().flatten() {
@@ -465,24 +485,24 @@ impl State {
         }
         if self.unclaimed.is_open() {
             for Write { key, value, base } in &prepare.writes {
-                let is_exclusive = value.is_none() || matches!(base, Base::Unshared(_));
+                let is_exclusive = value.is_none() || matches!(base, BaseVersion::Unshared(_));
                 let mode = if is_exclusive { LockMode::Update } else { LockMode::NoKeyUpdate };
-                self.unclaimed.note(key, KeyUse::new(prepare.meta.start, mode, Extent::WHOLE));
+                self.unclaimed.note(key, KeyUse::new(prepare.meta.start, mode, LockExtent::WHOLE));
             }
         }
         latch
     }
 
     /// Latches the record of a decided attempt whose intents are to be resolved. A split does not wait for that.
-    pub fn admit_resolution(&mut self, attempt: Attempt, record: &[u8]) -> Result<(), Block> {
+    pub fn admit_resolution(&mut self, attempt: Attempt, record: &[u8]) -> Result<(), Blocker> {
         self.not_frozen()?;
         self.admit_record(attempt, record)
     }
 
     /// Latches a record without any keys.
-    pub fn admit_record(&mut self, attempt: Attempt, record: &[u8]) -> Result<(), Block> {
+    pub fn admit_record(&mut self, attempt: Attempt, record: &[u8]) -> Result<(), Blocker> {
         if self.latches.is_held(record) {
-            return Err(Block::Busy(record.to_vec()));
+            return Err(Blocker::Busy(record.to_vec()));
         }
         // Reads of records bypass the latch table, so the latch's ID is never used.
         self.latches.take(record.to_vec(), Latch { attempt, at: TxnId(0), claim: false });
@@ -490,30 +510,30 @@ impl State {
     }
 
     /// Checks that all versions that a read at `at` sees exist, and will stay until the read ends.
-    pub fn has_history(&self, at: TxnId) -> Result<(), Block> {
+    pub fn has_history(&self, at: TxnId) -> Result<(), Blocker> {
         if planted("history-unfenced") {
             return Ok(());
         }
         if at < self.floors.history {
-            return Err(Block::TooOld(self.floors.history));
+            return Err(Blocker::TooOld(self.floors.history));
         }
-        if at < self.raising.history { Err(Block::Busy(RAISING.to_vec())) } else { Ok(()) }
+        if at < self.raising.history { Err(Blocker::Busy(RAISING.to_vec())) } else { Ok(()) }
     }
 
     /// Checks that the attempt is recent enough for its record to be created, if it has none.
-    pub fn is_remembered(&self, attempt: Attempt) -> Result<(), Block> {
+    pub fn is_remembered(&self, attempt: Attempt) -> Result<(), Blocker> {
         if planted("attempts-unfenced") {
             return Ok(());
         }
         if attempt.birth < self.floors.attempts {
-            return Err(Block::Forgotten);
+            return Err(Blocker::Forgotten);
         }
-        if attempt.birth < self.raising.attempts { Err(Block::Busy(RAISING.to_vec())) } else { Ok(()) }
+        if attempt.birth < self.raising.attempts { Err(Blocker::Busy(RAISING.to_vec())) } else { Ok(()) }
     }
 
     /// Checks that no split, merge or hand-over is in progress.
-    pub fn not_frozen(&self) -> Result<(), Block> {
-        if self.frozen { Err(Block::Busy(WHOLE_RANGE.to_vec())) } else { Ok(()) }
+    pub fn not_frozen(&self) -> Result<(), Blocker> {
+        if self.frozen { Err(Blocker::Busy(WHOLE_RANGE.to_vec())) } else { Ok(()) }
     }
 }
 
@@ -525,14 +545,14 @@ fn block_of(writes: &[Write]) -> Option<Reservation> {
 }
 
 /// The way in which an intent blocks a request: by a wait or by a refusal.
-fn intent_block(key: &[u8], holder: &Holder, patience: Patience<'_>) -> Block {
-    let may_wait = match patience {
-        Patience::Unprepared => holder.commit_id.is_some() || !holder.detached,
+fn intent_block(key: &[u8], holder: &IntentHolder, policy: WaitPolicy<'_>) -> Blocker {
+    let may_wait = match policy {
+        WaitPolicy::Unprepared => holder.commit_id.is_some() || !holder.detached,
         // The transaction's own earlier attempt is being aborted.
-        Patience::Older(meta) if holder.start == meta.start => true,
+        WaitPolicy::Older(meta) if holder.start == meta.start => true,
         // A detached holder may stay for days, and a prepared attempt must not wait that long.
-        Patience::Older(meta) => holder.commit_id.is_some() || (holder.start <= meta.start && !holder.detached),
-        Patience::Below(at) => holder.commit_id.is_some_and(|id| id < at),
+        WaitPolicy::Older(meta) => holder.commit_id.is_some() || (holder.start <= meta.start && !holder.detached),
+        WaitPolicy::Below(at) => holder.commit_id.is_some_and(|id| id < at),
     };
-    if may_wait { Block::Intent(key.to_vec()) } else { Block::Held(key.to_vec(), holder.visible_from()) }
+    if may_wait { Blocker::Intent(key.to_vec()) } else { Blocker::Held(key.to_vec(), holder.visible_from()) }
 }

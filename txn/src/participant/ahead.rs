@@ -17,18 +17,18 @@ use quorate_sort::IndirectSort;
 use std::sync::Arc;
 
 /// Maximum number of IDs drawn at once.
-const MOST: usize = 16;
+const MAX_DRAWN_IDS: usize = 16;
 
 /// IDs that are drawn but not yet taken.
 #[derive(Debug, Default)]
-pub(super) struct Ahead {
+pub(super) struct PredrawnIds {
     /// In ascending order.
     ids: Vec<CommitIds>,
     /// Whether a request for more IDs is in flight.
     drawing: bool,
 }
 
-impl Ahead {
+impl PredrawnIds {
     /// Takes the least ID above `at`. Lower ones are dropped, since later waiters cannot use them either.
     pub fn take(&mut self, at: TxnId) -> Option<CommitIds> {
         let place = self.ids.iter().position(|drawn| drawn.commit_id > at).unwrap_or(self.ids.len());
@@ -37,7 +37,7 @@ impl Ahead {
 
     /// The number of IDs to draw now for `waiting` requests.
     fn begin(&mut self, waiting: usize) -> usize {
-        let wanted = waiting.min(MOST);
+        let wanted = waiting.min(MAX_DRAWN_IDS);
         if self.drawing || self.ids.len() > wanted / 2 {
             return 0;
         }
@@ -84,7 +84,7 @@ mod tests {
     #[test]
     fn each_gets_the_least_id_above_what_it_read() {
         let ids = |id| CommitIds { commit_id: TxnId(id), catalog_id: TxnId(0) };
-        let mut ahead = Ahead::default();
+        let mut ahead = PredrawnIds::default();
         assert_eq!(ahead.begin(0), 0);
         assert_eq!(ahead.begin(4), 4);
         assert_eq!(ahead.begin(4), 0, "they are on their way");
@@ -92,6 +92,6 @@ mod tests {
         assert_eq!(ahead.begin(4), 0, "there are enough");
         assert_eq!([5, 5, 8].map(|at| ahead.take(TxnId(at))), [Some(ids(6)), Some(ids(7)), Some(ids(9))]);
         assert_eq!(ahead.take(TxnId(0)), None);
-        assert_eq!(ahead.begin(100), MOST);
+        assert_eq!(ahead.begin(100), MAX_DRAWN_IDS);
     }
 }

@@ -14,13 +14,13 @@
 //! Invariant: the commit holds no latch while it waits for one.
 //! Invariant: after a refusal nothing is written or in flight, so the same attempt may go on to vote.
 
-use super::admit::{Block, Over};
-use super::propose::{Applied, Entry, Latched};
+use super::admit::{Blocker, WriteBase};
+use super::propose::{AppliedEntry, LatchGuard, PendingEntry};
 use super::registers::latch_key;
-use super::service::{Halt, Participant};
-use super::state::State;
-use crate::api::{Holding, Prepare, RangeRequest, RecordKey, Reply, Request};
-use crate::lock::Change;
+use super::service::{EarlyReply, Participant};
+use super::state::ParticipantState;
+use crate::api::{HeldLocks, PrepareRequest, RangeRequest, RecordKey, Reply, Request};
+use crate::lock::SpanChange;
 use crate::mvcc::EntryBatch;
 use futures::future::join_all;
 use quorate_storage::mutation::planted;
@@ -29,11 +29,11 @@ use std::sync::Arc;
 
 /// Maximum number of waits for keys. Then the commit falls back to path FAST, whose votes hold their keys in each
 /// range.
-const MOST_WAITS: usize = 4;
+const MAX_WAITS: usize = 4;
 
 /// How an atomic commit ended.
 #[derive(Debug, PartialEq, Eq)]
-pub(crate) enum Atomic {
+pub(crate) enum AtomicOutcome {
     /// With the Raft index of each range's entry.
     Committed(Vec<u64>),
     /// The range at this index refused; nothing was written.
@@ -49,12 +49,12 @@ struct Share {
     participant: Arc<Participant>,
     view: ReplicaView,
     record: RecordKey,
-    prepare: Prepare,
-    holding: Option<Holding>,
+    prepare: PrepareRequest,
+    holding: Option<HeldLocks>,
 }
 
-type Admitted = (Latched, Vec<Change>);
-type Refusal = (usize, Halt);
+type Admitted = (LatchGuard, Vec<SpanChange>);
+type Refusal = (usize, EarlyReply);
 
 impl Participant {
     /// Whether no other replica of the range can be elected.
@@ -65,14 +65,14 @@ impl Participant {
 
 /// Carries out all of these requests for path ONE, or none. They are of the first attempt of one transaction, and the first is
 /// that of its anchor.
-pub(crate) async fn commit_atomically(requests: Vec<(Arc<Participant>, RangeRequest)>) -> Atomic {
+pub(crate) async fn commit_atomically(requests: Vec<(Arc<Participant>, RangeRequest)>) -> AtomicOutcome {
     match evaluate(requests).await {
         Ok(entries) => propose(entries).await,
-        Err((place, halt)) => Atomic::Refused(place, *halt),
+        Err((place, halt)) => AtomicOutcome::Refused(place, *halt),
     }
 }
 
-async fn evaluate(requests: Vec<(Arc<Participant>, RangeRequest)>) -> Result<Vec<(Share, Entry)>, Refusal> {
+async fn evaluate(requests: Vec<(Arc<Participant>, RangeRequest)>) -> Result<Vec<(Share, PendingEntry)>, Refusal> {
     let accept = |(place, (participant, request))| Share::accept(participant, request).map_err(|halt| (place, halt));
     let shares = requests.into_iter().enumerate().map(accept).collect::<Result<Vec<_>, _>>()?;
     let admitted = admit_all(&shares).await?;
@@ -86,7 +86,7 @@ async fn evaluate(requests: Vec<(Arc<Participant>, RangeRequest)>) -> Result<Vec
 
 /// Latches the keys of all shares.
 async fn admit_all(shares: &[Share]) -> Result<Vec<Admitted>, Refusal> {
-    for _ in 0..MOST_WAITS {
+    for _ in 0..MAX_WAITS {
         let admitted: Vec<Admitted> = shares.iter().map_while(Share::admit_now).collect();
         let place = admitted.len();
         let Some(blocked) = shares.get(place) else { return Ok(admitted) };
@@ -96,9 +96,9 @@ async fn admit_all(shares: &[Share]) -> Result<Vec<Admitted>, Refusal> {
     Err((0, Box::new(Reply::NotReady)))
 }
 
-async fn propose(entries: Vec<(Share, Entry)>) -> Atomic {
+async fn propose(entries: Vec<(Share, PendingEntry)>) -> AtomicOutcome {
     let Some(batcher) = entries.first().map(|(share, _)| share.participant.batcher.clone()) else {
-        return Atomic::Committed(Vec::new());
+        return AtomicOutcome::Committed(Vec::new());
     };
     let (mut proposals, mut outcomes) = (Vec::with_capacity(entries.len()), Vec::with_capacity(entries.len()));
     for (Share { participant, prepare, .. }, entry) in entries {
@@ -114,25 +114,25 @@ async fn propose(entries: Vec<(Share, Entry)>) -> Atomic {
     conclude(&join_all(outcomes).await)
 }
 
-fn conclude(outcomes: &[Result<Applied, Halt>]) -> Atomic {
+fn conclude(outcomes: &[Result<AppliedEntry, EarlyReply>]) -> AtomicOutcome {
     let (mut indexes, mut unproposed) = (Vec::with_capacity(outcomes.len()), 0);
     for outcome in outcomes {
         match outcome.as_ref().map_err(AsRef::as_ref) {
-            Ok(Applied::Yes(index)) => indexes.push(*index),
+            Ok(AppliedEntry::Yes(index)) => indexes.push(*index),
             Err(Reply::NotLeader { maybe_applied: false, .. }) => unproposed += 1,
-            Ok(Applied::Guard(_)) | Err(Reply::EpochMismatch { .. }) => return Atomic::Torn,
+            Ok(AppliedEntry::Guard(_)) | Err(Reply::EpochMismatch { .. }) => return AtomicOutcome::Torn,
             Err(_) => {}
         }
     }
     match outcomes.len() {
-        all if all == indexes.len() => Atomic::Committed(indexes),
-        all if all == unproposed => Atomic::Refused(0, Reply::NotReady),
-        _ => Atomic::InDoubt,
+        all if all == indexes.len() => AtomicOutcome::Committed(indexes),
+        all if all == unproposed => AtomicOutcome::Refused(0, Reply::NotReady),
+        _ => AtomicOutcome::InDoubt,
     }
 }
 
 impl Share {
-    fn accept(participant: Arc<Participant>, request: RangeRequest) -> Result<Share, Halt> {
+    fn accept(participant: Arc<Participant>, request: RangeRequest) -> Result<Share, EarlyReply> {
         let view = participant.accept(&request)?;
         let (prepare, holding) = match request.request {
             Request::CommitOne(prepare) if prepare.token.is_none() => (prepare, None),
@@ -143,8 +143,8 @@ impl Share {
         Ok(Share { participant, view, record, prepare, holding })
     }
 
-    fn admission(&self, state: &mut State, latch: &[u8]) -> Result<Vec<Change>, Block> {
-        let over = if planted("atomic-on-top") { Over::Proposed } else { Over::Applied };
+    fn admission(&self, state: &mut ParticipantState, latch: &[u8]) -> Result<Vec<SpanChange>, Blocker> {
+        let over = if planted("atomic-on-top") { WriteBase::Proposed } else { WriteBase::Applied };
         state.admit_commit(&self.prepare, latch, over)
     }
 
@@ -155,7 +155,7 @@ impl Share {
     }
 
     /// Returns when the share could be admitted, or with the reason why it never will be.
-    async fn wait(&self) -> Result<(), Halt> {
+    async fn wait(&self) -> Result<(), EarlyReply> {
         let latch = latch_key(&self.record);
         self.participant.admit(&self.view, self.record.attempt, |state| self.admission(state, &latch)).await?;
         drop(self.participant.latched(latch, &self.prepare));
@@ -163,7 +163,7 @@ impl Share {
     }
 
     /// Validates the share, and moves its writes into an entry.
-    fn entry(&mut self, (latched, changes): Admitted, is_anchor: bool) -> Result<Entry, Halt> {
+    fn entry(&mut self, (latched, changes): Admitted, is_anchor: bool) -> Result<PendingEntry, EarlyReply> {
         let Share { participant, view, record, prepare, holding } = self;
         // A split may have been applied since the request was accepted; none begins while keys are latched.
         let generation = participant.current(view.descriptor.generation)?.descriptor.generation;
@@ -178,6 +178,10 @@ impl Share {
             participant.mark(&mut batch, record, prepare)?;
         }
         participant.versions(&mut batch, std::mem::take(&mut prepare.writes), record.attempt, prepare.commit_id)?;
-        Ok(Entry { latched: Some(latched), wrote: Some(prepare.commit_id), ..Entry::new(generation, batch) })
+        Ok(PendingEntry {
+            latched: Some(latched),
+            wrote: Some(prepare.commit_id),
+            ..PendingEntry::new(generation, batch)
+        })
     }
 }

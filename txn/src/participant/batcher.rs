@@ -19,8 +19,8 @@
 
 use parking_lot::Mutex;
 use quorate_net::Runtime;
-use quorate_storage::store::{Event, Proposal};
-use quorate_storage::{Outcome, StoreHandle};
+use quorate_storage::store::{Proposal, StoreEvent};
+use quorate_storage::{ProposalOutcome, StoreHandle};
 use std::task::Context;
 use std::time::Duration;
 use tokio::sync::oneshot::Receiver;
@@ -28,7 +28,7 @@ use tokio::sync::oneshot::Receiver;
 /// How long an entry waits for another. A node with fewer commits than one in this time has fsyncs to spare.
 const LINGER: Duration = Duration::from_millis(20);
 /// A queue of this length is proposed at once.
-const FULL: usize = 64;
+const MAX_QUEUE_LENGTH: usize = 64;
 /// Entries that are due wait for so many gatherings at most. On several threads, gatherings may overlap without end.
 const MAX_GATHERINGS: usize = 4;
 
@@ -101,14 +101,14 @@ impl ProposalBatcher {
     pub fn propose(&self, proposal: Proposal, urgent: bool) {
         let mut waiting = self.waiting.lock();
         waiting.entries.push(proposal);
-        waiting.is_due |= urgent || waiting.entries.len() >= FULL;
+        waiting.is_due |= urgent || waiting.entries.len() >= MAX_QUEUE_LENGTH;
         self.send_if_due(&mut waiting);
     }
 
     /// Proposes entries that are raft-committed all or none. They depend on no queued entry, so they may overtake one.
     pub fn propose_atomically(&self, proposals: Vec<Proposal>) {
         self.flush();
-        self.store.send(Event::ProposeAtomically(proposals));
+        self.store.send(StoreEvent::ProposeAtomically(proposals));
     }
 
     /// Runs `future`, and proposes the entries of each of its polls as one batch.
@@ -124,7 +124,7 @@ impl ProposalBatcher {
 
     /// Awaits the outcome of an entry that is not urgent. Flushes the queue after a moment, unless another entry has
     /// done so.
-    pub async fn linger(&self, mut answer: Receiver<Outcome>, runtime: &Runtime) -> Outcome {
+    pub async fn linger(&self, mut answer: Receiver<ProposalOutcome>, runtime: &Runtime) -> ProposalOutcome {
         let outcome = match runtime.timeout(LINGER, &mut answer).await {
             Some(outcome) => outcome,
             None => {
@@ -132,7 +132,7 @@ impl ProposalBatcher {
                 answer.await
             }
         };
-        outcome.unwrap_or(Outcome::Stopped)
+        outcome.unwrap_or(ProposalOutcome::Stopped)
     }
 }
 

@@ -3,32 +3,36 @@
 //! A page of changes is admitted like a scan at the end of its interval, so no later commit lands inside the interval, under this
 //! leader or another. The history floor is compared with the beginning of the interval, before and after the read.
 
-use super::admit::Reading;
-use super::propose::{Applied, Entry};
-use super::service::{Halt, Participant};
-use super::state::Floors;
+use super::admit::PendingRead;
+use super::propose::{AppliedEntry, PendingEntry};
+use super::service::{EarlyReply, Participant};
+use super::state::GcFloors;
 use crate::TxnId;
 use crate::api::{Read, ReadChanges, Reply};
-use crate::lock::Holder;
+use crate::lock::IntentHolder;
 use crate::mvcc::{ChangePage, EntryBatch};
 use quorate_storage::Span;
 use quorate_storage::mutation::planted;
-use quorate_storage::range::Admin;
+use quorate_storage::range::AdminAction;
 use quorate_storage::store::ReplicaView;
 use std::collections::BTreeSet;
 use std::sync::Arc;
 
 impl Participant {
     /// Handles a [`crate::api::Request::Changes`].
-    pub(super) async fn changes(self: &Arc<Self>, view: &ReplicaView, request: ReadChanges) -> Result<Reply, Halt> {
+    pub(super) async fn changes(
+        self: &Arc<Self>,
+        view: &ReplicaView,
+        request: ReadChanges,
+    ) -> Result<Reply, EarlyReply> {
         let ReadChanges { meta, spans, after, mut first_upto, old_values } = request;
         let upto = meta.read_id;
         let needed = if planted("changes-fenced-at-end") { upto } else { after };
         let scan = |span: &Span| Read::Scan { span: span.clone(), limit: 0, reverse: false };
         let (reads, skipped) = (spans.iter().map(scan).collect::<Vec<Read>>(), BTreeSet::new());
-        let at = if planted("changes-unpromised") { after } else { upto };
-        let reading = Reading { attempt: meta.attempt, reads: &reads, at, settled: upto, skipped: &skipped };
-        self.may_promise(view, upto).await?;
+        let at = if planted("changes-unrecorded") { after } else { upto };
+        let reading = PendingRead { attempt: meta.attempt, reads: &reads, at, settled: upto, skipped: &skipped };
+        self.may_serve(view, upto).await?;
         let admission = self.admit(view, meta.attempt, |state| {
             state.has_history(needed)?;
             let unresolved = state.admit_read(&reading)?;
@@ -55,7 +59,7 @@ impl Participant {
         let mut state = self.state.lock();
         // Any attempt that prepares from now on commits above `upto`.
         state.saw(upto);
-        let in_the_way = |holder: &&Holder| {
+        let in_the_way = |holder: &&IntentHolder| {
             !holder.state.is_decided()
                 && holder.visible_from() <= upto
                 && spans.iter().any(|span| holder.keys.within(span).next().is_some())
@@ -71,22 +75,28 @@ impl Participant {
 
     /// Handles a [`crate::api::Request::Discard`]. The floors rise first, so a read of the span's past fails instead of
     /// finding it empty.
-    pub(super) async fn discard(self: &Arc<Self>, view: &ReplicaView, span: Span, floor: TxnId) -> Result<Reply, Halt> {
-        let is_needed = |holder: &Holder| holder.start.read_id < floor || holder.keys.within(&span).next().is_some();
+    pub(super) async fn discard(
+        self: &Arc<Self>,
+        view: &ReplicaView,
+        span: Span,
+        floor: TxnId,
+    ) -> Result<Reply, EarlyReply> {
+        let is_needed =
+            |holder: &IntentHolder| holder.start.read_id < floor || holder.keys.within(&span).next().is_some();
         let is_held = self.state.lock().intents.holders().any(is_needed);
         if is_held || self.gateways.oldest().is_some_and(|oldest| oldest < floor) {
             return Ok(Reply::Declined);
         }
         if !planted("discard-unfenced") {
-            self.raise(view, Floors { history: floor, attempts: floor }).await?;
+            self.raise(view, GcFloors { history: floor, attempts: floor }).await?;
         }
         if span.start == span.end {
             return Ok(Reply::Ok);
         }
-        let entry = Entry::new(view.descriptor.generation, EntryBatch::default());
-        match self.propose(Entry { admin: Some(Admin::Discard(span)), ..entry }, |_| {}).await? {
-            Applied::Yes(_) => Ok(Reply::Ok),
-            Applied::Guard(_) => Err(Box::new(Reply::NotReady)),
+        let entry = PendingEntry::new(view.descriptor.generation, EntryBatch::default());
+        match self.propose(PendingEntry { admin: Some(AdminAction::Discard(span)), ..entry }, |_| {}).await? {
+            AppliedEntry::Yes(_) => Ok(Reply::Ok),
+            AppliedEntry::Guard(_) => Err(Box::new(Reply::NotReady)),
         }
     }
 }

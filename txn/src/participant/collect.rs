@@ -21,31 +21,31 @@
 //! Invariant: for each version that a read at or above the history floor sees, the engine holds it.
 //! Invariant: a record is deleted only below the attempt floor, decided, and without intents.
 
-use super::admit::Block;
-use super::propose::{Applied, Entry, Latched};
-use super::service::{Halt, Participant};
+use super::admit::Blocker;
+use super::propose::{AppliedEntry, LatchGuard, PendingEntry};
+use super::service::{EarlyReply, Participant};
 use super::start::{ATTEMPT_FLOOR, HISTORY_FLOOR};
-use super::state::{Floors, RAISING, State, WHOLE_RANGE};
-use super::wait::Waiting;
+use super::state::{GcFloors, ParticipantState, RAISING, WHOLE_RANGE};
+use super::wait::QueuedRequest;
 use crate::TxnId;
 use crate::api::{RecordKey, RegisterState, Reply};
 use crate::lock::Latch;
-use crate::mvcc::{self, EntryBatch, Garbage, Sweep};
-use crate::record::{self, Decided, Old};
+use crate::mvcc::{self, EntryBatch, Garbage, GarbageSweep};
+use crate::record::{self, DecidedRecord, OldRecords};
 use quorate_storage::mutation::planted;
 use quorate_storage::store::ReplicaView;
-use quorate_storage::{Expect, Keyspace, invariant, keys};
+use quorate_storage::{GuardCondition, Keyspace, invariant, keys};
 use std::collections::BTreeSet;
 use std::sync::Arc;
 use std::sync::atomic::Ordering;
 
 /// Maximum number of deletions in one entry.
-const ENTRY: usize = 1024;
+const MAX_DELETIONS_PER_ENTRY: usize = 1024;
 
 /// Resets the pending floors when a raise ends, or is cancelled before its entry is proposed.
-pub(super) struct Raising(Arc<Participant>);
+pub(super) struct FloorRaiseGuard(Arc<Participant>);
 
-impl Drop for Raising {
+impl Drop for FloorRaiseGuard {
     fn drop(&mut self) {
         let mut state = self.0.state.lock();
         state.raising = state.floors;
@@ -55,7 +55,7 @@ impl Drop for Raising {
 
 impl Participant {
     /// Deletes versions that only reads below `floor` see.
-    pub(super) async fn collect_history(self: &Arc<Self>, floor: TxnId) -> Result<(), Halt> {
+    pub(super) async fn collect_history(self: &Arc<Self>, floor: TxnId) -> Result<(), EarlyReply> {
         let Some(view) = self.serving() else { return Ok(()) };
         if self.is_empty(&view, Keyspace::History).await? {
             return Ok(());
@@ -63,12 +63,13 @@ impl Participant {
         // An attempt that is prepared will be validated, by its coordinator or by recovery, from its S on.
         let oldest = self.state.lock().intents.holders().map(|holder| holder.start.read_id).min();
         let mut floor = oldest.map_or(floor, |oldest| oldest.min(floor));
-        let mut sweep = Sweep::new(&view.descriptor.span, floor);
+        let mut sweep = GarbageSweep::new(&view.descriptor.span, floor);
         let mut raised = false;
         loop {
             // Stops a closing node from waiting for the end of a walk that finds nothing.
             self.current(view.descriptor.generation)?;
-            let found = sweep.next(self.engine.as_ref(), ENTRY).map_err(|error| self.failed(error))?;
+            let found =
+                sweep.next(self.engine.as_ref(), MAX_DELETIONS_PER_ENTRY).map_err(|error| self.failed(error))?;
             let Some(garbage) = found else { return Ok(()) };
             if garbage == Garbage::default() {
                 tokio::task::yield_now().await;
@@ -77,12 +78,12 @@ impl Participant {
             if self.seams.horizon.load(Ordering::Acquire) < floor.0 {
                 let horizon = self.raise_horizon(floor).await?;
                 if horizon < floor {
-                    (floor, sweep) = (horizon, Sweep::new(&view.descriptor.span, horizon));
+                    (floor, sweep) = (horizon, GarbageSweep::new(&view.descriptor.span, horizon));
                     continue;
                 }
             }
             if !std::mem::replace(&mut raised, true) {
-                self.raise(&view, Floors { history: floor, attempts: TxnId(0) }).await?;
+                self.raise(&view, GcFloors { history: floor, attempts: TxnId(0) }).await?;
             }
             invariant!(floor <= self.state.lock().floors.history, "versions are deleted above the history floor");
             self.delete_versions(&view, garbage).await?;
@@ -90,7 +91,7 @@ impl Participant {
     }
 
     /// Whether the range has no keys in `keyspace`. The engine is not asked again until an entry has been applied.
-    async fn is_empty(&self, view: &ReplicaView, keyspace: Keyspace) -> Result<bool, Halt> {
+    async fn is_empty(&self, view: &ReplicaView, keyspace: Keyspace) -> Result<bool, EarlyReply> {
         if self.state.lock().empty_at.get(&keyspace) == Some(&view.applied) {
             return Ok(true);
         }
@@ -104,7 +105,7 @@ impl Participant {
     }
 
     /// The horizon, after it was raised towards `wanted`.
-    async fn raise_horizon(&self, wanted: TxnId) -> Result<TxnId, Halt> {
+    async fn raise_horizon(&self, wanted: TxnId) -> Result<TxnId, EarlyReply> {
         let resolver = self.seams.resolver.get().and_then(std::sync::Weak::upgrade);
         let resolver = resolver.ok_or_else(|| Box::new(Reply::NotReady))?;
         let horizon = resolver.raise_horizon(wanted).await.ok_or_else(|| Box::new(Reply::NotReady))?;
@@ -113,31 +114,31 @@ impl Participant {
     }
 
     /// Deletes records of attempts born below `floor`.
-    pub(super) async fn collect_records(self: &Arc<Self>, floor: TxnId) -> Result<(), Halt> {
+    pub(super) async fn collect_records(self: &Arc<Self>, floor: TxnId) -> Result<(), EarlyReply> {
         let Some(view) = self.serving() else { return Ok(()) };
         let mut rest = view.descriptor.span.in_keyspace(Keyspace::Record);
         let mut raised = std::mem::take(&mut self.state.lock().floor_awaited);
         if raised {
-            self.raise(&view, Floors { history: TxnId(0), attempts: floor }).await?;
+            self.raise(&view, GcFloors { history: TxnId(0), attempts: floor }).await?;
         }
         if self.is_empty(&view, Keyspace::Record).await? {
             return Ok(());
         }
         while rest.start < rest.end {
             self.current(view.descriptor.generation)?;
-            let old = record::old(self.engine.as_ref(), &mut rest, floor, ENTRY);
-            let Old { decided, tokens } = old.map_err(|error| self.failed(error))?;
+            let old = record::old(self.engine.as_ref(), &mut rest, floor, MAX_DELETIONS_PER_ENTRY);
+            let OldRecords { decided, tokens } = old.map_err(|error| self.failed(error))?;
             let deletable = self.forgettable(decided).await;
             if deletable.is_empty() && tokens.is_empty() {
                 tokio::task::yield_now().await;
                 continue;
             }
             if !std::mem::replace(&mut raised, true) {
-                self.raise(&view, Floors { history: TxnId(0), attempts: floor }).await?;
+                self.raise(&view, GcFloors { history: TxnId(0), attempts: floor }).await?;
             }
             let mut batch = EntryBatch::default();
             tokens.into_iter().for_each(|token| batch.delete(Keyspace::Record, token));
-            for Decided { record, participants, .. } in deletable {
+            for DecidedRecord { record, participants, .. } in deletable {
                 invariant!(
                     record.attempt.birth < self.state.lock().floors.attempts,
                     "a record above the floor is deleted"
@@ -154,18 +155,18 @@ impl Participant {
     }
 
     /// Filters the records to those that may be deleted.
-    async fn forgettable(&self, mut found: Vec<Decided>) -> Vec<Decided> {
+    async fn forgettable(&self, mut found: Vec<DecidedRecord>) -> Vec<DecidedRecord> {
         {
             let state = self.state.lock();
             found.retain(|decided| state.intents.get(&decided.record).is_none());
         }
-        let needs_asking = |decided: &Decided| {
+        let needs_asking = |decided: &DecidedRecord| {
             decided.state == RegisterState::Committed
                 && decided.participants.len() > 1
                 && !planted("records-collected-unasked")
         };
-        let others = |decided: &Decided| {
-            let Decided { record: RecordKey { part_key, attempt }, participants, .. } = decided.clone();
+        let others = |decided: &DecidedRecord| {
+            let DecidedRecord { record: RecordKey { part_key, attempt }, participants, .. } = decided.clone();
             let others = participants.into_iter().filter(move |other| *other != part_key);
             others.map(move |part_key| RecordKey { part_key, attempt })
         };
@@ -184,7 +185,7 @@ impl Participant {
     }
 
     /// Handles a [`crate::api::Request::Ended`].
-    pub(super) async fn ended(self: &Arc<Self>, records: &[RecordKey]) -> Result<Reply, Halt> {
+    pub(super) async fn ended(self: &Arc<Self>, records: &[RecordKey]) -> Result<Reply, EarlyReply> {
         // A deposed leader might not know yet of a vote that has been counted.
         self.confirmed_leader().await?;
         let mut ended = Vec::with_capacity(records.len());
@@ -194,7 +195,7 @@ impl Participant {
             let decided = match header {
                 Some(header) => header.core.state.is_decided(),
                 None if record.is_arbiters() && !planted("arbiters-unfenced") => {
-                    let forgotten = matches!(state.is_remembered(record.attempt), Err(Block::Forgotten));
+                    let forgotten = matches!(state.is_remembered(record.attempt), Err(Blocker::Forgotten));
                     state.floor_awaited |= !forgotten;
                     forgotten
                 }
@@ -211,7 +212,7 @@ impl Participant {
     }
 
     /// Raises floors: later requests below them are refused, and those admitted earlier have finished.
-    pub(super) async fn raise(self: &Arc<Self>, view: &ReplicaView, to: Floors) -> Result<(), Halt> {
+    pub(super) async fn raise(self: &Arc<Self>, view: &ReplicaView, to: GcFloors) -> Result<(), EarlyReply> {
         let (raising, admitted, floors) = {
             let mut state = self.state.lock();
             let floors = state.floors.max(to);
@@ -222,7 +223,7 @@ impl Participant {
                 return Err(Box::new(Reply::NotReady));
             }
             state.raising = floors;
-            (Raising(self.clone()), state.latches.taken(), floors)
+            (FloorRaiseGuard(self.clone()), state.latches.taken(), floors)
         };
         self.collected.fetch_max(floors.history.0, Ordering::AcqRel);
         self.released(admitted).await?;
@@ -233,36 +234,36 @@ impl Participant {
         for (suffix, floor) in [(HISTORY_FLOOR, floors.history), (ATTEMPT_FLOOR, floors.attempts)] {
             batch.put(Keyspace::Local, keys::local_key(self.range, suffix), floor.0.to_be_bytes().to_vec());
         }
-        let entry = Entry { raising: Some(raising), ..Entry::new(view.descriptor.generation, batch) };
-        let raised = move |state: &mut State| {
+        let entry = PendingEntry { raising: Some(raising), ..PendingEntry::new(view.descriptor.generation, batch) };
+        let raised = move |state: &mut ParticipantState| {
             invariant!(state.floors.max(floors) == floors, "a floor falls");
             invariant!(state.latches.are_released(admitted), "a floor rises above a write in flight");
             state.floors = floors;
         };
         match self.propose(entry, raised).await? {
-            Applied::Yes(_) => Ok(()),
-            Applied::Guard(_) => Err(Box::new(Reply::NotReady)),
+            AppliedEntry::Yes(_) => Ok(()),
+            AppliedEntry::Guard(_) => Err(Box::new(Reply::NotReady)),
         }
     }
 
     /// Waits until the first `admitted` latches are all released.
-    async fn released(&self, admitted: u64) -> Result<(), Halt> {
+    async fn released(&self, admitted: u64) -> Result<(), EarlyReply> {
         loop {
             let waiting = {
                 let mut state = self.state.lock();
                 if state.latches.are_released(admitted) {
                     return Ok(());
                 }
-                Waiting::new(self, state.wait_on(WHOLE_RANGE.to_vec(), None))
+                QueuedRequest::new(self, state.wait_on(WHOLE_RANGE.to_vec(), None))
             };
             waiting.woken().await?;
         }
     }
 
-    async fn delete_versions(self: &Arc<Self>, view: &ReplicaView, garbage: Garbage) -> Result<(), Halt> {
+    async fn delete_versions(self: &Arc<Self>, view: &ReplicaView, garbage: Garbage) -> Result<(), EarlyReply> {
         let Garbage { mut history, values, tombstones } = garbage;
         let mut batch = EntryBatch::default();
-        let mut latched = Latched::nothing(self);
+        let mut latched = LatchGuard::nothing(self);
         for (key, id) in tombstones {
             let stored = if self.latch_tombstone(&key, &mut latched) {
                 self.engine.get(Keyspace::Data, &key).map_err(|error| self.failed(error))?
@@ -272,7 +273,7 @@ impl Participant {
             let newest =
                 stored.map(|stored| mvcc::newest_id(&stored)).transpose().map_err(|error| self.failed(error))?;
             if newest == Some(id) {
-                batch.guard(Keyspace::Data, key.clone(), Expect::StartsWith(id.0.to_be_bytes().to_vec()));
+                batch.guard(Keyspace::Data, key.clone(), GuardCondition::StartsWith(id.0.to_be_bytes().to_vec()));
                 batch.delete(Keyspace::Data, key);
             } else {
                 // The key is being written. Tombstones are found through their history, so that history must stay too.
@@ -288,7 +289,7 @@ impl Participant {
     }
 
     /// Latches the key of a tombstone, unless it is being written.
-    fn latch_tombstone(&self, key: &[u8], latched: &mut Latched) -> bool {
+    fn latch_tombstone(&self, key: &[u8], latched: &mut LatchGuard) -> bool {
         let mut state = self.state.lock();
         let attempt = crate::Attempt::default();
         if state.latches.is_held(key) || state.intents.foreign(key, [attempt; 2]).is_some() {
@@ -304,15 +305,15 @@ impl Participant {
         self: &Arc<Self>,
         view: &ReplicaView,
         batch: EntryBatch,
-        latched: Option<Latched>,
-    ) -> Result<(), Halt> {
+        latched: Option<LatchGuard>,
+    ) -> Result<(), EarlyReply> {
         if batch.ops.is_empty() {
             return Ok(());
         }
-        let entry = Entry { latched, ..Entry::new(view.descriptor.generation, batch) };
+        let entry = PendingEntry { latched, ..PendingEntry::new(view.descriptor.generation, batch) };
         match self.propose(entry, |_| {}).await? {
-            Applied::Yes(_) => Ok(()),
-            Applied::Guard(_) => Err(Box::new(Reply::NotReady)),
+            AppliedEntry::Yes(_) => Ok(()),
+            AppliedEntry::Guard(_) => Err(Box::new(Reply::NotReady)),
         }
     }
 }

@@ -2,7 +2,7 @@
 //!
 //! ```text
 //!   admitted at C                              ─► evaluate ─► propose
-//!   C promised away already ─► latch for an ID to be drawn ─► C' := oracle ─► promise reads at C' ─► evaluate ─► propose
+//!   C below a read already ─► latch for an ID to be drawn ─► C' := oracle ─► record reads at C' ─► evaluate ─► propose
 //!                              readers up to the greatest ID seen pass, later ones wait: C' is above all that passed
 //! ```
 //! A gateway sends C = 0 to save a round trip if this node leads the oracle too.
@@ -22,29 +22,29 @@
 //! replaces tracked dependencies. If A fails, the guards of B and of all later commits fail too. A refusal caused by A
 //! is not permanent, so it is not returned: B waits until A is applied, and is evaluated again.
 
-use super::admit::Over;
-use super::propose::{Applied, Entry, Latched};
+use super::admit::WriteBase;
+use super::propose::{AppliedEntry, LatchGuard, PendingEntry};
 use super::registers::{latch_key, outcome_of};
-use super::service::{Halt, Participant};
-use crate::api::{Base, Holding, Prepare, RecordKey, RegisterState, Reply, Write};
-use crate::commit::Core;
-use crate::lock::{BLOCK_KEYS, Change};
+use super::service::{EarlyReply, Participant};
+use crate::api::{BaseVersion, HeldLocks, PrepareRequest, RecordKey, RegisterState, Reply, Write};
+use crate::commit::RegisterCore;
+use crate::lock::{BLOCK_KEYS, SpanChange};
 use crate::mvcc::{self, EntryBatch};
 use crate::oracle::CommitIds;
-use crate::record::{self, Header};
+use crate::record::{self, RecordHeader};
 use crate::{Attempt, TxnId};
 use bytes::Bytes;
 use quorate_storage::mutation::planted;
 use quorate_storage::store::ReplicaView;
-use quorate_storage::{Expect, Keyspace};
+use quorate_storage::{GuardCondition, Keyspace};
 use std::sync::Arc;
 use std::time::Duration;
 
 /// How long latches are held while a commit ID is drawn, beyond two round trips.
-const DRAWING: Duration = Duration::from_millis(250);
+const ID_TIMEOUT: Duration = Duration::from_millis(250);
 /// Maximum bytes of versions that one entry may replace. They are not in the entry, but the applier moves them in one
 /// step.
-const MOST_MOVED: usize = 32 << 20;
+const MAX_MOVED: usize = 32 << 20;
 
 impl Participant {
     /// Validates and commits at `prepare.commit_id`, if the transaction still has the locks that it names. A replay is answered
@@ -52,9 +52,9 @@ impl Participant {
     pub(super) async fn commit_one(
         self: &Arc<Self>,
         view: &ReplicaView,
-        prepare: Prepare,
-        holding: Option<&Holding>,
-    ) -> Result<Reply, Halt> {
+        prepare: PrepareRequest,
+        holding: Option<&HeldLocks>,
+    ) -> Result<Reply, EarlyReply> {
         let record = RecordKey { part_key: prepare.part_key.clone(), attempt: prepare.meta.attempt };
         // Columns may change back, so a late copy that draws a higher ID could find these reads valid.
         let may_recover = prepare.catalog_id.is_some() && prepare.reads.iter().any(|read| read.columns.is_some());
@@ -73,9 +73,9 @@ impl Participant {
         self: &Arc<Self>,
         view: &ReplicaView,
         record: &RecordKey,
-        mut prepare: Prepare,
-        holding: Option<&Holding>,
-    ) -> Result<Reply, Halt> {
+        mut prepare: PrepareRequest,
+        holding: Option<&HeldLocks>,
+    ) -> Result<Reply, EarlyReply> {
         let (latched, changes) = self.admit_one(view, record, &mut prepare).await?;
         // If a speculatively read version is lost, so is the row's lock: either check detects it.
         if !planted("speculation-unchecked") {
@@ -89,7 +89,7 @@ impl Participant {
         // No proposed version replaces the latch of a key in a block.
         let open = (self.draw_ahead(attempt, commit_id) && latched.has_keys()).then(|| (attempt, batch.newest()));
         let (latched, wrote) = (Some(latched), Some(commit_id));
-        let entry = Entry { latched, wrote, open, ..Entry::new(view.descriptor.generation, batch) };
+        let entry = PendingEntry { latched, wrote, open, ..PendingEntry::new(view.descriptor.generation, batch) };
         let applied = self
             .propose(entry, move |state| {
                 state.saw(commit_id);
@@ -97,8 +97,8 @@ impl Participant {
             })
             .await?;
         match applied {
-            Applied::Yes(index) => Ok(Reply::Committed { commit_id, index }),
-            Applied::Guard(_) => self.after_failed_guard(record),
+            AppliedEntry::Yes(index) => Ok(Reply::Committed { commit_id, index }),
+            AppliedEntry::Guard(_) => self.after_failed_guard(record),
         }
     }
 
@@ -107,14 +107,14 @@ impl Participant {
         self: &Arc<Self>,
         view: &ReplicaView,
         record: &RecordKey,
-        prepare: &mut Prepare,
-    ) -> Result<(Latched, Vec<Change>), Halt> {
+        prepare: &mut PrepareRequest,
+    ) -> Result<(LatchGuard, Vec<SpanChange>), EarlyReply> {
         let latch = latch_key(record);
-        let mut over = Over::Proposed;
+        let mut over = WriteBase::Proposed;
         loop {
             match self.admit(view, record.attempt, |state| state.admit_commit(prepare, &latch, over)).await {
                 Ok(changes) => return Ok((self.latched(latch, prepare), changes)),
-                Err(halt) if over == Over::Committed || !matches!(*halt, Reply::NeedHigherId { .. }) => {
+                Err(halt) if over == WriteBase::Committed || !matches!(*halt, Reply::NeedHigherId { .. }) => {
                     return Err(ended_durably(halt));
                 }
                 Err(_) => {}
@@ -122,7 +122,7 @@ impl Participant {
             if let Some(admitted) = self.admit_drawn(view, record, prepare).await? {
                 return Ok(admitted);
             }
-            over = Over::Committed;
+            over = WriteBase::Committed;
         }
     }
 
@@ -131,8 +131,8 @@ impl Participant {
         self: &Arc<Self>,
         view: &ReplicaView,
         record: &RecordKey,
-        prepare: &mut Prepare,
-    ) -> Result<Option<(Latched, Vec<Change>)>, Halt> {
+        prepare: &mut PrepareRequest,
+    ) -> Result<Option<(LatchGuard, Vec<SpanChange>)>, EarlyReply> {
         let Some(catalog_id) = prepare.catalog_id else { return Ok(None) };
         let latch = latch_key(record);
         let claimed = self.admit(view, record.attempt, |state| state.admit_claim(prepare, &latch)).await;
@@ -154,26 +154,32 @@ impl Participant {
     }
 
     /// Takes over the latches of an admitted commit.
-    pub(super) fn latched(self: &Arc<Self>, latch: Vec<u8>, prepare: &Prepare) -> Latched {
+    pub(super) fn latched(self: &Arc<Self>, latch: Vec<u8>, prepare: &PrepareRequest) -> LatchGuard {
         if prepare.writes.len() >= BLOCK_KEYS && self.state.lock().latches.has_block(&latch) {
-            return Latched::new(self, latch, Vec::new());
+            return LatchGuard::new(self, latch, Vec::new());
         }
-        Latched::new(self, latch, prepare.writes.iter().map(|write| write.key.clone()).collect())
+        LatchGuard::new(self, latch, prepare.writes.iter().map(|write| write.key.clone()).collect())
     }
 
     /// A commit ID above `above`, if the oracle gives one soon.
     pub(super) async fn draw(&self, above: TxnId) -> Option<CommitIds> {
         let ids = self.seams.ids.get().and_then(std::sync::Weak::upgrade)?;
-        let drawn = self.runtime.timeout(DRAWING + 2 * self.seams.round_trip(), ids.commit_ids(above)).await??;
+        let drawn = self.runtime.timeout(ID_TIMEOUT + 2 * self.seams.round_trip(), ids.commit_ids(above)).await??;
         (drawn.commit_id > above).then_some(drawn)
     }
 
     /// Adds the marker, guarded by its absence.
-    pub(super) fn mark(&self, batch: &mut EntryBatch, record: &RecordKey, prepare: &Prepare) -> Result<(), Halt> {
+    pub(super) fn mark(
+        &self,
+        batch: &mut EntryBatch,
+        record: &RecordKey,
+        prepare: &PrepareRequest,
+    ) -> Result<(), EarlyReply> {
         let marker = record::header_key(record);
-        batch.guard(Keyspace::Record, marker.clone(), Expect::Absent);
-        let core = Core { state: RegisterState::Committed, commit_id: prepare.commit_id, ..Core::default() };
-        batch.put(Keyspace::Record, marker, Header::decided(1, core).encode());
+        batch.guard(Keyspace::Record, marker.clone(), GuardCondition::Absent);
+        let core =
+            RegisterCore { state: RegisterState::Committed, commit_id: prepare.commit_id, ..RegisterCore::default() };
+        batch.put(Keyspace::Record, marker, RecordHeader::decided(1, core).encode());
         self.name_newest(batch, prepare)
     }
 
@@ -184,7 +190,7 @@ impl Participant {
         writes: Vec<Write>,
         attempt: Attempt,
         commit_id: TxnId,
-    ) -> Result<(), Halt> {
+    ) -> Result<(), EarlyReply> {
         // A write that leaves these tables meanwhile is either in the engine or has failed.
         let (mut proposed, committed) = {
             let state = self.state.lock();
@@ -199,14 +205,14 @@ impl Participant {
             // An intent that deletes an absent key leaves no version that a guard could ask for.
             let may_be_held = committed.as_ref().is_some_and(|committed| committed.span().contains(&key));
             if may_be_held && !planted("early-commit-unguarded") {
-                batch.guard(Keyspace::Lock, key.clone(), Expect::Absent);
+                batch.guard(Keyspace::Lock, key.clone(), GuardCondition::Absent);
             }
             let newest = self.validate(&key, base, stored.as_ref())?;
             if newest >= commit_id {
                 return Err(Box::new(Reply::NeedHigherId { above: newest }));
             }
             moved += stored.as_ref().map_or(0, Bytes::len);
-            if moved > MOST_MOVED {
+            if moved > MAX_MOVED {
                 return Err(Box::new(Reply::TooMuch));
             }
             if value.is_none() && stored.is_none() {
@@ -219,7 +225,12 @@ impl Participant {
 
     /// Answers a refused commit, with its outcome if it has one. An ABORTED answer is first made durable, since others
     /// read the record; the other refusals are permanent anyway.
-    async fn refuse_one(self: &Arc<Self>, view: &ReplicaView, record: &RecordKey, halt: Halt) -> Result<Reply, Halt> {
+    async fn refuse_one(
+        self: &Arc<Self>,
+        view: &ReplicaView,
+        record: &RecordKey,
+        halt: EarlyReply,
+    ) -> Result<Reply, EarlyReply> {
         if matches!(*halt, Reply::Aborted | Reply::LocksLost) {
             return self.refuse(view, record, halt).await;
         }
@@ -230,7 +241,7 @@ impl Participant {
     }
 
     /// Handles a failed guard: a marker appeared between evaluation and apply. The latches keep the other guards true.
-    fn after_failed_guard(&self, record: &RecordKey) -> Result<Reply, Halt> {
+    fn after_failed_guard(&self, record: &RecordKey) -> Result<Reply, EarlyReply> {
         match self.header(record).map_err(|error| self.failed(error))? {
             Some(header) => Ok(outcome_of(&header)),
             None => Err(Box::new(Reply::NotReady)),
@@ -238,16 +249,17 @@ impl Participant {
     }
 
     /// Checks a write's base against the version that it replaces; returns that version's ID.
-    pub(super) fn validate(&self, key: &[u8], base: Base, stored: Option<&Bytes>) -> Result<TxnId, Halt> {
+    pub(super) fn validate(&self, key: &[u8], base: BaseVersion, stored: Option<&Bytes>) -> Result<TxnId, EarlyReply> {
         let newest = match stored {
             None => TxnId(0),
             Some(stored) => mvcc::newest_id(stored).map_err(|error| self.failed(error))?,
         };
-        let unchecked = planted(if matches!(base, Base::Is(_)) { "speculation-unchecked" } else { "base-unchecked" });
+        let unchecked =
+            planted(if matches!(base, BaseVersion::Is(_)) { "speculation-unchecked" } else { "base-unchecked" });
         match base {
             _ if base.accepts(newest) || unchecked => Ok(newest),
             // A late copy of the entry that was read speculatively may still write that version.
-            Base::Is(read) if newest < read => Err(Box::new(Reply::Aborted)),
+            BaseVersion::Is(read) if newest < read => Err(Box::new(Reply::Aborted)),
             _ => Err(Box::new(Reply::WriteConflict { key: key.to_vec(), newest })),
         }
     }
@@ -255,7 +267,7 @@ impl Participant {
 
 /// Turns a refusal caused by a held key into a durable abort. The holder may leave, and a late copy of the commit could
 /// then be accepted.
-fn ended_durably(halt: Halt) -> Halt {
+fn ended_durably(halt: EarlyReply) -> EarlyReply {
     if matches!(*halt, Reply::WriteConflict { .. }) { Box::new(Reply::Aborted) } else { halt }
 }
 

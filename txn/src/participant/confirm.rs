@@ -1,8 +1,8 @@
-//! Decides whether a read may be promised: under the bound of the lease, or after a round that confirms the leadership.
+//! Decides whether a read may be served: under the bound of the lease, or after a round that confirms the leadership.
 //! One round runs at a time, shared by all waiting reads; each also asks for the next bound.
 
-use super::admit::Block;
-use super::service::{Halt, Participant};
+use super::admit::Blocker;
+use super::service::{EarlyReply, Participant};
 use crate::api::Reply;
 use crate::{Attempt, TxnId};
 use quorate_storage::mutation::planted;
@@ -13,15 +13,15 @@ use tokio::sync::oneshot;
 
 /// The round in progress, and the reads that wait for the next one.
 #[derive(Debug, Default)]
-pub(super) struct Rounds {
+pub(super) struct ConfirmationRounds {
     running: bool,
     next: Vec<Asking>,
 }
 
-/// A read that waits for a round, with the ID that it wants to promise.
+/// A read that waits for a round, with the ID at which it reads.
 type Asking = (TxnId, oneshot::Sender<bool>);
 
-impl Rounds {
+impl ConfirmationRounds {
     /// Drops all waiting reads.
     pub fn abandon(&mut self) {
         self.next.clear();
@@ -29,8 +29,8 @@ impl Rounds {
 }
 
 impl Participant {
-    /// Whether a promise at `at` is allowed without a round.
-    pub(super) fn may_promise_now(&self, view: &ReplicaView, at: TxnId) -> bool {
+    /// Whether a read at `at` is allowed without a round.
+    pub(super) fn may_serve_now(&self, view: &ReplicaView, at: TxnId) -> bool {
         self.lease.saw(at.0);
         at.0 <= self.lease.bound()
             || at.0 <= self.confirmed.load(Ordering::Acquire)
@@ -38,9 +38,9 @@ impl Participant {
             || planted("read-unconfirmed")
     }
 
-    /// Waits until a promise at `at` is allowed.
-    pub(super) async fn may_promise(self: &Arc<Self>, view: &ReplicaView, at: TxnId) -> Result<(), Halt> {
-        if self.may_promise_now(view, at) {
+    /// Waits until a read at `at` is allowed.
+    pub(super) async fn may_serve(self: &Arc<Self>, view: &ReplicaView, at: TxnId) -> Result<(), EarlyReply> {
+        if self.may_serve_now(view, at) {
             return Ok(());
         }
         let confirmed = {
@@ -59,16 +59,16 @@ impl Participant {
     }
 
     /// Waits until this leadership is confirmed by a round that begins now: what is applied here then is the newest state.
-    pub(super) async fn confirmed_leader(&self) -> Result<(), Halt> {
+    pub(super) async fn confirmed_leader(&self) -> Result<(), EarlyReply> {
         let confirmed = self.store.confirm_leadership(self.range, self.term).await;
         if confirmed { Ok(()) } else { Err(self.not_leader(false)) }
     }
 
     /// The reply that refuses an attempt without a record here. An earlier copy of the request may have been accepted
     /// and its record collected since; in that case the reply is not a refusal.
-    pub(super) fn refusal(&self, attempt: Attempt, halt: Halt) -> Halt {
+    pub(super) fn refusal(&self, attempt: Attempt, halt: EarlyReply) -> EarlyReply {
         match self.state.lock().is_remembered(attempt) {
-            Err(Block::Forgotten) => Box::new(Reply::Forgotten),
+            Err(Blocker::Forgotten) => Box::new(Reply::Forgotten),
             _ => halt,
         }
     }

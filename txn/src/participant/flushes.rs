@@ -4,13 +4,13 @@ use std::sync::atomic::{AtomicU64, Ordering};
 use tokio::sync::Mutex;
 
 #[derive(Debug, Default)]
-pub(super) struct Flushes {
+pub(super) struct EngineFlushes {
     begun: AtomicU64,
     /// The number of the last flush that succeeded, counted from 1. Held while one runs.
     succeeded: Mutex<u64>,
 }
 
-impl Flushes {
+impl EngineFlushes {
     /// Whether a flush that began after this call has succeeded. Runs `flush` unless that of another caller will do.
     pub(super) async fn share(&self, flush: impl Future<Output = bool>) -> bool {
         let before = self.begun.load(Ordering::SeqCst);
@@ -32,7 +32,7 @@ mod tests {
 
     /// The answers of four callers that come during the first one's flush, and the number of flushes.
     async fn four_callers(failing: u64) -> (Vec<bool>, u64) {
-        let flushes = Flushes::default();
+        let flushes = EngineFlushes::default();
         let flush = || async {
             tokio::task::yield_now().await;
             flushes.begun.load(Ordering::SeqCst) != failing

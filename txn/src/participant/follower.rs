@@ -1,13 +1,13 @@
-//! Follower reads: the leader promises its whole range at an ID, and names what another replica needs in order to read or refresh there.
+//! Follower reads: the leader closes a timestamp for its whole range, and names what another replica needs in order to read or refresh there.
 //!
 //! ```text
-//!   leader     promise allowed? ─► mutex: no commit at or below S from now on; list the writes in flight ─► applied index
+//!   leader     read allowed? ─► mutex: no commit at or below S from now on; list the writes in flight ─► applied index
 //!   follower   keys not listed? ─► index applied, and S not collected? ─► read the engine ─► no replica or floor changed meanwhile?
 //! ```
-//! A commit at or below S was admitted before the promise. Either it is applied by that index, or its keys are listed: as
+//! A commit at or below S was admitted before S was closed. Either it is applied by that index, or its keys are listed: as
 //! latches, proposed versions, intents or reservations. So the leader waits for nothing, and a follower never looks at intents.
 //!
-//! Nothing is logged, and no clock ends a promise: later leaders keep it by their floor, as they do that of any read.
+//! Nothing is logged, and no clock ends a closed timestamp: later leaders keep it by their floor, as they do that of any read.
 //!
 //! Invariant: a follower answers only what the leader would have answered at the same ID.
 
@@ -15,11 +15,11 @@ use super::read::{REFRESH_BYTES, SCAN_BYTES, limits_of, room_after, unread};
 use super::registry::Participants;
 use super::service::Participant;
 use super::start::{HISTORY_FLOOR, stored_floor};
-use super::state::State;
-use crate::api::{Blob, RangePromise, Read, ReadResult, Reply};
+use super::state::ParticipantState;
+use crate::api::{Blob, ClosedTimestamp, Read, ReadResult, Reply};
 use crate::columns::survives;
-use crate::lock::Holder;
-use crate::mvcc::{Looked, Versions};
+use crate::lock::IntentHolder;
+use crate::mvcc::{ChangeSearch, Versions};
 use crate::{ReadSpan, TxnId};
 use parking_lot::Mutex;
 use quorate_net::runtime::Instant;
@@ -29,58 +29,58 @@ use quorate_storage::{CATALOG_RANGE, Error, RangeId, Span};
 use std::sync::Arc;
 use std::time::Duration;
 
-/// Maximum spans that a promise lists. A range with more writes in flight declines.
-const MOST_BUSY: usize = 256;
+/// Maximum spans that a closed timestamp lists. A range with more writes in flight declines.
+const MAX_BUSY: usize = 256;
 /// A holder of more keys than this is listed by their extent.
 const FEW_KEYS: usize = 16;
-/// How long distant readers get no fresh promise after one has sent a commit back to its gateway.
-const DECLINING: Duration = Duration::from_secs(10);
+/// How long distant readers get no fresh closed timestamp after one has sent a commit back to its gateway.
+const DECLINE_PERIOD: Duration = Duration::from_secs(10);
 
-/// A leader's promises of its whole range.
+/// The timestamps that a leader has closed.
 #[derive(Clone, Copy, Debug, Default)]
-pub(super) struct Whole {
+pub(super) struct ClosedTimestampState {
     /// The greatest of them.
-    pub promised: TxnId,
+    pub closed: TxnId,
     declines_until: Option<Instant>,
 }
 
-/// A promise at the node that reads under it.
+/// A closed timestamp at the node that reads under it.
 #[derive(Debug)]
-pub(crate) struct HeldPromise {
-    pub promise: RangePromise,
-    /// The [revision](quorate_storage::StoreHandle::local_revision) at which the replica was found to have all that the promise names, and its
+pub(crate) struct HeldClosedTimestamp {
+    pub closed: ClosedTimestamp,
+    /// The [revision](quorate_storage::StoreHandle::local_revision) at which the replica was found to have all that the closed timestamp names, and its
     /// history floor then. Held for one copy.
     checked: Mutex<Option<(u64, TxnId)>>,
 }
 
-impl From<RangePromise> for HeldPromise {
-    fn from(promise: RangePromise) -> HeldPromise {
-        HeldPromise { promise, checked: Mutex::default() }
+impl From<ClosedTimestamp> for HeldClosedTimestamp {
+    fn from(closed: ClosedTimestamp) -> HeldClosedTimestamp {
+        HeldClosedTimestamp { closed, checked: Mutex::default() }
     }
 }
 
-impl State {
-    /// Promises `span` at `at`, and returns the writes that may still commit at or below it.
-    fn promise_whole(&mut self, span: &Span, at: TxnId) -> Option<Vec<(Span, TxnId)>> {
+impl ParticipantState {
+    /// Closes `at` for `span`, and returns the writes that may still commit at or below it.
+    fn close_timestamp(&mut self, span: &Span, at: TxnId) -> Option<Vec<(Span, TxnId)>> {
         if self.frozen || self.has_history(at).is_err() {
             return None;
         }
         let holders = self.intents.holders().filter(|holder| holder.visible_from() <= at);
         let intents = holders.flat_map(|holder| spans_of(holder).into_iter().map(|span| (span, holder.visible_from())));
         let latches = self.latches.in_flight(span).filter(|(_, from)| *from <= at);
-        let busy: Vec<(Span, TxnId)> = intents.chain(latches).take(MOST_BUSY + 1).collect();
-        if busy.len() > MOST_BUSY {
+        let busy: Vec<(Span, TxnId)> = intents.chain(latches).take(MAX_BUSY + 1).collect();
+        if busy.len() > MAX_BUSY {
             return None;
         }
         self.saw(at);
-        if !planted("range-unpromised") {
-            self.whole.promised = self.whole.promised.max(at);
+        if !planted("range-unclosed") {
+            self.whole.closed = self.whole.closed.max(at);
         }
         Some(busy)
     }
 }
 
-fn spans_of(Holder { keys, .. }: &Holder) -> Vec<Span> {
+fn spans_of(IntentHolder { keys, .. }: &IntentHolder) -> Vec<Span> {
     if keys.len() <= FEW_KEYS && !keys.has_spans() {
         return keys.iter().map(Span::point).collect();
     }
@@ -88,36 +88,36 @@ fn spans_of(Holder { keys, .. }: &Holder) -> Vec<Span> {
 }
 
 impl Participant {
-    /// Promises the whole range at an ID that was handed out. It may decline, and does so sooner if the reader has not
-    /// `insisted`: each promise pushes the commits that have drawn their ID before it.
-    pub(crate) async fn promise_whole(
+    /// Closes a timestamp for the whole range: an ID that was handed out. It may decline, and does so sooner if the reader has not
+    /// `insisted`: each closed timestamp pushes the commits that have drawn their ID before it.
+    pub(crate) async fn close_timestamp(
         self: &Arc<Self>,
         generation: u64,
         at: TxnId,
         insisted: bool,
-    ) -> Option<RangePromise> {
+    ) -> Option<ClosedTimestamp> {
         let view = self.current(generation).ok().filter(|_| self.is_ready())?;
-        // Readers of the catalog push its changes with or without a promise, and would otherwise need many round trips.
+        // Readers of the catalog push its changes with or without a closed timestamp, and would otherwise need many round trips.
         let may_decline = !insisted && self.range != CATALOG_RANGE;
         if may_decline && self.state.lock().whole.declines_until.is_some_and(|until| self.runtime.now() < until) {
             return None;
         }
-        self.may_promise(&view, at).await.ok()?;
-        let busy = self.state.lock().promise_whole(&view.descriptor.span, at)?;
+        self.may_serve(&view, at).await.ok()?;
+        let busy = self.state.lock().close_timestamp(&view.descriptor.span, at)?;
         // Read after the list: whatever had left it by then is applied.
         let applied = (self.current(generation).ok()?.applied, self.term);
-        Some(RangePromise { at, generation, applied, busy })
+        Some(ClosedTimestamp { at, generation, applied, busy })
     }
 
-    /// Passes a reply on, and notes if it refuses an ID because of a promise of the whole range.
+    /// Passes a reply on, and notes if it refuses an ID because of a closed timestamp.
     pub(super) fn note_push(&self, reply: Reply) -> Reply {
         if let Reply::NeedHigherId { above } = reply {
             let (mut state, now) = (self.state.lock(), self.runtime.now());
-            if above == state.whole.promised {
-                state.whole.declines_until = Some(now + DECLINING);
+            if above == state.whole.closed {
+                state.whole.declines_until = Some(now + DECLINE_PERIOD);
             }
-            // The promises for copies have usually risen since the refusal.
-            if above <= state.whole.promised {
+            // The closed timestamps for copies have usually risen since the refusal.
+            if above <= state.whole.closed {
                 state.write_rate.pushed(now, self.seams.round_trip());
             }
         }
@@ -126,49 +126,49 @@ impl Participant {
 }
 
 impl Participants {
-    /// Reads this node's replica at `at`, under a promise that [covers](RangePromise::covers) the reads. `None` if the replica
+    /// Reads this node's replica at `at`, under a closed timestamp that [covers](ClosedTimestamp::covers) the reads. `None` if the replica
     /// cannot answer.
     pub(crate) fn read_replica(
         &self,
         range: RangeId,
-        promise: &HeldPromise,
+        closed: &HeldClosedTimestamp,
         reads: &[Read],
         at: TxnId,
     ) -> Option<Vec<ReadResult>> {
-        self.with_replica(range, promise, at, |versions| read_all(versions, reads, at))
+        self.with_replica(range, closed, at, |versions| read_all(versions, reads, at))
     }
 
-    /// Whether reads are unchanged in `(from, to]`, under a promise that covers them at `to`. `None` if this node's replica cannot
+    /// Whether reads are unchanged in `(from, to]`, under a closed timestamp that covers them at `to`. `None` if this node's replica cannot
     /// answer, or not in one step.
     pub(crate) fn refresh_replica(
         &self,
         range: RangeId,
-        promise: &HeldPromise,
+        closed: &HeldClosedTimestamp,
         reads: &[ReadSpan],
         (from, to): (TxnId, TxnId),
     ) -> Option<bool> {
         let (compare, mut room) = (self.parts.seams.compare(), REFRESH_BYTES);
-        self.with_replica(range, promise, ReadSpan::oldest(reads, from), |versions| {
+        self.with_replica(range, closed, ReadSpan::oldest(reads, from), |versions| {
             for ReadSpan { span, columns, since } in reads {
                 let same = |before: Option<&[u8]>, after: Option<&[u8]>| {
                     columns.as_ref().is_some_and(|columns| survives(compare, columns, before, after))
                 };
                 match versions.changed_in(span, (since.unwrap_or(from), to), &same, &mut room)? {
-                    Looked::Unchanged => {}
-                    Looked::Changed(_) => return Ok(Some(false)),
-                    Looked::UpTo(_) => return Ok(None),
+                    ChangeSearch::Unchanged => {}
+                    ChangeSearch::Changed(_) => return Ok(Some(false)),
+                    ChangeSearch::UpTo(_) => return Ok(None),
                 }
             }
             Ok(Some(true))
         })?
     }
 
-    /// Runs `look` over the replica's versions. `None` unless the replica had all that `promise` names, and its history from `oldest`
+    /// Runs `look` over the replica's versions. `None` unless the replica had all that `closed` names, and its history from `oldest`
     /// on, from before the look until after it.
     fn with_replica<T>(
         &self,
         range: RangeId,
-        HeldPromise { promise, checked }: &HeldPromise,
+        HeldClosedTimestamp { closed, checked }: &HeldClosedTimestamp,
         oldest: TxnId,
         look: impl FnOnce(Versions<'_>) -> Result<T, Error>,
     ) -> Option<T> {
@@ -179,8 +179,8 @@ impl Participants {
                 return Ok(Some(floor));
             }
             let state = local::load(engine, range)?;
-            let lags = state.applied.index < promise.applied.0 && !planted("follower-reads-early");
-            if lags || state.descriptor.is_none_or(|descriptor| descriptor.generation != promise.generation) {
+            let lags = state.applied.index < closed.applied.0 && !planted("follower-reads-early");
+            if lags || state.descriptor.is_none_or(|descriptor| descriptor.generation != closed.generation) {
                 return Ok(None);
             }
             let floor = stored_floor(engine, range, HISTORY_FLOOR)?;

@@ -12,7 +12,7 @@ use std::sync::OnceLock;
 
 /// A gateway's heartbeat.
 #[derive(Clone, Debug, PartialEq, Eq, Encode, Decode)]
-pub struct Alive {
+pub struct GatewayHeartbeat {
     pub gateway: NodeId,
     /// Identifies the gateway's process.
     pub incarnation: u64,
@@ -26,7 +26,7 @@ pub struct Alive {
 
 /// The last contact with each gateway: a heartbeat, or for other nodes' gateways also any request that locks.
 #[derive(Debug)]
-pub struct Gateways {
+pub struct GatewayTracker {
     node: NodeId,
     /// The incarnation of this node's gateway, once it runs. Locks of an earlier incarnation may have been handed over
     /// here.
@@ -57,9 +57,9 @@ impl Heard {
     }
 }
 
-impl Gateways {
-    pub(super) fn new(node: NodeId, runtime: Runtime) -> Gateways {
-        Gateways { node, own: OnceLock::new(), runtime, heard: Mutex::default() }
+impl GatewayTracker {
+    pub(super) fn new(node: NodeId, runtime: Runtime) -> GatewayTracker {
+        GatewayTracker { node, own: OnceLock::new(), runtime, heard: Mutex::default() }
     }
 
     /// Records the incarnation of this node's gateway when it starts.
@@ -84,7 +84,7 @@ impl Gateways {
         heard.last = now;
     }
 
-    pub(super) fn announced(&self, alive: Alive) {
+    pub(super) fn announced(&self, alive: GatewayHeartbeat) {
         let now = self.runtime.now();
         let mut heard = self.heard.lock();
         let entry = (alive.gateway.0, alive.incarnation);
@@ -149,11 +149,11 @@ mod tests {
 
     #[test]
     fn an_attempt_that_is_over_holds_nothing_while_older_ones_go_on() {
-        let gateways = Gateways::new(NodeId(1), Runtime::seeded(1));
+        let gateways = GatewayTracker::new(NodeId(1), Runtime::seeded(1));
         let attempt = |counter| Attempt { gateway: 2, incarnation: 7, counter, birth: TxnId(1) };
         let told = |locking, active: &[u64]| {
             let active = active.to_vec();
-            gateways.announced(Alive { gateway: NodeId(2), incarnation: 7, locking, active, oldest: None });
+            gateways.announced(GatewayHeartbeat { gateway: NodeId(2), incarnation: 7, locking, active, oldest: None });
         };
         let alive = || (1..7).filter(|counter| gateways.is_alive(attempt(*counter))).collect::<Vec<_>>();
         told(4, &[1, 3]);
@@ -167,7 +167,7 @@ mod tests {
 
     #[test]
     fn a_former_process_of_this_node_is_not_alive() {
-        let gateways = Gateways::new(NodeId(1), Runtime::seeded(1));
+        let gateways = GatewayTracker::new(NodeId(1), Runtime::seeded(1));
         gateways.begins(7);
         let attempt = |incarnation| Attempt { gateway: 1, incarnation, counter: 1, birth: TxnId(1) };
         assert!(gateways.is_alive(attempt(7)) && !gateways.is_alive(attempt(6)));

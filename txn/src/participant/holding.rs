@@ -7,7 +7,7 @@
 //!   crash               the next leader finds no LOCKS, and begins with an empty table; see `reclaim.rs`
 //! ```
 //! LOCKS is part of the range's replicated state, so the next leader has it, and it exists only while no leader has
-//! served since it was written. No loss goes unnoticed: a transaction names the [grant](crate::lock::Grant) of its
+//! served since it was written. No loss goes unnoticed: a transaction names the [grant](crate::lock::GrantId) of its
 //! locks in later lock requests and in its commit, and a range that does not know the grant refuses both. Others may
 //! have held the rows by then.
 //!
@@ -17,14 +17,14 @@
 //!
 //! [`Request::Holds`]: crate::api::Request::Holds
 
-use super::admit::Block;
-use super::propose::{Applied, Entry, Latched};
-use super::service::{Halt, Participant};
+use super::admit::Blocker;
+use super::propose::{AppliedEntry, LatchGuard, PendingEntry};
+use super::service::{EarlyReply, Participant};
 use super::state::WHOLE_RANGE;
-use super::wait::Waiting;
+use super::wait::QueuedRequest;
 use crate::Attempt;
-use crate::api::{Holding, LockMode, LockTerms, LockWait, Read, Reply, TxnMeta};
-use crate::lock::{Grant, Travelling};
+use crate::api::{HeldLocks, LockMode, LockTerms, LockWait, Read, Reply, TxnMeta};
+use crate::lock::{GrantId, TransferredLocks};
 use crate::mvcc::EntryBatch;
 use crate::timing::{LEADER_TRANSFER, RANGE_CALL};
 use bincode::{Decode, Encode};
@@ -38,35 +38,39 @@ use std::time::Duration;
 const LOCKS: &[u8] = b"floor/locks";
 /// Maximum bytes of a lock table that is handed over: some ten thousand locks. A larger table is lost, and its holders
 /// fail.
-pub(super) const MOST_BYTES: usize = 1 << 20;
+pub(super) const MAX_BYTES: usize = 1 << 20;
 /// How long writes in flight may delay a hand-over: this time, and so many fsyncs of the leader's disk.
-const QUIET: (Duration, u32) = (Duration::from_millis(250), 4);
-const LOOK: Duration = Duration::from_millis(20);
+const DRAIN_TIMEOUT: (Duration, u32) = (Duration::from_millis(250), 4);
+const POLL_INTERVAL: Duration = Duration::from_millis(20);
 
 /// The value stored under [`LOCKS`].
 #[derive(Encode, Decode)]
 struct Packed {
     /// The range that the locks are meant for. Needed because both halves of a split inherit the stored value.
     range: RangeId,
-    locks: Vec<Travelling>,
+    locks: Vec<TransferredLocks>,
 }
 
 /// A [`crate::api::Request::Lock`].
-pub(super) struct Locking {
+pub(super) struct LockArguments {
     pub meta: TxnMeta,
     pub reads: Vec<Read>,
     pub lock: (LockMode, LockWait),
     pub speculative: bool,
     pub terms: LockTerms,
     pub order: u32,
-    pub held: Option<Grant>,
+    pub held: Option<GrantId>,
 }
 
 impl Participant {
     /// Locks and reads for a transaction that tracks its locks.
-    pub(super) async fn lock(self: &Arc<Self>, view: &ReplicaView, locking: Locking) -> Result<Reply, Halt> {
+    pub(super) async fn lock(
+        self: &Arc<Self>,
+        view: &ReplicaView,
+        locking: LockArguments,
+    ) -> Result<Reply, EarlyReply> {
         if let Some(grant) = locking.held {
-            self.still_has(Some(&Holding { owner: locking.meta.attempt, grant }))?;
+            self.still_has(Some(&HeldLocks { owner: locking.meta.attempt, grant }))?;
         }
         let read_id = locking.meta.read_id;
         match self.read_locked(view, locking).await? {
@@ -83,7 +87,7 @@ impl Participant {
     }
 
     /// Fails if some of these locks are lost.
-    pub(super) fn still_has(&self, holding: Option<&Holding>) -> Result<(), Halt> {
+    pub(super) fn still_has(&self, holding: Option<&HeldLocks>) -> Result<(), EarlyReply> {
         match holding {
             Some(holding) if !self.state.lock().locks.has(holding) && !is_unasked() => Err(Box::new(Reply::LocksLost)),
             _ => Ok(()),
@@ -91,7 +95,7 @@ impl Participant {
     }
 
     /// Handles a [`crate::api::Request::Holds`].
-    pub(super) async fn holds(&self, holding: &Holding) -> Result<Reply, Halt> {
+    pub(super) async fn holds(&self, holding: &HeldLocks) -> Result<Reply, EarlyReply> {
         // A deposed leader would not know if the locks were granted to another transaction since.
         self.confirmed_leader().await?;
         self.still_has(Some(holding)).map(|()| Reply::Ok)
@@ -103,10 +107,10 @@ impl Participant {
         view: &ReplicaView,
         attempt: Attempt,
         since: Option<(u32, u32)>,
-    ) -> Result<Reply, Halt> {
+    ) -> Result<Reply, EarlyReply> {
         self.admit(view, attempt, |state| {
             if state.frozen {
-                return Err(Block::Busy(WHOLE_RANGE.to_vec()));
+                return Err(Blocker::Busy(WHOLE_RANGE.to_vec()));
             }
             match since {
                 Some((after, up_to)) => {
@@ -123,7 +127,7 @@ impl Participant {
 
     /// Whether the locks are close to being too many for a split or a hand-over, which would lose them.
     pub fn has_many_locks(&self) -> bool {
-        self.state.lock().locks.exceeds(MOST_BYTES / 2)
+        self.state.lock().locks.exceeds(MAX_BYTES / 2)
     }
 
     /// The writes that leave the locks from the key `from` on to the next leader of `range`, if there are any and it can
@@ -140,7 +144,7 @@ impl Participant {
         locks.retain(|locks| state.pinned.released().all(|locker| locker != locks.owner.attempt));
         drop(state);
         match (!locks.is_empty()).then(|| codec::encode(&Packed { range, locks })) {
-            Some(packed) if packed.len() > MOST_BYTES => {
+            Some(packed) if packed.len() > MAX_BYTES => {
                 tracing::warn!(range = %self.range, bytes = packed.len(), "too many locks to hand on");
             }
             Some(packed) => batch.put(Keyspace::Local, keys::local_key(self.range, LOCKS), packed),
@@ -150,7 +154,7 @@ impl Participant {
     }
 
     /// The locks that an earlier leader stored for this one; `None` if there is nothing to take over or delete.
-    pub(super) fn packed_locks(&self) -> Result<Option<Vec<Travelling>>, Error> {
+    pub(super) fn packed_locks(&self) -> Result<Option<Vec<TransferredLocks>>, Error> {
         let Some(stored) = self.engine.get(Keyspace::Local, &keys::local_key(self.range, LOCKS))? else {
             return Ok(None);
         };
@@ -165,23 +169,24 @@ impl Participant {
 
     /// Stores the locks for the next leader, and suspends requests until there is one. The caller transfers the
     /// leadership right after this. Returns `false` if that is not possible now.
-    pub(super) async fn hand_over(self: &Arc<Self>) -> Result<bool, Halt> {
+    pub(super) async fn hand_over(self: &Arc<Self>) -> Result<bool, EarlyReply> {
         let Some(view) = self.store.view(self.range).filter(|_| self.is_ready()) else { return Ok(false) };
         let latched = {
             let mut state = self.state.lock();
             if std::mem::replace(&mut state.frozen, true) {
                 return Ok(false);
             }
-            Latched::whole(self)
+            LatchGuard::whole(self)
         };
-        let patience = QUIET.0 + (self.store.last_sync() * QUIET.1).min(RANGE_CALL / 2);
-        if self.runtime.timeout(patience, self.quiet()).await.transpose()?.is_none() {
+        let timeout = DRAIN_TIMEOUT.0 + (self.store.last_sync() * DRAIN_TIMEOUT.1).min(RANGE_CALL / 2);
+        if self.runtime.timeout(timeout, self.quiet()).await.transpose()?.is_none() {
             return Ok(false);
         }
         let packed = self.pack_locks(self.range, &[], "locks-lost-at-hand-over");
         let wrote = packed.is_some();
         if let Some(batch) = packed
-            && let Applied::Guard(_) = self.propose(Entry::new(view.descriptor.generation, batch), |_| {}).await?
+            && let AppliedEntry::Guard(_) =
+                self.propose(PendingEntry::new(view.descriptor.generation, batch), |_| {}).await?
         {
             return Ok(false);
         }
@@ -190,24 +195,24 @@ impl Participant {
     }
 
     /// Waits until no write is in flight.
-    async fn quiet(&self) -> Result<(), Halt> {
+    async fn quiet(&self) -> Result<(), EarlyReply> {
         loop {
             let waiting = {
                 let mut state = self.state.lock();
                 if state.latches.is_empty() {
                     return Ok(());
                 }
-                Waiting::new(self, state.wait_on(WHOLE_RANGE.to_vec(), None))
+                QueuedRequest::new(self, state.wait_on(WHOLE_RANGE.to_vec(), None))
             };
             waiting.woken().await?;
         }
     }
 
     /// Keeps the range frozen until another node leads it. If none does in time, this leader takes the locks back.
-    async fn await_successor(self: Arc<Self>, latched: Latched, wrote: bool) {
+    async fn await_successor(self: Arc<Self>, latched: LatchGuard, wrote: bool) {
         let deadline = self.runtime.now() + LEADER_TRANSFER;
         while !self.is_stopped() {
-            self.runtime.sleep(LOOK).await;
+            self.runtime.sleep(POLL_INTERVAL).await;
             if self.runtime.now() < deadline {
                 continue;
             }
@@ -215,7 +220,9 @@ impl Participant {
             let mut batch = EntryBatch::default();
             self.take_packed(&mut batch);
             self.take_unclaimed(&mut batch);
-            if let Ok(Applied::Yes(_)) = self.propose(Entry::new(view.descriptor.generation, batch), |_| {}).await {
+            if let Ok(AppliedEntry::Yes(_)) =
+                self.propose(PendingEntry::new(view.descriptor.generation, batch), |_| {}).await
+            {
                 break;
             }
         }

@@ -11,7 +11,7 @@
 //! The samples begin with the process. Until they span the retention, the node asks the oracle, whose samples are in its log
 //! ([`crate::Client::collect_earlier`]).
 
-use super::state::Floors;
+use super::state::GcFloors;
 use crate::TxnId;
 use quorate_net::runtime::Instant;
 use std::collections::VecDeque;
@@ -20,13 +20,13 @@ use std::time::Duration;
 /// The default of the setting `hold_limit`.
 pub const HOLD_LIMIT: Duration = Duration::from_hours(24);
 /// How long decided records are kept, unless the retention is shorter.
-const RECORDS: Duration = Duration::from_secs(60);
+const RECORD_RETENTION: Duration = Duration::from_secs(60);
 /// Bounds of the pause between two samples.
-const SAMPLING: (Duration, Duration) = (Duration::from_millis(100), Duration::from_secs(10));
+const SAMPLE_INTERVAL_BOUNDS: (Duration, Duration) = (Duration::from_millis(100), Duration::from_secs(10));
 
 /// The tasks that are due now.
 #[derive(Clone, Copy, Debug, Default, PartialEq, Eq)]
-pub(super) struct Due {
+pub(super) struct DueTasks {
     pub sample: bool,
     pub records: bool,
     pub history: bool,
@@ -34,7 +34,7 @@ pub(super) struct Due {
 
 /// Tracks the ages of IDs, and schedules garbage collection.
 #[derive(Debug, Default)]
-pub(super) struct Horizon {
+pub(super) struct GcHorizon {
     retention: Option<Duration>,
     /// The age of history beyond which holds do not count, if it is not [`HOLD_LIMIT`].
     pub hold_limit: Option<Duration>,
@@ -45,12 +45,12 @@ pub(super) struct Horizon {
     next_history: Option<Instant>,
 }
 
-impl Horizon {
+impl GcHorizon {
     /// Changes the retention; `None` collects nothing.
     pub fn retain(&mut self, retention: Option<Duration>, now: Instant) {
         self.retention = retention;
         self.next_sample = retention.map(|_| now);
-        self.next_records = retention.map(|retention| now + retention.min(RECORDS));
+        self.next_records = retention.map(|retention| now + retention.min(RECORD_RETENTION));
         self.next_history = retention.map(|retention| now + retention);
     }
 
@@ -65,8 +65,8 @@ impl Horizon {
     }
 
     /// Returns the tasks that are due, and schedules their next turn.
-    pub fn due(&mut self, now: Instant) -> Due {
-        let Some(retention) = self.retention else { return Due::default() };
+    pub fn due(&mut self, now: Instant) -> DueTasks {
+        let Some(retention) = self.retention else { return DueTasks::default() };
         let is_due = |next: &mut Option<Instant>, pause: Duration| {
             let due = next.is_some_and(|next| next <= now);
             if due {
@@ -74,9 +74,12 @@ impl Horizon {
             }
             due
         };
-        Due {
-            sample: is_due(&mut self.next_sample, (retention / 64).clamp(SAMPLING.0, SAMPLING.1)),
-            records: is_due(&mut self.next_records, retention.min(RECORDS) / 2),
+        DueTasks {
+            sample: is_due(
+                &mut self.next_sample,
+                (retention / 64).clamp(SAMPLE_INTERVAL_BOUNDS.0, SAMPLE_INTERVAL_BOUNDS.1),
+            ),
+            records: is_due(&mut self.next_records, retention.min(RECORD_RETENTION) / 2),
             history: is_due(&mut self.next_history, retention / 4),
         }
     }
@@ -92,14 +95,14 @@ impl Horizon {
     }
 
     /// The floors that ranges may be raised to; 0 where nothing is old enough.
-    pub fn floors(&self, now: Instant, oldest: Option<TxnId>) -> Floors {
+    pub fn floors(&self, now: Instant, oldest: Option<TxnId>) -> GcFloors {
         let retention = self.retention.unwrap_or(Duration::MAX);
         let as_of = |age: Duration| {
             let old = self.samples.iter().rev().find(|(at, _)| now.saturating_duration_since(*at) >= age);
             let id = old.map_or(TxnId(0), |(_, id)| *id);
             oldest.map_or(id, |oldest| oldest.min(id))
         };
-        Floors { history: as_of(retention), attempts: as_of(retention.min(RECORDS)) }
+        GcFloors { history: as_of(retention), attempts: as_of(retention.min(RECORD_RETENTION)) }
     }
 }
 
@@ -111,28 +114,28 @@ mod tests {
     fn floors_are_as_old_as_the_retention_and_never_above_a_transaction() {
         let start = quorate_net::Runtime::seeded(1).now();
         let at = |seconds| start + Duration::from_secs(seconds);
-        let mut horizon = Horizon::default();
-        assert_eq!(horizon.due(at(0)), Due::default(), "nothing is collected unless asked for");
+        let mut horizon = GcHorizon::default();
+        assert_eq!(horizon.due(at(0)), DueTasks::default(), "nothing is collected unless asked for");
         horizon.retain(Some(Duration::from_secs(100)), at(0));
         for seconds in 0..=200 {
             horizon.sample(at(seconds), TxnId(1_000 + seconds));
         }
         let floors = |oldest| horizon.floors(at(200), oldest);
-        assert_eq!(floors(None), Floors { history: TxnId(1_100), attempts: TxnId(1_140) });
-        assert_eq!(floors(Some(TxnId(1_120))), Floors { history: TxnId(1_100), attempts: TxnId(1_120) });
+        assert_eq!(floors(None), GcFloors { history: TxnId(1_100), attempts: TxnId(1_140) });
+        assert_eq!(floors(Some(TxnId(1_120))), GcFloors { history: TxnId(1_100), attempts: TxnId(1_120) });
         assert_eq!(horizon.samples.len(), 101, "older ones are not needed any more");
-        assert_eq!(Horizon::default().floors(at(0), None), Floors::default());
+        assert_eq!(GcHorizon::default().floors(at(0), None), GcFloors::default());
     }
 
     #[test]
     fn things_are_due_once_each_time() {
         let start = quorate_net::Runtime::seeded(1).now();
-        let mut horizon = Horizon::default();
+        let mut horizon = GcHorizon::default();
         horizon.retain(Some(Duration::from_secs(40)), start);
-        let due = |horizon: &mut Horizon, seconds| horizon.due(start + Duration::from_secs(seconds));
-        assert_eq!(due(&mut horizon, 0), Due { sample: true, records: false, history: false });
-        assert_eq!(due(&mut horizon, 0), Due::default());
-        assert_eq!(due(&mut horizon, 40), Due { sample: true, records: true, history: true });
-        assert_eq!(due(&mut horizon, 50), Due { sample: true, records: false, history: true });
+        let due = |horizon: &mut GcHorizon, seconds| horizon.due(start + Duration::from_secs(seconds));
+        assert_eq!(due(&mut horizon, 0), DueTasks { sample: true, records: false, history: false });
+        assert_eq!(due(&mut horizon, 0), DueTasks::default());
+        assert_eq!(due(&mut horizon, 40), DueTasks { sample: true, records: true, history: true });
+        assert_eq!(due(&mut horizon, 50), DueTasks { sample: true, records: false, history: true });
     }
 }

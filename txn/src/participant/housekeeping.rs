@@ -5,13 +5,13 @@
 //!
 //! Invariant: a participant with locks or intents is watched.
 
-use super::reclaim::Revocation;
-use super::service::{Ended, Participant};
-use super::state::State;
+use super::reclaim::LockRevocation;
+use super::service::{Participant, RecoveryOutcome};
+use super::state::ParticipantState;
 use crate::api::{RecordKey, RegisterState};
-use crate::deadlock::Wait;
-use crate::inspect::{InDoubt, Inspection, Locked, MOST};
-use crate::lock::Holder;
+use crate::deadlock::WaitEdge;
+use crate::inspect::{InDoubt, Inspection, LockEntry, MAX_REPORTED};
+use crate::lock::IntentHolder;
 use crate::mvcc::piece;
 use crate::timing::{PENDING_SILENCE, PREPARED_SILENCE, PROPOSED_SILENCE};
 use quorate_net::runtime::Instant;
@@ -25,7 +25,7 @@ const DETACHED_PAUSE: Duration = Duration::from_secs(5);
 
 impl Participant {
     /// To be called whenever locks or intents may have been added.
-    pub(super) fn watch(&self, state: &mut State) {
+    pub(super) fn watch(&self, state: &mut ParticipantState) {
         let is_empty = state.locks.is_empty() && state.intents.is_empty();
         if !state.is_watched && !is_empty {
             state.is_watched = true;
@@ -73,26 +73,26 @@ impl Participant {
     }
 
     /// Releases the locks of attempts that have ended, and revokes those of silent gateways.
-    fn free_abandoned(self: &Arc<Self>, state: &mut State) {
+    fn free_abandoned(self: &Arc<Self>, state: &mut ParticipantState) {
         let gone = state.locks.attempts().filter(|it| !self.gateways.is_alive(*it) && !state.pinned.contains(*it));
         let (ended, silent): (Vec<_>, Vec<_>) = gone.partition(|attempt| self.gateways.has_ended(*attempt));
         ended.into_iter().for_each(|attempt| state.unlock(attempt));
         if !silent.is_empty() && !state.is_revoking() {
-            self.runtime.spawn(self.clone().revoke(silent, Revocation::SilentGateway));
+            self.runtime.spawn(self.clone().revoke(silent, LockRevocation::SilentGateway));
         }
     }
 
     /// Adds to `all` the waits for volatile locks in this range.
-    pub(super) fn add_waits(&self, all: &mut Vec<Wait>) {
+    pub(super) fn add_waits(&self, all: &mut Vec<WaitEdge>) {
         let (range, state) = (self.range, self.state.lock());
-        all.extend(state.locks.waits().map(|(ticket, waiter, holder)| Wait { range, ticket, waiter, holder }));
+        all.extend(state.locks.waits().map(|(ticket, waiter, holder)| WaitEdge { range, ticket, waiter, holder }));
     }
 
     /// Adds this range's locks and undecided attempts to `all`.
     pub(super) fn inspect(&self, all: &mut Inspection) {
         let (range, now) = (self.range, self.runtime.now());
         let state = self.state.lock();
-        let room = MOST.saturating_sub(all.locks.len());
+        let room = MAX_REPORTED.saturating_sub(all.locks.len());
         // A decided holder blocks requests only briefly.
         let undecided = || state.intents.holders().filter(|holder| !holder.state.is_decided());
         let intents = undecided().flat_map(|holder| {
@@ -103,16 +103,16 @@ impl Participant {
             state.locks.list().map(|(key, mode, attempt, granted)| (key.to_vec(), Some(mode), attempt, granted));
         let waiting = state.waiting_for_intents().map(|(key, attempt)| (key.clone(), None, attempt, false));
         let locks = intents.chain(volatile).chain(waiting).take(room);
-        all.locks.extend(locks.map(|(key, mode, attempt, granted)| Locked { range, key, mode, attempt, granted }));
-        if all.locks.len() >= MOST {
+        all.locks.extend(locks.map(|(key, mode, attempt, granted)| LockEntry { range, key, mode, attempt, granted }));
+        if all.locks.len() >= MAX_REPORTED {
             // List contended locks first, so that a truncated list still explains every wait.
             let contended: BTreeSet<&[u8]> = state.locks.list_contended().map(|(key, ..)| key).collect();
             all.locks.retain(|lock| lock.mode.is_none() || !contended.contains(lock.key.as_slice()));
-            for (key, mode, attempt, granted) in state.locks.list_contended().take(MOST) {
-                all.locks.push(Locked { range, key: key.to_vec(), mode: Some(mode), attempt, granted });
+            for (key, mode, attempt, granted) in state.locks.list_contended().take(MAX_REPORTED) {
+                all.locks.push(LockEntry { range, key: key.to_vec(), mode: Some(mode), attempt, granted });
             }
         }
-        let room = MOST.saturating_sub(all.in_doubt.len());
+        let room = MAX_REPORTED.saturating_sub(all.in_doubt.len());
         all.in_doubt.extend(undecided().take(room).map(|holder| InDoubt {
             range,
             record: holder.record.clone(),
@@ -124,7 +124,7 @@ impl Participant {
         }));
     }
 
-    fn is_due(&self, holder: &Holder, silence: Duration) -> bool {
+    fn is_due(&self, holder: &IntentHolder, silence: Duration) -> bool {
         let attempt = holder.record.attempt;
         let limit = match holder.state {
             RegisterState::Pending if self.gateways.is_at_work(attempt) => return false,
@@ -145,29 +145,29 @@ impl Participant {
         let mut state = self.state.lock();
         state.terminating.remove(&record);
         // The next try counts from here.
-        let pause = if ended == Ended::Detached { DETACHED_PAUSE } else { Duration::ZERO };
+        let pause = if ended == RecoveryOutcome::Detached { DETACHED_PAUSE } else { Duration::ZERO };
         let now = self.runtime.now().max(began) + pause;
         if let Some(news) = state.news.get_mut(&record) {
             *news = now;
         }
     }
 
-    async fn terminate(&self, record: &RecordKey) -> Ended {
+    async fn terminate(&self, record: &RecordKey) -> RecoveryOutcome {
         let Some(resolver) = self.seams.resolver.get().and_then(std::sync::Weak::upgrade) else {
-            return Ended::Perhaps;
+            return RecoveryOutcome::Perhaps;
         };
         let mut plan = match self.plan(record) {
             Ok(plan) => plan,
             Err(error) => {
                 tracing::error!(range = %self.range, attempt = %record.attempt, %error, "cannot recover");
-                return Ended::Perhaps;
+                return RecoveryOutcome::Perhaps;
             }
         };
         // Recovery could only abort such an attempt, which is often a long one, and its gateway reports it as active.
-        // Votes on path FAST, which has no acceptors, are never spared: see `admit::Patience`.
+        // Votes on path FAST, which has no acceptors, are never spared: see `admit::WaitPolicy`.
         let is_spared = plan.foreign_reads && (!plan.acceptors.is_empty() || planted("refused-spared"));
         if is_spared && plan.detached.is_none() && self.gateways.names(record.attempt) {
-            return Ended::Perhaps;
+            return RecoveryOutcome::Perhaps;
         }
         if plan.participants.is_empty() {
             // The attempt was still writing chunks, so no other range can have decided it.

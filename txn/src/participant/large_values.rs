@@ -1,19 +1,19 @@
-//! Reads of [large values](quorate_storage::large_value). They never change, so they need no admission and leave no promise.
+//! Reads of [large values](quorate_storage::large_value). They never change, so they need no admission and are not recorded.
 
 use super::read::SCAN_BYTES;
-use super::service::{Halt, Participant};
+use super::service::{EarlyReply, Participant};
 use crate::TxnId;
 use crate::api::{Blob, ReadResult, Reply};
 use crate::record::Intent;
 use bytes::Bytes;
-use quorate_storage::large_value::{Envelope, Reference};
+use quorate_storage::large_value::{LargeRow, LargeValueRef};
 use quorate_storage::mutation::planted;
 use quorate_storage::store::ReplicaView;
 use quorate_storage::{Engine, Error, Keyspace};
 use std::sync::Arc;
 
 /// A large value of the row with this key, if the engine has it.
-pub(super) fn find(engine: &dyn Engine, row_key: &[u8], reference: Reference) -> Result<Option<Bytes>, Error> {
+pub(super) fn find(engine: &dyn Engine, row_key: &[u8], reference: LargeValueRef) -> Result<Option<Bytes>, Error> {
     let key = reference.key(row_key);
     if let Some(value) = engine.get(Keyspace::Values, &key)? {
         return Ok(Some(value));
@@ -21,7 +21,7 @@ pub(super) fn find(engine: &dyn Engine, row_key: &[u8], reference: Reference) ->
     // A committed intent stands for its version before it is resolved.
     if let Some(stored) = engine.get(Keyspace::Lock, row_key)?.filter(|_| !planted("intent-value-unseen"))
         && let Some(row) = Intent::decode(&stored)?.value
-        && let Some((_, value)) = Envelope::parse(&row).and_then(|it| it.attached().find(|(own, _)| *own == reference))
+        && let Some((_, value)) = LargeRow::parse(&row).and_then(|it| it.attached().find(|(own, _)| *own == reference))
     {
         return Ok(Some(row.slice_ref(value)));
     }
@@ -35,8 +35,8 @@ impl Participant {
         self: &Arc<Self>,
         view: &ReplicaView,
         read_id: TxnId,
-        wanted: Vec<(Vec<u8>, Reference)>,
-    ) -> Result<Reply, Halt> {
+        wanted: Vec<(Vec<u8>, LargeValueRef)>,
+    ) -> Result<Reply, EarlyReply> {
         let mut results = Vec::new();
         let mut bytes = 0;
         for (key, reference) in wanted {

@@ -1,10 +1,10 @@
 //! The steps of a request for locks that are the same whether it waits (`locked_read.rs`) or not (`plain.rs`).
 
-use super::service::Halt;
-use super::state::State;
+use super::service::EarlyReply;
+use super::state::ParticipantState;
 use crate::TxnId;
 use crate::api::{Reply, TxnMeta};
-use crate::lock::{Grant, KeyUse, LockSpec, is_of_table};
+use crate::lock::{GrantId, KeyUse, LockSpec, is_of_table};
 use quorate_storage::mutation::planted;
 
 /// A request for locks, and what it has learned from those that it has got.
@@ -14,19 +14,19 @@ pub(crate) struct LockRequest {
     /// The request's sequence number in its transaction.
     pub(super) order: u32,
     /// The grant of the attempt's locks, if it has any.
-    pub grant: Option<Grant>,
+    pub grant: Option<GrantId>,
     /// The greatest ID at which a former holder of these locks may have committed, if that is above S.
     pub(super) after: TxnId,
 }
 
 impl LockRequest {
     /// A request of a transaction whose earlier locks in the range have the grant `held`.
-    pub fn new(meta: TxnMeta, lock: LockSpec, order: u32, held: Option<Grant>) -> LockRequest {
+    pub fn new(meta: TxnMeta, lock: LockSpec, order: u32, held: Option<GrantId>) -> LockRequest {
         LockRequest { meta, lock, order, grant: held, after: meta.read_id }
     }
 
     /// Notes that a key was locked, and fails if the attempt's grant has changed.
-    pub(super) fn got(&mut self, state: &mut State, key: &[u8]) -> Result<(), Halt> {
+    pub(super) fn got(&mut self, state: &mut ParticipantState, key: &[u8]) -> Result<(), EarlyReply> {
         self.note_use(state, key);
         if is_of_table(key) && !planted("former-holder-forgotten") {
             self.after = state.former.latest(key, self.lock, self.after.max(state.floor));
@@ -40,20 +40,20 @@ impl LockRequest {
     }
 
     /// Notes the lock as a rival of those that an earlier leader has granted.
-    pub(super) fn note_use(&self, state: &mut State, key: &[u8]) {
+    pub(super) fn note_use(&self, state: &mut ParticipantState, key: &[u8]) {
         if state.unclaimed.is_open() {
             state.unclaimed.note(key, KeyUse::new(self.meta.start, self.lock.mode, self.lock.terms.extent));
         }
     }
 
     /// Confirms an inserter's lock on a key that is free. False if a deletion has passed it since the key was read.
-    pub(super) fn keep_free(&self, state: &mut State, key: &[u8]) -> bool {
+    pub(super) fn keep_free(&self, state: &mut ParticipantState, key: &[u8]) -> bool {
         state.locks.found_free(key, self.meta.attempt);
         !state.latches.is_held(key)
     }
 
     /// Gives up the locks that this request has taken on some keys.
-    pub(super) fn release(&self, state: &mut State, keys: &[&[u8]]) {
+    pub(super) fn release(&self, state: &mut ParticipantState, keys: &[&[u8]]) {
         // Locks that are being handed over must stay as they were packed.
         if !keys.is_empty() && !state.frozen {
             let wakes = state.locks.release_taken(self.meta.attempt, self.order, keys);

@@ -4,24 +4,24 @@
 //! wrote. The result is the state at one ID: at S if no newer version was found, else at the newest ID found.
 //!
 //! Locks can be lost while a request waits for further ones: a silent gateway's locks are given to others, and the lock
-//! that it waits for may be granted to it at that very moment. All locks of an attempt share one [grant](Grant) as long
+//! that it waits for may be granted to it at that very moment. All locks of an attempt share one [grant](GrantId) as long
 //! as none is lost, so the request compares the grant after each lock.
 //!
 //! A transaction that locks one key and reveals nothing before it has committed need not wait until the key's newest
-//! version is applied. It reads the proposed version (see [`super::commit_one`]) without a promise, and its commit
+//! version is applied. It reads the proposed version (see [`super::commit_one`]) without recording the read, and its commit
 //! requires exactly that version.
 
-use super::admit::{Block, Reading};
-use super::holding::Locking;
+use super::admit::{Blocker, PendingRead};
+use super::holding::LockArguments;
 use super::lock_request::LockRequest;
 use super::read::NEWEST;
-use super::service::{Halt, Participant};
-use super::state::State;
-use super::wait::Waiting;
+use super::service::{EarlyReply, Participant};
+use super::state::ParticipantState;
+use super::wait::QueuedRequest;
 use crate::TxnId;
 use crate::api::{Blob, KeepLocks, LockClass, LockWait, Read, ReadResult, RegisterState, Reply, TxnMeta};
-use crate::lock::{Grant, LockSpec, is_of_table};
-use crate::mvcc::{self, Unresolved, Version, Versions};
+use crate::lock::{GrantId, LockSpec, is_of_table};
+use crate::mvcc::{self, UnresolvedAttempts, Version, Versions};
 use quorate_net::runtime::Instant;
 use quorate_storage::Span;
 use quorate_storage::mutation::planted;
@@ -35,7 +35,7 @@ const MAX_ROUNDS: usize = 16;
 
 /// How long NOWAIT and SKIP LOCKED wait for a row that is being committed. The writer's client may already have been
 /// told of the commit before this range hears of it.
-const MOMENT: Duration = Duration::from_millis(50);
+const NOWAIT_GRACE: Duration = Duration::from_millis(50);
 
 /// With more intents than this in a span, SKIP LOCKED considers only those of one page.
 const MANY_INTENTS: usize = 64;
@@ -51,14 +51,14 @@ struct Locker<'a> {
     skipped: BTreeSet<Vec<u8>>,
     /// Whether it had to wait for a lock.
     waited: bool,
-    /// The end of its [`MOMENT`] for the commits of the locks' holders, once it has met one.
+    /// The end of its [`NOWAIT_GRACE`] for the commits of the locks' holders, once it has met one.
     pauses_until: Option<Instant>,
 }
 
 /// The result of reading the newest state.
 struct Newest {
     results: Vec<ReadResult>,
-    /// The ID at which the result is valid and promised.
+    /// The ID at which the result is valid and recorded.
     at: TxnId,
     /// The ID since which the keys in the results are unchanged.
     shown: TxnId,
@@ -70,9 +70,9 @@ impl Participant {
     pub(super) async fn read_locked(
         self: &Arc<Self>,
         view: &ReplicaView,
-        locking: Locking,
-    ) -> Result<(Reply, Option<Grant>, TxnId), Halt> {
-        let Locking { meta, ref reads, lock: (mode, wait), speculative, terms, order, held } = locking;
+        locking: LockArguments,
+    ) -> Result<(Reply, Option<GrantId>, TxnId), EarlyReply> {
+        let LockArguments { meta, ref reads, lock: (mode, wait), speculative, terms, order, held } = locking;
         let request = LockRequest::new(meta, LockSpec { mode, terms }, order, held);
         let page = if wait == LockWait::SkipLocked { self.first_page(meta, reads)? } else { None };
         let reads = page.as_ref().map_or(reads.as_slice(), |(page, _)| std::slice::from_ref(page));
@@ -138,7 +138,7 @@ impl Participant {
 
     /// Splits a scan over many intents into its first page and the rest, since all intents of a span are skipped one by
     /// one. Any split point is correct, so the engine is read without admission.
-    fn first_page(&self, meta: TxnMeta, reads: &[Read]) -> Result<Option<(Read, Span)>, Halt> {
+    fn first_page(&self, meta: TxnMeta, reads: &[Read]) -> Result<Option<(Read, Span)>, EarlyReply> {
         let &[Read::Scan { ref span, limit, reverse }] = reads else { return Ok(None) };
         if self.state.lock().intents.blocks_span(span, NEWEST, [meta.attempt; 2]).nth(MANY_INTENTS).is_none() {
             return Ok(None);
@@ -152,7 +152,7 @@ impl Participant {
 
     /// Answers a read of a key that the request has locked, if the key's newest version is proposed but not yet
     /// applied.
-    fn speculate(&self, locker: &Locker<'_>, key: &[u8]) -> Result<Option<Reply>, Halt> {
+    fn speculate(&self, locker: &Locker<'_>, key: &[u8]) -> Result<Option<Reply>, EarlyReply> {
         let proposed = {
             let state = self.state.lock();
             state.latches.newest_proposed(key).filter(|_| !state.latches.is_evaluated(key)).cloned()
@@ -166,7 +166,7 @@ impl Participant {
     }
 
     /// Locks one key; `false` if it was skipped.
-    async fn lock_key(&self, view: &ReplicaView, locker: &mut Locker<'_>, key: &[u8]) -> Result<bool, Halt> {
+    async fn lock_key(&self, view: &ReplicaView, locker: &mut Locker<'_>, key: &[u8]) -> Result<bool, EarlyReply> {
         let owner = locker.request.meta.owner();
         let is_instant = locker.request.lock.terms.keep == KeepLocks::Nothing;
         if locker.wait != LockWait::Wait {
@@ -191,7 +191,7 @@ impl Participant {
             if is_granted {
                 return locker.request.got(&mut state, key).map(|()| true);
             }
-            Waiting::new(self, (ticket, state.expect(ticket)))
+            QueuedRequest::new(self, (ticket, state.expect(ticket)))
         };
         locker.waited = true;
         self.seams.waiting.notify_one();
@@ -205,33 +205,38 @@ impl Participant {
     }
 
     /// Waits a moment while a lock on `key` stops the request, and its holder has voted in this range.
-    async fn await_committers(&self, view: &ReplicaView, locker: &mut Locker<'_>, key: &[u8]) -> Result<(), Halt> {
+    async fn await_committers(
+        &self,
+        view: &ReplicaView,
+        locker: &mut Locker<'_>,
+        key: &[u8],
+    ) -> Result<(), EarlyReply> {
         loop {
             let (waiting, left) = {
                 let mut state = self.state.lock();
                 let Some(written) = locker.written_by_committer(&state, key) else { return Ok(()) };
                 let now = self.runtime.now();
-                let left = locker.pauses_until.get_or_insert(now + MOMENT).saturating_duration_since(now);
+                let left = locker.pauses_until.get_or_insert(now + NOWAIT_GRACE).saturating_duration_since(now);
                 if left.is_zero() {
                     return Ok(());
                 }
-                (Waiting::new(self, state.wait_on(written, None)), left)
+                (QueuedRequest::new(self, state.wait_on(written, None)), left)
             };
             self.runtime.timeout(left, waiting.woken()).await.transpose()?;
             self.current(view.descriptor.generation)?;
         }
     }
 
-    /// Reads the newest state once no write to it is in flight, and promises it at the ID where it is valid.
-    async fn read_newest(self: &Arc<Self>, view: &ReplicaView, locker: &mut Locker<'_>) -> Result<Newest, Halt> {
+    /// Reads the newest state once no write to it is in flight, and records the read at the ID where it is valid.
+    async fn read_newest(self: &Arc<Self>, view: &ReplicaView, locker: &mut Locker<'_>) -> Result<Newest, EarlyReply> {
         let read_id = locker.request.meta.read_id;
         let mut at = read_id;
         for _ in 0..MAX_ROUNDS {
-            self.may_promise(view, at).await?;
+            self.may_serve(view, at).await?;
             let unresolved = self.admit_newest(view, locker, at).await?;
             // A later deletion changes the result as a later row does, so it must raise the ID too.
-            let promised = if planted("lock-skips-deletions") { NEWEST } else { at };
-            let versions = Versions::new(self.engine.as_ref(), unresolved.as_deref()).with_deletions_after(promised);
+            let recorded = if planted("lock-skips-deletions") { NEWEST } else { at };
+            let versions = Versions::new(self.engine.as_ref(), unresolved.as_deref()).with_deletions_after(recorded);
             let read = self.evaluate_reads(locker.reads, NEWEST, versions);
             let mut read = read.map_err(|error| self.failed(error))?;
             self.still_whole(read_id)?;
@@ -263,7 +268,7 @@ impl Participant {
         locker: &mut Locker<'_>,
         results: &[ReadResult],
         versions: Versions<'_>,
-    ) -> Result<(), Halt> {
+    ) -> Result<(), EarlyReply> {
         if locker.request.lock.terms.keep != KeepLocks::All {
             return Ok(());
         }
@@ -297,12 +302,12 @@ impl Participant {
         view: &ReplicaView,
         locker: &mut Locker<'_>,
         at: TxnId,
-    ) -> Result<Option<Arc<Unresolved>>, Halt> {
-        let patient = locker.wait == LockWait::Wait;
+    ) -> Result<Option<Arc<UnresolvedAttempts>>, EarlyReply> {
+        let may_wait = locker.wait == LockWait::Wait;
         let mut waited = false;
         loop {
             let mut held = Vec::new();
-            let reading = Reading {
+            let reading = PendingRead {
                 attempt: locker.request.meta.attempt,
                 reads: locker.reads,
                 at,
@@ -310,7 +315,7 @@ impl Participant {
                 skipped: &locker.skipped,
             };
             let admission = self.admit(view, locker.request.meta.attempt, |state| match state.admit_read(&reading) {
-                Err(Block::Intent(key)) if !patient && (waited || state.intents.is_put_aside(&key)) => {
+                Err(Blocker::Intent(key)) if !may_wait && (waited || state.intents.is_put_aside(&key)) => {
                     held.push(key);
                     for read in locker.reads.iter().filter(|_| locker.wait == LockWait::SkipLocked) {
                         let span = match read {
@@ -324,10 +329,10 @@ impl Participant {
                 }
                 other => other,
             });
-            let unresolved = if patient || waited {
+            let unresolved = if may_wait || waited {
                 admission.await?
             } else {
-                match self.runtime.timeout(MOMENT, admission).await {
+                match self.runtime.timeout(NOWAIT_GRACE, admission).await {
                     Some(admitted) => admitted?,
                     None => {
                         waited = true;
@@ -347,7 +352,7 @@ impl Participant {
 
 impl Locker<'_> {
     /// If the request would wait for `key`: a key with an intent of one of its holders, whose commit is about to be decided.
-    fn written_by_committer(&self, state: &State, key: &[u8]) -> Option<Vec<u8>> {
+    fn written_by_committer(&self, state: &ParticipantState, key: &[u8]) -> Option<Vec<u8>> {
         if state.intents.is_empty() || !state.locks.would_wait(key, self.request.meta.owner(), self.request.lock) {
             return None;
         }
@@ -358,7 +363,7 @@ impl Locker<'_> {
     }
 
     /// Confirms an inserter's locks on the keys that are free. False if a deletion has passed one since it was read.
-    fn keep_free(&self, state: &mut State, results: &[ReadResult]) -> bool {
+    fn keep_free(&self, state: &mut ParticipantState, results: &[ReadResult]) -> bool {
         let mut is_current = true;
         for pair in self.reads.iter().zip(results) {
             if let (Read::Get { key }, ReadResult::Value(None)) = pair {
@@ -369,7 +374,7 @@ impl Locker<'_> {
     }
 
     /// Handles a key that another transaction holds, for a request that does not wait.
-    fn give_up(&mut self, key: &[u8]) -> Result<bool, Halt> {
+    fn give_up(&mut self, key: &[u8]) -> Result<bool, EarlyReply> {
         if self.wait == LockWait::NoWait {
             return Err(Box::new(Reply::LockNotAvailable { key: key.to_vec() }));
         }

@@ -1,4 +1,4 @@
-//! One memory budget for the read caches and recent writes of all ranges that a node leads.
+//! One memory budget for the timestamp caches and recent writes of all ranges that a node leads.
 //!
 //! Each range bounds its own, but a node may lead thousands. A sweep ages those that are idle, and the largest ones while
 //! the sum exceeds the budget. Aging only raises low-water marks: it costs a writer another ID or a refresh a read of
@@ -6,8 +6,8 @@
 
 use super::registry::Participants;
 use super::service::Participant;
-use super::state::State;
-use crate::Usage;
+use super::state::ParticipantState;
+use crate::MainUser;
 use quorate_sort::IndirectSort;
 use quorate_storage::invariant;
 use std::sync::Arc;
@@ -15,7 +15,7 @@ use std::sync::atomic::{AtomicU64, Ordering};
 use std::time::Duration;
 
 /// The time between two sweeps.
-pub(super) const SWEEP: Duration = Duration::from_secs(2);
+pub(super) const SWEEP_INTERVAL: Duration = Duration::from_secs(2);
 /// The number of sweeps without a request after which a range is idle.
 const IDLE_SWEEPS: u8 = 5;
 
@@ -34,12 +34,12 @@ impl Default for RangeMemory {
 
 /// A range's count of requests at the last sweep, and the number of sweeps that have found it unchanged.
 #[derive(Debug, Default)]
-pub(super) struct Swept {
+pub(super) struct SweepState {
     requests: u64,
     idle: u8,
 }
 
-impl State {
+impl ParticipantState {
     fn cached_bytes(&self) -> u64 {
         (self.cache.bytes() + self.former.bytes() + self.recent.bytes() + self.unclaimed.bytes()) as u64
     }
@@ -54,7 +54,7 @@ impl State {
 impl Participant {
     /// Ages an idle range; returns its bytes afterwards.
     fn sweep(&self) -> u64 {
-        let (age, Usage { requests, .. }) = self.usage();
+        let (age, MainUser { requests, .. }) = self.usage();
         let mut state = self.state.lock();
         state.locks.check();
         invariant!(
@@ -63,7 +63,7 @@ impl Participant {
         );
         self.expire_unclaimed(&mut state, age);
         let idle = if state.swept.requests == requests { state.swept.idle.saturating_add(1) } else { 0 };
-        state.swept = Swept { requests, idle };
+        state.swept = SweepState { requests, idle };
         if idle >= IDLE_SWEEPS {
             state.age();
         }

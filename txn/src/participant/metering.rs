@@ -2,8 +2,8 @@
 
 use super::service::Participant;
 use crate::api::{Read, Request, TxnMeta};
-use crate::footprint::Footprint;
-use crate::{Traffic, Usage, heat};
+use crate::footprint::RangeFootprint;
+use crate::{MainUser, RangeTraffic, heat};
 use std::sync::atomic::Ordering;
 use std::time::Duration;
 
@@ -38,11 +38,11 @@ impl Participant {
     }
 
     /// How long this leadership has lasted, and which node has sent most of its requests.
-    pub fn usage(&self) -> (Duration, Usage) {
+    pub fn usage(&self) -> (Duration, MainUser) {
         (self.runtime.now().duration_since(self.since), self.meter.lock().usage)
     }
 
-    pub(super) fn take_traffic(&self) -> Traffic {
+    pub(super) fn take_traffic(&self) -> RangeTraffic {
         std::mem::take(&mut self.meter.lock().traffic)
     }
 
@@ -57,7 +57,7 @@ impl Participant {
     }
 
     /// Ends the sample, and returns its transactions, oldest first.
-    pub fn end_sample(&self) -> Vec<Footprint> {
+    pub fn end_sample(&self) -> Vec<RangeFootprint> {
         let sampler = self.meter.lock().sampler.take();
         sampler.map(|sampler| sampler.finish()).unwrap_or_default()
     }
@@ -70,7 +70,7 @@ fn transaction_of(request: &Request) -> Option<&TxnMeta> {
         | Request::Lock { meta, .. }
         | Request::LockWith { meta, .. }
         | Request::ReadWithGaps { meta, .. }
-        | Request::Promise { meta, .. }
+        | Request::CloseTimestamp { meta, .. }
         | Request::Refresh { meta, .. }
         | Request::Reduce { meta, .. } => Some(meta),
         other => other.prepare().map(|prepare| &prepare.meta),

@@ -7,8 +7,8 @@
 //!          └► fresh oracle ID ─► oracle beyond the floor ─► floor entry applied ─► intents indexed ─► ready
 //!                                                                                       (before: NotReady)
 //!
-//!  read    term, generation, bounds ─► promise at S allowed? ─► mutex: blocked? no: enter read cache ─► engine
-//!  write   mutex: blocked? promised? no: latch ─► validate against the engine ─► propose guards + batch ─► applied
+//!  read    term, generation, bounds ─► read at S allowed? ─► mutex: blocked? no: enter timestamp cache ─► engine
+//!  write   mutex: blocked? read above? no: latch ─► validate against the engine ─► propose guards + batch ─► applied
 //! ```
 //!
 //! ```text
@@ -19,8 +19,8 @@
 //!   reads     read.rs   locked_read.rs   lock_request.rs   plain.rs (calls of the own gateway that need no waiting)
 //!             confirm.rs (lease or round)   ahead.rs (commit IDs for waiters)
 //!             reduce.rs (filters and aggregates of long scans)   changes.rs (versions between two IDs)
-//!             follower.rs (promises of the whole range, under which other replicas read)   large_values.rs
-//!             copies.rs (those promises while the range is hardly written)   gaps.rs (the absent keys behind a miss)
+//!             follower.rs (closed timestamps, under which other replicas read)   large_values.rs
+//!             copies.rs (closed timestamps while the range is hardly written)   gaps.rs (the absent keys behind a miss)
 //!   commits   commit_one.rs (one range)   prepare.rs (votes)   registers.rs   token.rs   resolve.rs (intents to versions)
 //!             reserve.rs (large commits)   atomic.rs (several ranges with one voter)   prepared_locks.rs
 //!   to Raft   propose.rs   batcher.rs
@@ -28,20 +28,20 @@
 //!             metering.rs (requests by node, and samples of transactions)
 //! ```
 //!
-//! For example, a transaction reads `k` at S = 10, which puts the promise (`k`, 10) into the read cache. Another then tries to
+//! For example, a transaction reads `k` at S = 10, which puts (`k`, 10) into the timestamp cache. Another then tries to
 //! commit `k` at C = 9. That would change what the first has read, so `admit` refuses the ID. At C = 11 the write is admitted,
 //! latched and proposed. Until it is applied, a read of `k` at 10 passes the latch and one at 11 waits.
 //!
-//! A promise at S is allowed at once in two cases. Either S is at most the bound of the
+//! A read at S is allowed at once in two cases. Either S is at most the bound of the
 //! [lease](quorate_storage::store::Lease), which a quorum of voters has granted to this term and reports with every
 //! later vote. Or S is at most `confirmed`: the greatest ID known to be handed out at the start of a round that
 //! confirmed this leadership. Every later leader takes as its floor the greatest of three IDs: the bounds that its
 //! voters granted, the floor in its log, and an oracle ID drawn after its own first entry, which is above `confirmed`.
-//! So it refuses any write that would break the promise. In all other cases the read joins the next round, which also
+//! So it refuses any write that would invalidate the read. In all other cases the read joins the next round, which also
 //! asks for a higher bound. A range with one voter needs neither: no other replica can be elected.
 //!
-//! A promise is checked before it enters the read cache. That order is safe: later leaders refuse by their floor, and
-//! this one checks writes against the cache under the same mutex that adds the promise. It does not matter if the bound
+//! A read is checked against the lease before it enters the timestamp cache. That order is safe: later leaders refuse by their floor, and
+//! this one checks writes against the cache under the same mutex that records the read. It does not matter if the bound
 //! is revoked in between, since S had been handed out before.
 //!
 //! A split is evaluated alone: new requests wait from its evaluation until this replica has applied it, because from
@@ -58,10 +58,10 @@
 //! Volatile locks outlive a planned end of the leadership (`holding`), and a crash if they had no rival (`reclaim`). A transaction that
 //! has lost some cannot commit.
 //!
-//! Lock order: inside the participant's mutex only those of [`Gateways`] and of the watched ranges are taken; nothing is awaited and no engine is
+//! Lock order: inside the participant's mutex only those of [`GatewayTracker`] and of the watched ranges are taken; nothing is awaited and no engine is
 //! read under it.
 //!
-//! Invariant: what a read returned stays the state at its ID: no later write at or below it (floor, read cache).
+//! Invariant: what a read returned stays the state at its ID: no later write at or below it (floor, timestamp cache).
 //! Invariant: a latch, or the proposed version in its place, is held until the entry is applied, or this participant has
 //! stopped serving.
 //! Invariant: a refused CanCommit has left an ABORTED register behind.
@@ -108,16 +108,16 @@ mod state;
 mod token;
 mod wait;
 
-pub(crate) use absorb::Neighbours;
-pub(crate) use atomic::{Atomic, commit_atomically};
-pub(crate) use follower::HeldPromise;
-pub use gateways::{Alive, Gateways};
+pub(crate) use absorb::MergeCalls;
+pub(crate) use atomic::{AtomicOutcome, commit_atomically};
+pub(crate) use follower::HeldClosedTimestamp;
+pub use gateways::{GatewayHeartbeat, GatewayTracker};
 pub use horizon::HOLD_LIMIT;
 pub(crate) use lock_request::LockRequest;
 pub(crate) use reduce::SHORT_WORK;
 pub use registry::Participants;
-pub use seal::{MergeRule, Merged};
-pub use service::{Ended, Ids, Participant, Resolver};
+pub use seal::{MergeOutcome, MergeRule};
+pub use service::{AttemptResolver, IdSource, Participant, RecoveryOutcome};
 pub use start::{ATTEMPT_FLOOR, FLOOR, HISTORY_FLOOR};
 
 #[cfg(test)]

@@ -4,37 +4,41 @@
 //! both halves, and each half looks for its own first key. A range without the list comes from a release that did not
 //! distinguish manual splits from splits by size, and counts as pinned.
 
-use super::propose::{Applied, Entry};
-use super::service::{Halt, Participant};
+use super::propose::{AppliedEntry, PendingEntry};
+use super::service::{EarlyReply, Participant};
 use crate::api::Reply;
 use crate::mvcc::EntryBatch;
 use bytes::Bytes;
 use quorate_storage::store::ReplicaView;
-use quorate_storage::{Expect, Keyspace, RangeId, codec, keys};
+use quorate_storage::{GuardCondition, Keyspace, RangeId, codec, keys};
 use std::sync::Arc;
 
 const PINS: &[u8] = b"floor/pins";
 
 /// The list as it was read.
-pub(super) struct Pins(Option<(Bytes, Vec<Vec<u8>>)>);
+pub(super) struct PinnedBoundaries(Option<(Bytes, Vec<Vec<u8>>)>);
 
-impl Pins {
+impl PinnedBoundaries {
     pub fn holds(&self, start: &[u8]) -> bool {
         self.0.as_ref().is_none_or(|(_, keys)| keys.iter().any(|key| key == start))
     }
 
     /// Makes `batch` depend on the list being unchanged.
     pub fn guard(&self, range: RangeId, batch: &mut EntryBatch) {
-        let expect = self.0.as_ref().map_or(Expect::Absent, |(stored, _)| Expect::Equals(stored.to_vec()));
+        let expect =
+            self.0.as_ref().map_or(GuardCondition::Absent, |(stored, _)| GuardCondition::Equals(stored.to_vec()));
         batch.guard(Keyspace::Local, keys::local_key(range, PINS), expect);
     }
 }
 
 impl Participant {
-    pub(super) fn pins(&self) -> Result<Pins, Halt> {
+    pub(super) fn pins(&self) -> Result<PinnedBoundaries, EarlyReply> {
         let stored = self.engine.get(Keyspace::Local, &keys::local_key(self.range, PINS));
         let decode = |stored: Bytes| codec::decode(&stored).map(|keys| (stored, keys));
-        stored.and_then(|stored| stored.map(decode).transpose()).map(Pins).map_err(|error| self.failed(error))
+        stored
+            .and_then(|stored| stored.map(decode).transpose())
+            .map(PinnedBoundaries)
+            .map_err(|error| self.failed(error))
     }
 
     /// Adds to the entry of a split the list for both halves; `pinned` is the first key of the right half, if that is pinned.
@@ -43,7 +47,7 @@ impl Participant {
         view: &ReplicaView,
         pinned: Option<&[u8]>,
         batch: &mut EntryBatch,
-    ) -> Result<(), Halt> {
+    ) -> Result<(), EarlyReply> {
         let (pins, start) = (self.pins()?, view.descriptor.span.start.as_slice());
         pins.guard(self.range, batch);
         self.put_pins(pins.holds(start).then_some(start).into_iter().chain(pinned), batch);
@@ -51,13 +55,13 @@ impl Participant {
     }
 
     /// Pins or unpins the first key of the range.
-    pub(super) async fn set_pin(self: &Arc<Self>, view: &ReplicaView, is_pinned: bool) -> Result<Reply, Halt> {
+    pub(super) async fn set_pin(self: &Arc<Self>, view: &ReplicaView, is_pinned: bool) -> Result<Reply, EarlyReply> {
         // Write even if the list already agrees: a deposed leader may not know of a seal or a later list.
         let mut batch = EntryBatch::default();
         self.put_pins(is_pinned.then_some(view.descriptor.span.start.as_slice()), &mut batch);
-        match self.propose(Entry::new(view.descriptor.generation, batch), |_| {}).await? {
-            Applied::Yes(_) => Ok(Reply::Ok),
-            Applied::Guard(_) => Err(Box::new(Reply::NotReady)),
+        match self.propose(PendingEntry::new(view.descriptor.generation, batch), |_| {}).await? {
+            AppliedEntry::Yes(_) => Ok(Reply::Ok),
+            AppliedEntry::Guard(_) => Err(Box::new(Reply::NotReady)),
         }
     }
 

@@ -1,7 +1,7 @@
 //! Plain reads: calls of this node's gateway that are answered at once, or not at all.
 //!
 //! ```text
-//!   term, generation, bounds ─► promise at S allowed? ─► mutex: blocked? lock free? enter read cache ─► engine ─► history, term
+//!   term, generation, bounds ─► read at S allowed? ─► mutex: blocked? lock free? enter timestamp cache ─► engine ─► history, term
 //! ```
 //! These are the steps of `read.rs` and `locked_read.rs`, by the same functions. Where those would wait, refuse or return a state
 //! above S, a plain read declines with `None`, and the gateway sends a request. So a plain read counts as load only once it is
@@ -9,13 +9,13 @@
 //!
 //! Invariant: a plain read that declines has waited in no queue, and keeps no lock that it could release.
 
-use super::admit::{Reading, Target};
+use super::admit::{PendingRead, ReadTarget};
 use super::lock_request::LockRequest;
 use super::read::{NEWEST, SCAN_BYTES, limits_of};
 use super::service::Participant;
 use crate::TxnId;
-use crate::api::{Holding, KeepLocks, RangeRequest, Read, ReadResult, Request, TxnMeta};
-use crate::mvcc::{Scanned, Unresolved, Versions};
+use crate::api::{HeldLocks, KeepLocks, RangeRequest, Read, ReadResult, Request, TxnMeta};
+use crate::mvcc::{ScanResult, UnresolvedAttempts, Versions};
 use bytes::Bytes;
 use quorate_storage::mutation::planted;
 use quorate_storage::store::ReplicaView;
@@ -69,7 +69,7 @@ impl Participant {
         span: &Span,
         limit: u64,
         reverse: bool,
-    ) -> Option<Scanned> {
+    ) -> Option<ScanResult> {
         let view = self.ready_view(generation).ok().filter(|view| view.descriptor.span.covers(span))?;
         let scan = |versions: Versions<'_>| versions.scan_at(span, meta.read_id, reverse, limits_of(limit, SCAN_BYTES));
         let scanned = self.read_admitted(&view, meta, &[span], scan)?;
@@ -91,7 +91,7 @@ impl Participant {
     pub(crate) fn lock_now(&self, generation: u64, request: &mut LockRequest, key: &[u8]) -> Option<Option<Bytes>> {
         let view = self.view_holding(generation, key)?;
         let is_supported = matches!(request.lock.terms.keep, KeepLocks::All | KeepLocks::Absent);
-        if !is_supported || !self.may_promise_now(&view, request.meta.read_id) {
+        if !is_supported || !self.may_serve_now(&view, request.meta.read_id) {
             return None;
         }
         let unresolved = self.admit_with_lock(request, key)?;
@@ -108,19 +108,19 @@ impl Participant {
         self.ready_view(generation).ok().filter(|view| view.descriptor.span.contains(key))
     }
 
-    /// Promises `reads` at S, and runs `read` on the engine.
+    /// Records `reads` at S, and runs `read` on the engine.
     fn read_admitted<T>(
         &self,
         view: &ReplicaView,
         meta: &TxnMeta,
-        reads: &[impl Target],
+        reads: &[impl ReadTarget],
         read: impl FnOnce(Versions<'_>) -> Result<T, Error>,
     ) -> Option<T> {
         let at = meta.read_id;
-        if !self.may_promise_now(view, at) {
+        if !self.may_serve_now(view, at) {
             return None;
         }
-        let reading = Reading { attempt: meta.attempt, reads, at, settled: at, skipped: &NO_KEYS };
+        let reading = PendingRead { attempt: meta.attempt, reads, at, settled: at, skipped: &NO_KEYS };
         let unresolved = self.state.lock().admit_read(&reading).ok()?;
         self.checked(view, at, read(Versions::new(self.engine.as_ref(), unresolved.as_deref())))
     }
@@ -133,13 +133,13 @@ impl Participant {
         Some(read)
     }
 
-    /// Takes the lock and promises the key at S, both or neither: a promise without the lock would push its holder's commit.
+    /// Takes the lock and records the read at S, both or neither: a read timestamp without the lock would push its holder's commit.
     /// Returns the intents that the read must treat as versions.
-    fn admit_with_lock(&self, request: &mut LockRequest, key: &[u8]) -> Option<Option<Arc<Unresolved>>> {
+    fn admit_with_lock(&self, request: &mut LockRequest, key: &[u8]) -> Option<Option<Arc<UnresolvedAttempts>>> {
         let (owner, at) = (request.meta.owner(), request.meta.read_id);
-        let reading = Reading { attempt: owner.attempt, reads: &[key], at, settled: NEWEST, skipped: &NO_KEYS };
+        let reading = PendingRead { attempt: owner.attempt, reads: &[key], at, settled: NEWEST, skipped: &NO_KEYS };
         let mut state = self.state.lock();
-        if request.grant.is_some_and(|grant| !state.locks.has(&Holding { owner: owner.attempt, grant })) {
+        if request.grant.is_some_and(|grant| !state.locks.has(&HeldLocks { owner: owner.attempt, grant })) {
             return None;
         }
         state.may_read(&reading).ok()?;
@@ -148,7 +148,7 @@ impl Participant {
         }
         self.watch(&mut state);
         request.got(&mut state, key).ok()?;
-        Some(state.promise_read(&reading))
+        Some(state.record_read(&reading))
     }
 
     /// The newest value of a key that the request has locked; `None` if the transaction has to move its S for it.
@@ -157,7 +157,7 @@ impl Participant {
         view: &ReplicaView,
         request: &LockRequest,
         key: &[u8],
-        unresolved: Option<&Unresolved>,
+        unresolved: Option<&UnresolvedAttempts>,
     ) -> Option<Option<Bytes>> {
         let at = request.meta.read_id;
         if request.after > at {

@@ -6,14 +6,14 @@
 //! Invariant: no split separates stored locks from the record of their attempt. It copies them to both halves, so a leader ignores
 //! and deletes those without an undecided record in its range.
 
-use super::holding::MOST_BYTES;
-use super::propose::{Entry, Latched};
+use super::holding::MAX_BYTES;
+use super::propose::{LatchGuard, PendingEntry};
 use super::registers::latch_key;
-use super::service::{Halt, Participant};
-use super::state::State;
+use super::service::{EarlyReply, Participant};
+use super::state::ParticipantState;
 use crate::Attempt;
-use crate::api::{Prepare, RecordKey, Reply, Write};
-use crate::lock::{Holder, Own, Travelling};
+use crate::api::{PrepareRequest, RecordKey, Reply, Write};
+use crate::lock::{IntentHolder, OwnAttempts, TransferredLocks};
 use crate::mvcc::EntryBatch;
 use bincode::{Decode, Encode};
 use quorate_storage::mutation::planted;
@@ -28,7 +28,7 @@ const PREFIX: &[u8] = b"floor/prepared/";
 #[derive(Encode, Decode)]
 pub(super) struct PreparedLocks {
     pub record: RecordKey,
-    pub locks: Option<Travelling>,
+    pub locks: Option<TransferredLocks>,
 }
 
 impl PreparedLocks {
@@ -49,7 +49,7 @@ impl Participant {
         &self,
         batch: &mut EntryBatch,
         record: &RecordKey,
-        prepare: &Prepare,
+        prepare: &PrepareRequest,
     ) -> Option<Span> {
         if prepare.detached.is_none() || !self.store.version().has(Feature::LockRules) {
             return None;
@@ -64,9 +64,9 @@ impl Participant {
         view: &ReplicaView,
         attempt: Attempt,
         locker: Attempt,
-    ) -> Result<(), Halt> {
+    ) -> Result<(), EarlyReply> {
         let voted = self.admit(view, attempt, |state| {
-            let is_open = |holder: &&Holder| holder.locked.is_some() && !holder.state.is_decided();
+            let is_open = |holder: &&IntentHolder| holder.locked.is_some() && !holder.state.is_decided();
             let holder = state.intents.holders().filter(is_open).find(|holder| holder.record.attempt == attempt);
             let Some(record) = holder.map(|holder| holder.record.clone()) else { return Ok(None) };
             state.admit_resolution(attempt, &latch_key(&record))?;
@@ -75,10 +75,10 @@ impl Participant {
         });
         // A split may have separated the locks from the record.
         let record = voted.await?.ok_or_else(|| Box::new(Reply::LocksLost))?;
-        let latched = Some(Latched::new(self, latch_key(&record), Vec::new()));
+        let latched = Some(LatchGuard::new(self, latch_key(&record), Vec::new()));
         let mut batch = EntryBatch::default();
         let span = self.put_prepared_locks(&mut batch, (&record, locker), &[], [attempt; 2]);
-        let entry = Entry { latched, ..Entry::new(view.descriptor.generation, batch) };
+        let entry = PendingEntry { latched, ..PendingEntry::new(view.descriptor.generation, batch) };
         self.propose(entry, move |state| state.intents.cover_locks(&record, span)).await.map(drop)
     }
 
@@ -88,7 +88,7 @@ impl Participant {
         batch: &mut EntryBatch,
         (record, locker): (&RecordKey, Attempt),
         writes: &[Write],
-        own: Own,
+        own: OwnAttempts,
     ) -> Span {
         let state = self.state.lock();
         let is_unwritten = |key: &[u8]| {
@@ -97,7 +97,7 @@ impl Participant {
         let prepared = PreparedLocks { record: record.clone(), locks: state.locks.pack_attempt(locker, &is_unwritten) };
         drop(state);
         let (span, mut value) = (prepared.span(), codec::encode(&prepared));
-        if value.len() > MOST_BYTES || planted("prepared-locks-unstored") {
+        if value.len() > MAX_BYTES || planted("prepared-locks-unstored") {
             tracing::warn!(range = %self.range, attempt = %record.attempt, "too many locks to store: they end with this leader");
             value = codec::encode(&PreparedLocks { locks: None, ..prepared });
         }
@@ -129,7 +129,7 @@ impl Participant {
     }
 }
 
-impl State {
+impl ParticipantState {
     /// Installs stored locks at a new leader. Unless their predecessor has handed all of them over, they end with their vote.
     pub fn load_prepared(&mut self, PreparedLocks { record, locks }: PreparedLocks) {
         let Some(locks) = locks else { return };

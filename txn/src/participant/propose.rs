@@ -1,17 +1,17 @@
 //! Proposes entries, and cleans up after them even if the caller is cancelled.
 
-use super::collect::Raising;
-use super::reclaim::Revocation;
-use super::service::{Halt, Participant};
-use super::state::{State, WHOLE_RANGE};
+use super::collect::FloorRaiseGuard;
+use super::reclaim::LockRevocation;
+use super::service::{EarlyReply, Participant};
+use super::state::{ParticipantState, WHOLE_RANGE};
 use crate::api::{RecordKey, Reply};
 use crate::mvcc::EntryBatch;
 use crate::{Attempt, TxnId};
 use bytes::Bytes;
 use quorate_net::runtime::boxed;
-use quorate_storage::range::Admin;
-use quorate_storage::store::{Proposal, Siblings};
-use quorate_storage::{Command, NodeId, Outcome, invariant};
+use quorate_storage::range::AdminAction;
+use quorate_storage::store::{Proposal, SiblingTag};
+use quorate_storage::{Command, NodeId, ProposalOutcome, invariant};
 use std::future::Future;
 use std::pin::Pin;
 use std::sync::Arc;
@@ -20,7 +20,7 @@ use std::task::{Context, Poll};
 use tokio::sync::oneshot;
 
 /// Latches that a request holds; dropping it releases them.
-pub(super) struct Latched {
+pub(super) struct LatchGuard {
     participant: Arc<Participant>,
     record: Option<Vec<u8>>,
     keys: Vec<Vec<u8>>,
@@ -32,18 +32,18 @@ pub(super) struct Latched {
     wrote: Option<TxnId>,
 }
 
-impl Latched {
+impl LatchGuard {
     /// Takes over the latches of a record and of keys.
-    pub fn new(participant: &Arc<Participant>, record: Vec<u8>, keys: Vec<Vec<u8>>) -> Latched {
-        let mut latched = Latched::nothing(participant);
+    pub fn new(participant: &Arc<Participant>, record: Vec<u8>, keys: Vec<Vec<u8>>) -> LatchGuard {
+        let mut latched = LatchGuard::nothing(participant);
         (latched.record, latched.keys) = (Some(record), keys);
         latched
     }
 
     /// An empty set of latches.
-    pub fn nothing(participant: &Arc<Participant>) -> Latched {
+    pub fn nothing(participant: &Arc<Participant>) -> LatchGuard {
         let participant = participant.clone();
-        Latched { participant, record: None, keys: Vec::new(), whole: false, proposed: None, wrote: None }
+        LatchGuard { participant, record: None, keys: Vec::new(), whole: false, proposed: None, wrote: None }
     }
 
     /// Takes over a key that has been latched.
@@ -57,18 +57,18 @@ impl Latched {
     }
 
     /// Takes over the latch of the whole range.
-    pub fn whole(participant: &Arc<Participant>) -> Latched {
-        let mut latched = Latched::nothing(participant);
+    pub fn whole(participant: &Arc<Participant>) -> LatchGuard {
+        let mut latched = LatchGuard::nothing(participant);
         latched.whole = true;
         latched
     }
 
-    fn is_held(&self, state: &State) -> bool {
+    fn is_held(&self, state: &ParticipantState) -> bool {
         (state.frozen || !self.whole) && self.keys.iter().chain(&self.record).all(|key| state.latches.is_held(key))
     }
 }
 
-impl Drop for Latched {
+impl Drop for LatchGuard {
     fn drop(&mut self) {
         let mut state = self.participant.state.lock();
         if self.whole {
@@ -83,14 +83,14 @@ impl Drop for Latched {
 }
 
 /// An entry to be proposed.
-pub(super) struct Entry {
+pub(super) struct PendingEntry {
     pub generation: u64,
     pub batch: EntryBatch,
-    pub admin: Option<Admin>,
+    pub admin: Option<AdminAction>,
     /// Held until the outcome is known.
-    pub latched: Option<Latched>,
+    pub latched: Option<LatchGuard>,
     /// Likewise: the floors that the entry raises stay pending until then.
-    pub raising: Option<Raising>,
+    pub raising: Option<FloorRaiseGuard>,
     /// The ID of the versions that the entry writes to the latched keys.
     pub wrote: Option<TxnId>,
     /// Versions of this attempt that others may write on top of as soon as the entry is proposed.
@@ -98,22 +98,22 @@ pub(super) struct Entry {
     /// The holder whose intents all become versions at this ID. Requests need not wait for the entry to be applied.
     pub commits: Option<(RecordKey, TxnId)>,
     /// No request waits for it, so it may be delayed to share a batch.
-    pub patient: bool,
+    pub can_wait: bool,
     /// Groups the entry with those proposed to other ranges at the same time.
-    pub siblings: Option<Siblings>,
+    pub siblings: Option<SiblingTag>,
 }
 
-impl Entry {
+impl PendingEntry {
     /// An entry that a request waits for, with nothing latched.
-    pub fn new(generation: u64, batch: EntryBatch) -> Entry {
-        let (admin, latched, raising, wrote, open, commits, patient, siblings) = Default::default();
-        Entry { generation, batch, admin, latched, raising, wrote, open, commits, patient, siblings }
+    pub fn new(generation: u64, batch: EntryBatch) -> PendingEntry {
+        let (admin, latched, raising, wrote, open, commits, can_wait, siblings) = Default::default();
+        PendingEntry { generation, batch, admin, latched, raising, wrote, open, commits, can_wait, siblings }
     }
 }
 
 /// The result of applying a raft-committed entry.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
-pub(super) enum Applied {
+pub(super) enum AppliedEntry {
     /// It had its effect, at this Raft index.
     Yes(u64),
     /// The guard at this position did not hold.
@@ -122,22 +122,22 @@ pub(super) enum Applied {
 
 /// The proposer's handle on a proposal.
 struct Pending {
-    answer: oneshot::Receiver<Outcome>,
+    answer: oneshot::Receiver<ProposalOutcome>,
     /// The greatest ID that was known to be handed out before.
     seen: TxnId,
 }
 
 /// A proposal in flight. If it is dropped, a task finishes it.
 struct UnderWay {
-    future: Option<Pin<Box<dyn Future<Output = Outcome> + Send>>>,
+    future: Option<Pin<Box<dyn Future<Output = ProposalOutcome> + Send>>>,
 }
 
 impl Future for UnderWay {
-    type Output = Outcome;
+    type Output = ProposalOutcome;
 
-    fn poll(mut self: Pin<&mut Self>, context: &mut Context<'_>) -> Poll<Outcome> {
+    fn poll(mut self: Pin<&mut Self>, context: &mut Context<'_>) -> Poll<ProposalOutcome> {
         let Some(future) = &mut self.future else {
-            return Poll::Ready(Outcome::Stopped);
+            return Poll::Ready(ProposalOutcome::Stopped);
         };
         let outcome = std::task::ready!(future.as_mut().poll(context));
         self.future = None;
@@ -159,11 +159,11 @@ impl Participant {
     /// Proposes an entry; `applied` runs under the mutex once it is applied, before its latches are released.
     pub(super) async fn propose(
         self: &Arc<Self>,
-        mut entry: Entry,
-        applied: impl FnOnce(&mut State) + Send + 'static,
-    ) -> Result<Applied, Halt> {
+        mut entry: PendingEntry,
+        applied: impl FnOnce(&mut ParticipantState) + Send + 'static,
+    ) -> Result<AppliedEntry, EarlyReply> {
         let (proposal, pending) = self.pending(&mut entry);
-        self.batcher.propose(proposal, !entry.patient);
+        self.batcher.propose(proposal, !entry.can_wait);
         // Only now may other entries be evaluated on top of this one: they follow it in the log.
         if let (Some(latched), Some(id), Some((attempt, versions))) =
             (&mut entry.latched, entry.wrote, entry.open.take())
@@ -179,18 +179,18 @@ impl Participant {
     }
 
     /// As [`Participant::propose`], for a caller that hands the proposal to the store itself.
-    pub(super) fn proposal<F: FnOnce(&mut State) + Send + 'static>(
+    pub(super) fn proposal<F: FnOnce(&mut ParticipantState) + Send + 'static>(
         self: Arc<Self>,
-        mut entry: Entry,
+        mut entry: PendingEntry,
         applied: F,
-    ) -> (Proposal, impl Future<Output = Result<Applied, Halt>> + use<F>) {
+    ) -> (Proposal, impl Future<Output = Result<AppliedEntry, EarlyReply>> + use<F>) {
         let (proposal, pending) = self.pending(&mut entry);
         let under_way = self.under_way(entry, pending, applied);
         (proposal, async move { self.judge(under_way.await) })
     }
 
     /// Takes the command out of an entry.
-    fn pending(&self, entry: &mut Entry) -> (Proposal, Pending) {
+    fn pending(&self, entry: &mut PendingEntry) -> (Proposal, Pending) {
         let EntryBatch { guards, ops } = std::mem::take(&mut entry.batch);
         let command = Command { generation: entry.generation, term: self.term, guards, ops, admin: entry.admin.take() };
         let (reply, answer) = oneshot::channel();
@@ -200,39 +200,39 @@ impl Participant {
 
     fn under_way(
         self: &Arc<Self>,
-        entry: Entry,
+        entry: PendingEntry,
         pending: Pending,
-        applied: impl FnOnce(&mut State) + Send + 'static,
+        applied: impl FnOnce(&mut ParticipantState) + Send + 'static,
     ) -> UnderWay {
         UnderWay { future: Some(boxed(|| self.clone().carry_out(entry, pending, applied))) }
     }
 
-    fn judge(&self, outcome: Outcome) -> Result<Applied, Halt> {
+    fn judge(&self, outcome: ProposalOutcome) -> Result<AppliedEntry, EarlyReply> {
         match outcome {
-            Outcome::Applied { index } => Ok(Applied::Yes(index)),
-            Outcome::GuardFailed { guard } => Ok(Applied::Guard(guard)),
-            Outcome::GenerationMismatch(descriptor) => {
+            ProposalOutcome::Applied { index } => Ok(AppliedEntry::Yes(index)),
+            ProposalOutcome::GuardFailed { guard } => Ok(AppliedEntry::Guard(guard)),
+            ProposalOutcome::GenerationMismatch(descriptor) => {
                 Err(Box::new(Reply::EpochMismatch { descriptors: vec![*descriptor] }))
             }
-            Outcome::NotLeader { leader } => Err(not_leader(leader, false)),
-            Outcome::Ambiguous => Err(self.not_leader(true)),
-            Outcome::TooLarge => Err(Box::new(Reply::Failed("a proposal is larger than the log takes".into()))),
-            Outcome::Stopped => Err(Box::new(Reply::Failed("the store stopped".into()))),
+            ProposalOutcome::NotLeader { leader } => Err(not_leader(leader, false)),
+            ProposalOutcome::Ambiguous => Err(self.not_leader(true)),
+            ProposalOutcome::TooLarge => Err(Box::new(Reply::Failed("a proposal is larger than the log takes".into()))),
+            ProposalOutcome::Stopped => Err(Box::new(Reply::Failed("the store stopped".into()))),
         }
     }
 
     async fn carry_out(
         self: Arc<Self>,
-        Entry { mut latched, raising, wrote, patient, .. }: Entry,
+        PendingEntry { mut latched, raising, wrote, can_wait, .. }: PendingEntry,
         Pending { answer, seen }: Pending,
-        applied: impl FnOnce(&mut State) + Send,
-    ) -> Outcome {
-        let outcome = match patient {
+        applied: impl FnOnce(&mut ParticipantState) + Send,
+    ) -> ProposalOutcome {
+        let outcome = match can_wait {
             true => self.batcher.linger(answer, &self.runtime).await,
-            false => answer.await.unwrap_or(Outcome::Stopped),
+            false => answer.await.unwrap_or(ProposalOutcome::Stopped),
         };
         match &outcome {
-            Outcome::Applied { .. } => {
+            ProposalOutcome::Applied { .. } => {
                 // The entry was committed in this term after `seen` was handed out: as good as a confirming round.
                 self.confirmed.fetch_max(seen.0, Ordering::AcqRel);
                 let mut state = self.state.lock();
@@ -249,11 +249,11 @@ impl Participant {
                 }
             }
             // The entry may still be applied in a later term, so this leader must stop answering.
-            Outcome::Ambiguous | Outcome::Stopped => self.step_down(),
+            ProposalOutcome::Ambiguous | ProposalOutcome::Stopped => self.step_down(),
             _ => {
                 // The next holders of the locks that were passed on early wait for these latches.
                 if let Some(attempt) = latched.as_ref().and_then(|latched| latched.proposed) {
-                    boxed(|| self.clone().revoke(vec![attempt], Revocation::FailedCommit)).await;
+                    boxed(|| self.clone().revoke(vec![attempt], LockRevocation::FailedCommit)).await;
                 }
             }
         }
@@ -262,6 +262,6 @@ impl Participant {
     }
 }
 
-fn not_leader(leader: Option<NodeId>, maybe_applied: bool) -> Halt {
+fn not_leader(leader: Option<NodeId>, maybe_applied: bool) -> EarlyReply {
     Box::new(Reply::NotLeader { leader, maybe_applied })
 }

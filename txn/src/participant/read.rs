@@ -1,13 +1,13 @@
 //! Reads at an ID, and refreshes of earlier reads.
 
-use super::admit::{Block, Reading};
-use super::service::{Halt, Participant};
-use super::state::State;
-use super::wait::Waiting;
+use super::admit::{Blocker, PendingRead};
+use super::service::{EarlyReply, Participant};
+use super::state::ParticipantState;
+use super::wait::QueuedRequest;
 use crate::api::{Blob, Read, ReadResult, Reply, TxnMeta};
 use crate::columns::survives;
-use crate::lock::{self, Change};
-use crate::mvcc::{self, Gets, Limits, Looked, Scanned, Versions};
+use crate::lock::{self, SpanChange};
+use crate::mvcc::{self, ChangeSearch, KeyReader, ScanLimits, ScanResult, Versions};
 use crate::{Attempt, ReadSpan, TxnId};
 use quorate_storage::mutation::planted;
 use quorate_storage::store::ReplicaView;
@@ -31,7 +31,7 @@ const MANY_SPANS: usize = 8;
 
 /// The results of a request's reads.
 #[derive(Debug, Default)]
-pub(super) struct Evaluated {
+pub(super) struct EvaluatedReads {
     /// In the order of the reads, up to the first get for which the reply has no room.
     pub results: Vec<ReadResult>,
     /// The greatest ID of the newest versions visited.
@@ -40,13 +40,13 @@ pub(super) struct Evaluated {
     pub shown: TxnId,
 }
 
-impl Evaluated {
+impl EvaluatedReads {
     fn saw(&mut self, (newest, shown): (TxnId, TxnId)) {
         self.greatest = self.greatest.max(newest);
         self.shown = self.shown.max(shown);
     }
 
-    fn result_of(&mut self, scanned: Scanned) -> ReadResult {
+    fn result_of(&mut self, scanned: ScanResult) -> ReadResult {
         self.saw((scanned.greatest, scanned.shown));
         let pairs = scanned.pairs.into_iter().map(|(key, value)| (Blob(key), Blob(value))).collect();
         ReadResult::Pairs { pairs, resume: scanned.resume }
@@ -54,7 +54,7 @@ impl Evaluated {
 }
 
 /// A [`crate::api::Request::Refresh`].
-pub(super) struct Refresh<'a> {
+pub(super) struct RefreshRequest<'a> {
     pub meta: TxnMeta,
     pub spans: &'a [ReadSpan],
     pub from: TxnId,
@@ -69,11 +69,11 @@ impl Participant {
         view: &ReplicaView,
         meta: TxnMeta,
         reads: &[Read],
-    ) -> Result<Vec<ReadResult>, Halt> {
+    ) -> Result<Vec<ReadResult>, EarlyReply> {
         let at = meta.read_id;
         let skipped = BTreeSet::new();
-        let reading = Reading { attempt: meta.attempt, reads, at, settled: at, skipped: &skipped };
-        self.may_promise(view, at).await?;
+        let reading = PendingRead { attempt: meta.attempt, reads, at, settled: at, skipped: &skipped };
+        self.may_serve(view, at).await?;
         let passes = planted("lease-kept-over-split") && at.0 <= self.lease.bound();
         let admission = self.admit(view, meta.attempt, |state| {
             let frozen = passes && std::mem::take(&mut state.frozen);
@@ -83,7 +83,7 @@ impl Participant {
         });
         let unresolved = admission.await?;
         let evaluated = self.evaluate_reads(reads, at, Versions::new(self.engine.as_ref(), unresolved.as_deref()));
-        let Evaluated { results, .. } = evaluated.map_err(|error| self.failed(error))?;
+        let EvaluatedReads { results, .. } = evaluated.map_err(|error| self.failed(error))?;
         self.still_whole(at)?;
         self.current(view.descriptor.generation)?;
         Ok(results)
@@ -91,7 +91,7 @@ impl Participant {
 
     /// Checks that a read at `at`, just done without a latch, missed nothing. Collection begins only after this floor
     /// has risen.
-    pub(super) fn still_whole(&self, at: TxnId) -> Result<(), Halt> {
+    pub(super) fn still_whole(&self, at: TxnId) -> Result<(), EarlyReply> {
         let floor = TxnId(self.collected.load(Ordering::Acquire));
         if at < floor && !planted("history-unfenced") { Err(Box::new(Reply::TooOld { floor })) } else { Ok(()) }
     }
@@ -101,31 +101,33 @@ impl Participant {
         &self,
         view: &ReplicaView,
         attempt: Attempt,
-        mut admission: impl FnMut(&mut State) -> Result<T, Block>,
-    ) -> Result<T, Halt> {
+        mut admission: impl FnMut(&mut ParticipantState) -> Result<T, Blocker>,
+    ) -> Result<T, EarlyReply> {
         loop {
             let waiting = {
                 let mut state = self.state.lock();
                 let admitted = admission(&mut state);
-                if admitted.as_ref().is_err_and(Block::may_await_resolution) {
+                if admitted.as_ref().is_err_and(Blocker::may_await_resolution) {
                     self.batcher.flush();
                 }
                 match admitted {
                     Ok(admitted) => return Ok(admitted),
-                    Err(Block::Busy(key) | Block::Intent(key)) => Waiting::new(self, state.wait_on(key, Some(attempt))),
-                    Err(Block::Unresolved(mut keys)) => {
+                    Err(Blocker::Busy(key) | Blocker::Intent(key)) => {
+                        QueuedRequest::new(self, state.wait_on(key, Some(attempt)))
+                    }
+                    Err(Blocker::Unresolved(mut keys)) => {
                         state.intents.want(&keys);
                         self.wanted.notify_waiters();
                         // The keys are resolved in order, so wait for the last.
-                        Waiting::new(self, state.wait_on(keys.pop().unwrap_or_default(), Some(attempt)))
+                        QueuedRequest::new(self, state.wait_on(keys.pop().unwrap_or_default(), Some(attempt)))
                     }
-                    Err(Block::TooOld(floor)) => return Err(Box::new(Reply::TooOld { floor })),
-                    Err(Block::Forgotten) => return Err(Box::new(Reply::Forgotten)),
-                    Err(Block::NeedHigherId(above)) => return Err(Box::new(Reply::NeedHigherId { above })),
-                    Err(Block::Held(key, newest)) => {
+                    Err(Blocker::TooOld(floor)) => return Err(Box::new(Reply::TooOld { floor })),
+                    Err(Blocker::Forgotten) => return Err(Box::new(Reply::Forgotten)),
+                    Err(Blocker::NeedHigherId(above)) => return Err(Box::new(Reply::NeedHigherId { above })),
+                    Err(Blocker::Held(key, newest)) => {
                         return Err(Box::new(Reply::WriteConflict { key, newest }));
                     }
-                    Err(Block::Locked(key)) => {
+                    Err(Blocker::Locked(key)) => {
                         return Err(Box::new(Reply::WriteConflict { key, newest: TxnId(0) }));
                     }
                 }
@@ -136,13 +138,18 @@ impl Participant {
     }
 
     /// Reads from the engine as of `at`, once the reads are admitted.
-    pub(super) fn evaluate_reads(&self, reads: &[Read], at: TxnId, versions: Versions<'_>) -> Result<Evaluated, Error> {
+    pub(super) fn evaluate_reads(
+        &self,
+        reads: &[Read],
+        at: TxnId,
+        versions: Versions<'_>,
+    ) -> Result<EvaluatedReads, Error> {
         if reads.len() >= MANY_SPANS
             && let Some(evaluated) = self.scan_in_key_order(versions, reads, at)?
         {
             return Ok(evaluated);
         }
-        let mut evaluated = Evaluated { results: Vec::with_capacity(reads.len()), ..Evaluated::default() };
+        let mut evaluated = EvaluatedReads { results: Vec::with_capacity(reads.len()), ..EvaluatedReads::default() };
         let keys = reads.iter().filter_map(|read| if let Read::Get { key } = read { Some(&key[..]) } else { None });
         let (mut gets, mut room) = (versions.gets(keys, at), SCAN_BYTES);
         for read in reads {
@@ -173,7 +180,12 @@ impl Participant {
 
     /// Reads ascending scans of disjoint spans with one cursor. `None` if the reads are not of that kind, or if the reply has no
     /// room for all and the first ones of the request are not those with the first keys.
-    fn scan_in_key_order(&self, versions: Versions<'_>, reads: &[Read], at: TxnId) -> Result<Option<Evaluated>, Error> {
+    fn scan_in_key_order(
+        &self,
+        versions: Versions<'_>,
+        reads: &[Read],
+        at: TxnId,
+    ) -> Result<Option<EvaluatedReads>, Error> {
         let mut scans = Vec::with_capacity(reads.len());
         for (place, read) in reads.iter().enumerate() {
             let Read::Scan { span, limit, reverse: false } = read else { return Ok(None) };
@@ -190,7 +202,7 @@ impl Participant {
         };
         let mut cursor = versions.span_cursor(&Span { start: first.start.clone(), end: last.end.clone() }, at);
         let results = reads.iter().map(|_| ReadResult::Value(None)).collect();
-        let (mut evaluated, mut room) = (Evaluated { results, ..Evaluated::default() }, SCAN_BYTES);
+        let (mut evaluated, mut room) = (EvaluatedReads { results, ..EvaluatedReads::default() }, SCAN_BYTES);
         for (span, limit, place) in scans {
             let limits = limits_of(limit, room);
             let result = match room {
@@ -206,10 +218,14 @@ impl Participant {
         Ok(Some(evaluated))
     }
 
-    /// Checks that reads at `from` are still valid at `to`, and promises them there.
-    pub(super) async fn refresh(self: &Arc<Self>, view: &ReplicaView, refresh: Refresh<'_>) -> Result<Reply, Halt> {
-        let Refresh { meta, spans, from, to, prepared } = refresh;
-        self.may_promise(view, to).await?;
+    /// Checks that reads at `from` are still valid at `to`, and records them there.
+    pub(super) async fn refresh(
+        self: &Arc<Self>,
+        view: &ReplicaView,
+        refresh: RefreshRequest<'_>,
+    ) -> Result<Reply, EarlyReply> {
+        let RefreshRequest { meta, spans, from, to, prepared } = refresh;
+        self.may_serve(view, to).await?;
         let changes =
             self.admit(view, meta.attempt, |state| state.admit_refresh(&meta, spans, (from, to), prepared)).await;
         let changes = changes.map_err(|halt| match *halt {
@@ -227,9 +243,9 @@ impl Participant {
     pub(super) fn unchanged(
         &self,
         spans: &[ReadSpan],
-        changes: Vec<Change>,
+        changes: Vec<SpanChange>,
         interval: (TxnId, TxnId),
-    ) -> Result<(), Halt> {
+    ) -> Result<(), EarlyReply> {
         self.unchanged_within(spans, changes, interval, usize::MAX).map(drop)
     }
 
@@ -237,10 +253,10 @@ impl Participant {
     fn unchanged_within(
         &self,
         spans: &[ReadSpan],
-        changes: Vec<Change>,
+        changes: Vec<SpanChange>,
         (from, to): (TxnId, TxnId),
         mut room: usize,
-    ) -> Result<Vec<ReadSpan>, Halt> {
+    ) -> Result<Vec<ReadSpan>, EarlyReply> {
         // Fetched after the spans are admitted, and only if the engine must be read.
         let unresolved =
             LazyCell::new(|| self.state.lock().intents.unresolved(spans.iter().map(|read| lock::bounds(&read.span))));
@@ -249,9 +265,9 @@ impl Participant {
         for (at, (ReadSpan { span, columns, since }, change)) in looks {
             let interval = (since.unwrap_or(from), to);
             let looked = match (change, columns) {
-                (Change::No, _) => Ok(Looked::Unchanged),
-                (Change::Yes(key), None) => Ok(Looked::Changed(key)),
-                (Change::Unknown, None) => versions().changed_in(span, interval, &|_, _| false, &mut room),
+                (SpanChange::No, _) => Ok(ChangeSearch::Unchanged),
+                (SpanChange::Yes(key), None) => Ok(ChangeSearch::Changed(key)),
+                (SpanChange::Unknown, None) => versions().changed_in(span, interval, &|_, _| false, &mut room),
                 (_, Some(columns)) => {
                     let same = |before: Option<&[u8]>, after: Option<&[u8]>| {
                         survives(self.seams.compare(), columns, before, after)
@@ -260,11 +276,11 @@ impl Participant {
                 }
             };
             match looked.map_err(|error| self.failed(error))? {
-                Looked::Changed(key) if !self.passes_for_unchanged(&key) => {
+                ChangeSearch::Changed(key) if !self.passes_for_unchanged(&key) => {
                     return Err(Box::new(Reply::ReadInvalid { key }));
                 }
-                Looked::Changed(_) | Looked::Unchanged => {}
-                Looked::UpTo(start) => {
+                ChangeSearch::Changed(_) | ChangeSearch::Unchanged => {}
+                ChangeSearch::UpTo(start) => {
                     let span = Span { start, end: span.end.clone() };
                     let begun = ReadSpan { span, columns: columns.clone(), since: *since };
                     return Ok([&[begun][..], &spans[at + 1..]].concat());
@@ -282,8 +298,8 @@ impl Participant {
 }
 
 /// The limits of a scan that asks for `limit` pairs, or for all if that is 0.
-pub(super) fn limits_of(limit: u64, room: usize) -> Limits {
-    Limits { pairs: usize::try_from(limit).ok().filter(|limit| *limit > 0).unwrap_or(usize::MAX), bytes: room }
+pub(super) fn limits_of(limit: u64, room: usize) -> ScanLimits {
+    ScanLimits { pairs: usize::try_from(limit).ok().filter(|limit| *limit > 0).unwrap_or(usize::MAX), bytes: room }
 }
 
 /// The answer to a scan for which the reply has no room.
@@ -292,7 +308,7 @@ pub(super) fn unread(span: &Span) -> ReadResult {
 }
 
 /// The bytes of the reply left for the request's later scans: none if this scan stopped short of its own limit.
-pub(super) fn room_after(result: &ReadResult, limits: Limits) -> usize {
+pub(super) fn room_after(result: &ReadResult, limits: ScanLimits) -> usize {
     let ReadResult::Pairs { pairs, resume } = result else { return limits.bytes };
     if resume.is_some() && pairs.len() < limits.pairs {
         return 0;
@@ -302,7 +318,7 @@ pub(super) fn room_after(result: &ReadResult, limits: Limits) -> usize {
 
 /// Reads one key. A read of the newest state also returns two IDs: that of the newest version, and the same unless it
 /// is a tombstone.
-fn get(gets: &mut Gets<'_>, key: &[u8], at: TxnId) -> Result<(ReadResult, (TxnId, TxnId)), Error> {
+fn get(gets: &mut KeyReader<'_>, key: &[u8], at: TxnId) -> Result<(ReadResult, (TxnId, TxnId)), Error> {
     let version = gets.version(key)?;
     let id = version.as_ref().filter(|_| at == NEWEST).map_or(TxnId(0), |version| version.id);
     let value = version.and_then(|version| version.value).map(Blob);

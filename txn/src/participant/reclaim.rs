@@ -6,7 +6,7 @@
 //! |---|---|
 //! | the old leader, after it had given the holder up | it logs GRANTS without that holder before it frees the locks. A deposed leader cannot, and frees none |
 //! | a leader in between | each leader replaces GRANTS in the entry of its floor, or deletes it if it logs no revocations |
-//! | the new leader | it notes the keys that it locks or writes ([`Unclaimed`]), and passes that on in a hand-over or a split |
+//! | the new leader | it notes the keys that it locks or writes ([`ReclaimEvidence`]), and passes that on in a hand-over or a split |
 //!
 //! ```text
 //!   leader 1   GRANTS: all of term 1 ── grants g to T ── ✕
@@ -21,14 +21,14 @@
 //! Invariant: a grant whose locks this leader has taken away is not live in GRANTS.
 //! Invariant: one entry at a time rewrites GRANTS.
 
-use super::admit::Block;
-use super::holding::MOST_BYTES;
+use super::admit::Blocker;
+use super::holding::MAX_BYTES;
 use super::prepared_locks::PreparedLocks;
-use super::propose::{Entry, Latched};
-use super::service::{Halt, Participant};
-use super::state::State;
+use super::propose::{LatchGuard, PendingEntry};
+use super::service::{EarlyReply, Participant};
+use super::state::ParticipantState;
 use crate::api::{ClaimedLock, LockClaim, Reply};
-use crate::lock::{Grant, KeyUse, LiveGrants, LockSpec, Owner, Travelling, Unclaimed};
+use crate::lock::{GrantId, KeyUse, LiveGrants, LockOwner, LockSpec, ReclaimEvidence, TransferredLocks};
 use crate::mvcc::EntryBatch;
 use crate::timing::GATEWAY_SILENCE;
 use crate::{Attempt, TxnId};
@@ -40,16 +40,16 @@ use std::time::Duration;
 
 /// The key, in this range's part of [`Keyspace::Local`], of the [`LiveGrants`] of the last leader that has served.
 const GRANTS: &[u8] = b"floor/grants";
-/// The key that stores an [`Unclaimed`] between two leaders, with the range that it is meant for.
+/// The key that stores an [`ReclaimEvidence`] between two leaders, with the range that it is meant for.
 const UNCLAIMED: &[u8] = b"floor/unclaimed";
 /// The latch of [`GRANTS`]. Like those of records, it is no user key.
 const GRANTS_LATCH: &[u8] = b"\0grants";
 /// The pause before a revocation is proposed again.
-const AGAIN: Duration = Duration::from_millis(20);
+const RETRY_PAUSE: Duration = Duration::from_millis(20);
 
 /// The reason why a leader takes locks away.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
-pub(super) enum Revocation {
+pub(super) enum LockRevocation {
     SilentGateway,
     /// The commit for which some locks were passed on early has failed. It still holds its latches.
     FailedCommit,
@@ -60,25 +60,25 @@ impl Participant {
     /// has `handed_over` its locks leaves only the evidence that it had inherited itself.
     pub(super) fn inherit(
         &self,
-        (handed_over, prepared): (&[Travelling], &[PreparedLocks]),
+        (handed_over, prepared): (&[TransferredLocks], &[PreparedLocks]),
         floor: TxnId,
         batch: &mut EntryBatch,
     ) -> Result<(), Error> {
         let logs_revocations = self.store.version().has(Feature::ReclaimedLocks);
         let [grants, passed] = [GRANTS, UNCLAIMED].map(|suffix| keys::local_key(self.range, suffix));
-        let mut unclaimed = Unclaimed::default();
+        let mut unclaimed = ReclaimEvidence::default();
         // The right half of a split has copies of both values, which name the left half unless they are meant for it.
         if let Some(stored) = self.engine.get(Keyspace::Local, &grants)? {
             let live: LiveGrants = codec::decode(&stored)?;
             if live.range() == self.range && handed_over.is_empty() {
-                unclaimed = Unclaimed::new(live, floor);
+                unclaimed = ReclaimEvidence::new(live, floor);
             }
             if !logs_revocations {
                 batch.delete(Keyspace::Local, grants);
             }
         }
         if let Some(stored) = self.engine.get(Keyspace::Local, &passed)? {
-            let (range, evidence): (RangeId, Unclaimed) = codec::decode(&stored)?;
+            let (range, evidence): (RangeId, ReclaimEvidence) = codec::decode(&stored)?;
             if range == self.range {
                 unclaimed = evidence;
             }
@@ -87,8 +87,8 @@ impl Participant {
         if logs_revocations {
             let stored = prepared.iter().filter(|_| planted("stored-locks-live"));
             let locks = handed_over.iter().chain(stored.filter_map(|prepared| prepared.locks.as_ref()));
-            let newest = Grant { range: self.range, term: self.term, number: 0 };
-            self.put_grants(&LiveGrants { newest, held: locks.map(Travelling::grant).collect() }, batch);
+            let newest = GrantId { range: self.range, term: self.term, number: 0 };
+            self.put_grants(&LiveGrants { newest, held: locks.map(TransferredLocks::grant).collect() }, batch);
         }
         let mut state = self.state.lock();
         (state.unclaimed, state.logs_revocations) = (unclaimed, logs_revocations);
@@ -112,7 +112,7 @@ impl Participant {
     /// Adds the write that leaves the evidence to the next leader of `range`, if a claim may still come. The range must stay frozen.
     pub(super) fn pack_unclaimed(&self, range: RangeId, batch: &mut EntryBatch) {
         let state = self.state.lock();
-        if state.unclaimed.is_awaited(self.gateways.oldest()) && state.unclaimed.bytes() <= MOST_BYTES {
+        if state.unclaimed.is_awaited(self.gateways.oldest()) && state.unclaimed.bytes() <= MAX_BYTES {
             let packed = codec::encode(&(range, &state.unclaimed));
             batch.put(Keyspace::Local, keys::local_key(self.range, UNCLAIMED), packed);
         }
@@ -124,32 +124,32 @@ impl Participant {
     }
 
     /// Closes the evidence once all live gateways have had time to tell that their transactions are younger than this leadership.
-    pub(super) fn expire_unclaimed(&self, state: &mut State, age: Duration) {
+    pub(super) fn expire_unclaimed(&self, state: &mut ParticipantState, age: Duration) {
         if state.unclaimed.is_open() && age >= GATEWAY_SILENCE && !state.unclaimed.is_awaited(self.gateways.oldest()) {
             state.unclaimed.close();
         }
     }
 
     /// Frees the locks of these attempts once the log says so. Returns then, or when this leadership has ended.
-    pub(super) async fn revoke(self: Arc<Self>, attempts: Vec<Attempt>, reason: Revocation) {
+    pub(super) async fn revoke(self: Arc<Self>, attempts: Vec<Attempt>, reason: LockRevocation) {
         while !self.is_stopped() && self.try_revoke(&attempts, reason).await.is_err() {
-            self.runtime.sleep(AGAIN).await;
+            self.runtime.sleep(RETRY_PAUSE).await;
         }
     }
 
-    async fn try_revoke(self: &Arc<Self>, attempts: &[Attempt], reason: Revocation) -> Result<(), Halt> {
+    async fn try_revoke(self: &Arc<Self>, attempts: &[Attempt], reason: LockRevocation) -> Result<(), EarlyReply> {
         let view = self.store.view(self.range).ok_or_else(|| self.not_leader(false))?;
         let admitted = self.admit(&view, Attempt::default(), |state| state.admit_revocation(attempts, reason)).await?;
         let Some((grants, revoked)) = admitted else { return Ok(()) };
-        let latched = Some(Latched::new(self, GRANTS_LATCH.to_vec(), Vec::new()));
+        let latched = Some(LatchGuard::new(self, GRANTS_LATCH.to_vec(), Vec::new()));
         let mut batch = EntryBatch::default();
         self.put_grants(&grants, &mut batch);
-        let entry = Entry { latched, ..Entry::new(view.descriptor.generation, batch) };
+        let entry = PendingEntry { latched, ..PendingEntry::new(view.descriptor.generation, batch) };
         self.propose(entry, move |state| revoked.into_iter().for_each(|attempt| state.unlock(attempt))).await.map(drop)
     }
 
     /// Handles a [`crate::api::Request::Reclaim`].
-    pub(super) async fn reclaim(self: &Arc<Self>, view: &ReplicaView, claim: LockClaim) -> Result<Reply, Halt> {
+    pub(super) async fn reclaim(self: &Arc<Self>, view: &ReplicaView, claim: LockClaim) -> Result<Reply, EarlyReply> {
         let attempt = claim.holding.owner;
         self.gateways.heard(attempt);
         // A deposed leader would not know the rivals.
@@ -171,7 +171,7 @@ impl Participant {
     }
 }
 
-impl State {
+impl ParticipantState {
     /// Whether the entry of a revocation is in flight.
     pub fn is_revoking(&self) -> bool {
         self.latches.is_held(GRANTS_LATCH)
@@ -181,15 +181,15 @@ impl State {
     fn admit_revocation(
         &mut self,
         attempts: &[Attempt],
-        reason: Revocation,
-    ) -> Result<Option<(LiveGrants, Vec<Attempt>)>, Block> {
+        reason: LockRevocation,
+    ) -> Result<Option<(LiveGrants, Vec<Attempt>)>, Blocker> {
         let holders = Vec::from_iter(attempts.iter().copied().filter(|it| self.locks.grant_of(*it).is_some()));
         if holders.is_empty() || !self.logs_revocations || planted("revocation-unlogged") {
             holders.into_iter().for_each(|attempt| self.unlock(attempt));
             return Ok(None);
         }
         // A frozen range is still waiting for the latches of a failed commit.
-        if reason != Revocation::FailedCommit {
+        if reason != LockRevocation::FailedCommit {
             self.not_frozen()?;
         }
         self.admit_record(Attempt::default(), GRANTS_LATCH)?;
@@ -202,11 +202,11 @@ impl State {
     }
 
     /// Grants the claimed locks if the evidence allows it.
-    fn reclaim(&mut self, claim: &LockClaim) -> Option<Grant> {
+    fn reclaim(&mut self, claim: &LockClaim) -> Option<GrantId> {
         if !self.unclaimed.proves(claim) {
             return None;
         }
-        let (owner, ticket) = (Owner { attempt: claim.holding.owner, start: claim.start }, self.ticket());
+        let (owner, ticket) = (LockOwner { attempt: claim.holding.owner, start: claim.start }, self.ticket());
         for &ClaimedLock { ref key, mode, terms, order } in &claim.locks {
             let lock = LockSpec { mode, terms };
             // A holder that was taken over, or has only just been granted the key, is not among the uses.

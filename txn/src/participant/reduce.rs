@@ -1,22 +1,22 @@
 //! One piece of a reduced scan ([`crate::reduce`]): admitted like a plain scan, then walked in slices that yield to
 //! other tasks.
 
-use super::admit::Reading;
-use super::service::{Halt, Participant};
+use super::admit::PendingRead;
+use super::service::{EarlyReply, Participant};
 use crate::api::{RangeRequest, Read, Reply, Request, TxnMeta};
-use crate::mvcc::Walk;
+use crate::mvcc::VersionIter;
 use crate::reduce::Reduction;
 use quorate_storage::Span;
-use quorate_storage::large_value::Envelope;
+use quorate_storage::large_value::LargeRow;
 use quorate_storage::store::ReplicaView;
 use std::collections::BTreeSet;
 use std::sync::Arc;
 use std::time::Duration;
 
 /// How long a piece runs before it yields its thread.
-const SLICE: Duration = Duration::from_micros(500);
+const TIME_SLICE: Duration = Duration::from_micros(500);
 /// The computing after which a reduction or a collection counts as [long work](quorate_net::long_work).
-pub(crate) const SHORT_WORK: Duration = SLICE.saturating_mul(3);
+pub(crate) const SHORT_WORK: Duration = TIME_SLICE.saturating_mul(3);
 /// A scan that asks for this many pairs is probably a later page of a long one.
 const LONG_PAGE: u64 = 1024;
 /// Maximum pairs in a piece. This bounds the work wasted when a gateway on another node cancels.
@@ -66,15 +66,15 @@ impl Participant {
         meta: TxnMeta,
         span: Span,
         program: &[u8],
-    ) -> Result<Reply, Halt> {
+    ) -> Result<Reply, EarlyReply> {
         let declined = || Box::new(Reply::Declined);
         let mut reduction = self.seams.reduce.get().and_then(|reduce| reduce.begin(program)).ok_or_else(declined)?;
         let (at, skipped) = (meta.read_id, BTreeSet::new());
         let reads = [Read::Scan { span: span.clone(), limit: PIECE_PAIRS, reverse: false }];
-        let reading = Reading { attempt: meta.attempt, reads: &reads, at, settled: at, skipped: &skipped };
-        self.may_promise(view, at).await?;
+        let reading = PendingRead { attempt: meta.attempt, reads: &reads, at, settled: at, skipped: &skipped };
+        self.may_serve(view, at).await?;
         let unresolved = self.admit(view, meta.attempt, |state| state.admit_read(&reading)).await?;
-        let mut walk = Walk::new(self.engine.as_ref(), unresolved.as_deref(), span, at);
+        let mut walk = VersionIter::new(self.engine.as_ref(), unresolved.as_deref(), span, at);
         let began = self.runtime.now();
         let (mut turn, mut pairs, mut is_accepted) = (began, 0, true);
         let mut room = PIECE_VALUE_BYTES;
@@ -87,7 +87,7 @@ impl Participant {
                 }
                 pairs += 1;
                 is_accepted = is_accepted
-                    && match Envelope::parse(value) {
+                    && match LargeRow::parse(value) {
                         None => reduction.add(key, value).is_some(),
                         Some(row) => self.add_wide(reduction.as_mut(), key, row, &mut room).is_some(),
                     };
@@ -97,7 +97,7 @@ impl Participant {
             if !is_accepted || room == 0 || pairs >= PIECE_PAIRS || reduction.is_full() || now >= began + PIECE_TIME {
                 break;
             }
-            if now >= turn + SLICE {
+            if now >= turn + TIME_SLICE {
                 tokio::task::yield_now().await;
                 turn = self.runtime.now();
             }
@@ -110,7 +110,7 @@ impl Participant {
 
     /// Adds a row with the large values that the reduction needs, and takes their bytes from `room`. If one cannot be read, the
     /// reduction declines, and the plain scan finds out why.
-    fn add_wide(&self, reduction: &mut dyn Reduction, key: &[u8], row: Envelope<'_>, room: &mut usize) -> Option<()> {
+    fn add_wide(&self, reduction: &mut dyn Reduction, key: &[u8], row: LargeRow<'_>, room: &mut usize) -> Option<()> {
         if !row.references().any(|reference| reduction.needs(reference.column)) {
             return reduction.add(key, row.head);
         }

@@ -3,15 +3,15 @@
 //! Invariant: the latch of a record is held by any request that changes its register before it is decided, or reads it
 //! together with its plan.
 
-use super::admit::Block;
-use super::propose::{Applied, Entry, Latched};
-use super::service::{Halt, Participant};
+use super::admit::Blocker;
+use super::propose::{AppliedEntry, LatchGuard, PendingEntry};
+use super::service::{EarlyReply, Participant};
 use crate::TxnId;
-use crate::api::{Prepare, RecordKey, Register, RegisterState, Reply};
-use crate::commit::{Core, Message, Step, step, step_arbiter};
+use crate::api::{PrepareRequest, RecordKey, Register, RegisterState, Reply};
+use crate::commit::{RegisterCore, RegisterMessage, RegisterStep, step, step_arbiter};
 use crate::mvcc::EntryBatch;
-use crate::record::{self, Header, Plan};
-use quorate_storage::store::{ReplicaView, Siblings};
+use crate::record::{self, RecordHeader, RecordPlan};
+use quorate_storage::store::{ReplicaView, SiblingTag};
 use quorate_storage::{Error, Keyspace, invariant};
 use std::sync::Arc;
 
@@ -25,28 +25,28 @@ pub(super) fn latch_key(record: &RecordKey) -> Vec<u8> {
 
 /// The latch key of the record that the vote of `prepare` supersedes. Holding it orders concurrent reads and changes of
 /// that record before or after the vote.
-pub(super) fn superseded_latch(prepare: &Prepare) -> Option<Vec<u8>> {
+pub(super) fn superseded_latch(prepare: &PrepareRequest) -> Option<Vec<u8>> {
     prepare.superseded().map(|record| latch_key(&record))
 }
 
 /// A decided header as the answer to a one-range commit.
-pub(super) fn outcome_of(header: &Header) -> Reply {
+pub(super) fn outcome_of(header: &RecordHeader) -> Reply {
     match header.core.state {
         RegisterState::Committed => Reply::Committed { commit_id: header.core.commit_id, index: 0 },
         RegisterState::Aborted => Reply::Aborted,
-        _ => Reply::Register(Header::register(Some(header), Plan::default())),
+        _ => Reply::Register(RecordHeader::register(Some(header), RecordPlan::default())),
     }
 }
 
 impl Participant {
-    /// Passes a message to a register, and answers with the resulting register, or for [`Message::Settle`] with the
+    /// Passes a message to a register, and answers with the resulting register, or for [`RegisterMessage::Settle`] with the
     /// outcome.
     pub(super) async fn transition(
         self: &Arc<Self>,
         view: &ReplicaView,
         record: &RecordKey,
-        message: Message,
-    ) -> Result<Reply, Halt> {
+        message: RegisterMessage,
+    ) -> Result<Reply, EarlyReply> {
         let _latched = self.latch_record(view, record, || Ok(self.header(record)?.is_some())).await?;
         self.step_on(view, record, message).await
     }
@@ -57,7 +57,7 @@ impl Participant {
         view: &ReplicaView,
         record: &RecordKey,
         exists: impl Fn() -> Result<bool, Error>,
-    ) -> Result<Latched, Halt> {
+    ) -> Result<LatchGuard, EarlyReply> {
         loop {
             let latch = latch_key(record);
             let remembered = self
@@ -66,14 +66,14 @@ impl Participant {
                     Ok(state.is_remembered(record.attempt))
                 })
                 .await?;
-            let latched = Latched::new(self, latch, Vec::new());
+            let latched = LatchGuard::new(self, latch, Vec::new());
             match (exists().map_err(|error| self.failed(error))?, remembered) {
-                (false, Err(Block::Forgotten)) => return Err(Box::new(Reply::Forgotten)),
+                (false, Err(Blocker::Forgotten)) => return Err(Box::new(Reply::Forgotten)),
                 (false, Err(_)) => {
                     // The floor is being raised past the attempt; wait to see whether that succeeds.
                     drop(latched);
                     self.admit(view, record.attempt, |state| match state.is_remembered(record.attempt) {
-                        Err(Block::Forgotten) => Ok(()),
+                        Err(Blocker::Forgotten) => Ok(()),
                         other => other,
                     })
                     .await?;
@@ -88,17 +88,17 @@ impl Participant {
         self: &Arc<Self>,
         view: &ReplicaView,
         record: &RecordKey,
-        message: Message,
-    ) -> Result<Reply, Halt> {
+        message: RegisterMessage,
+    ) -> Result<Reply, EarlyReply> {
         let generation = view.descriptor.generation;
         for _ in 0..MAX_RACES {
             let before = self.header(record).map_err(|error| self.failed(error))?;
-            let now = before.map_or_else(Core::default, |header| header.core);
+            let now = before.map_or_else(RegisterCore::default, |header| header.core);
             let stepped = if record.is_arbiters() { step_arbiter(now, message) } else { step(now, message) };
             let core = match stepped {
-                Step::Keep => {
+                RegisterStep::Keep => {
                     let open = before.is_some_and(|header| !header.core.state.is_decided());
-                    if open && matches!(message, Message::Inquire { .. }) {
+                    if open && matches!(message, RegisterMessage::Inquire { .. }) {
                         // A deposed leader may see as undecided an attempt that was decided and forgotten elsewhere.
                         self.confirmed_leader().await?;
                     }
@@ -107,18 +107,18 @@ impl Participant {
                         None => continue,
                     }
                 }
-                Step::Become(core) => core,
-                Step::Corrupt => return Err(corrupt(record, before.as_ref(), message)),
+                RegisterStep::Become(core) => core,
+                RegisterStep::Corrupt => return Err(corrupt(record, before.as_ref(), message)),
             };
             invariant!(self.state.lock().latches.is_held(&latch_key(record)), "a register changes without its latch");
             check_transition(now, core);
-            let header = before.map_or_else(|| Header::decided(1, core), |header| header.next(core));
+            let header = before.map_or_else(|| RecordHeader::decided(1, core), |header| header.next(core));
             let applied = if core.state.is_decided() {
                 self.finish(generation, record, before.as_ref(), &header).await?
             } else {
                 self.put_header(generation, record, before.as_ref(), &header).await?
             };
-            if let Applied::Yes(index) = applied
+            if let AppliedEntry::Yes(index) = applied
                 && let Some(reply) = self.kept(record, Some(&header), message)?
             {
                 return Ok(at_index(reply, index));
@@ -128,15 +128,20 @@ impl Participant {
     }
 
     /// The answer to a message after which the register is `header`; `None` if it has changed meanwhile.
-    fn kept(&self, record: &RecordKey, header: Option<&Header>, message: Message) -> Result<Option<Reply>, Halt> {
+    fn kept(
+        &self,
+        record: &RecordKey,
+        header: Option<&RecordHeader>,
+        message: RegisterMessage,
+    ) -> Result<Option<Reply>, EarlyReply> {
         self.heard_of(record);
         match (message, header) {
-            (Message::Settle, Some(header)) => Ok(Some(outcome_of(header))),
-            (Message::Inquire { .. }, header) => {
+            (RegisterMessage::Settle, Some(header)) => Ok(Some(outcome_of(header))),
+            (RegisterMessage::Inquire { .. }, header) => {
                 let register = self.register(record, header).map_err(|error| self.failed(error))?;
                 Ok(register.map(Reply::Register))
             }
-            (_, header) => Ok(Some(Reply::Register(Header::register(header, Plan::default())))),
+            (_, header) => Ok(Some(Reply::Register(RecordHeader::register(header, RecordPlan::default())))),
         }
     }
 
@@ -145,17 +150,17 @@ impl Participant {
         self: &Arc<Self>,
         generation: u64,
         record: &RecordKey,
-        before: Option<&Header>,
-        header: &Header,
-    ) -> Result<Applied, Halt> {
+        before: Option<&RecordHeader>,
+        header: &RecordHeader,
+    ) -> Result<AppliedEntry, EarlyReply> {
         let mut batch = EntryBatch::default();
         let key = record::header_key(record);
-        batch.guard(Keyspace::Record, key.clone(), Header::guard(before));
+        batch.guard(Keyspace::Record, key.clone(), RecordHeader::guard(before));
         batch.put(Keyspace::Record, key, header.encode());
         let (record, core) = (record.clone(), header.core);
         let voted = self.state.lock().intents.get(&record).and_then(|holder| holder.siblings);
-        let siblings = voted.filter(|_| core.state == RegisterState::PreCommit).map(Siblings::next);
-        let entry = Entry { siblings, ..Entry::new(generation, batch) };
+        let siblings = voted.filter(|_| core.state == RegisterState::PreCommit).map(SiblingTag::next);
+        let entry = PendingEntry { siblings, ..PendingEntry::new(generation, batch) };
         self.propose(entry, move |state| {
             state.intents.update(&record, &core);
             state.saw(core.commit_id);
@@ -166,14 +171,18 @@ impl Participant {
     }
 
     /// The header of a record as applied.
-    pub(super) fn header(&self, record: &RecordKey) -> Result<Option<Header>, Error> {
+    pub(super) fn header(&self, record: &RecordKey) -> Result<Option<RecordHeader>, Error> {
         let stored = self.engine.get(Keyspace::Record, &record::header_key(record))?;
-        stored.map(|stored| Header::decode(&stored)).transpose()
+        stored.map(|stored| RecordHeader::decode(&stored)).transpose()
     }
 
     /// Reads the whole register for a header that was just read; `None` if the header has changed since. That can
     /// happen because a deposed replica applies its successor's decision, which removes the plan.
-    pub(super) fn register(&self, record: &RecordKey, header: Option<&Header>) -> Result<Option<Register>, Error> {
+    pub(super) fn register(
+        &self,
+        record: &RecordKey,
+        header: Option<&RecordHeader>,
+    ) -> Result<Option<Register>, Error> {
         let plan = self.plan(record)?;
         if self.header(record)?.as_ref() != header {
             return Ok(None);
@@ -183,13 +192,13 @@ impl Participant {
             // Recovery would take this vote for the only one.
             return Err(Error::Damaged(format!("{}: a vote that names no participants", record.attempt)));
         }
-        Ok(Some(Header::register(header, plan)))
+        Ok(Some(RecordHeader::register(header, plan)))
     }
 
     /// The plan of a prepared attempt; empty for others.
-    pub(super) fn plan(&self, record: &RecordKey) -> Result<Plan, Error> {
+    pub(super) fn plan(&self, record: &RecordKey) -> Result<RecordPlan, Error> {
         let stored = self.engine.get(Keyspace::Record, &record::plan_key(record))?;
-        stored.map_or_else(|| Ok(Plan::default()), |stored| Plan::decode(&stored))
+        stored.map_or_else(|| Ok(RecordPlan::default()), |stored| RecordPlan::decode(&stored))
     }
 
     /// Puts off the recovery of an attempt, whose coordinator or terminator is at work.
@@ -202,10 +211,10 @@ impl Participant {
 }
 
 /// Asserts the invariants of [`crate::commit`] for a change of a register.
-fn check_transition(from: Core, to: Core) {
+fn check_transition(from: RegisterCore, to: RegisterCore) {
     invariant!(!from.state.is_decided(), "a register leaves {:?}", from.state);
     invariant!(!from.is_fast() || to.state.is_decided(), "a vote of path FAST becomes {:?}", to.state);
-    let is_proposal = |core: Core| matches!(core.state, RegisterState::PreCommit | RegisterState::PreAbort);
+    let is_proposal = |core: RegisterCore| matches!(core.state, RegisterState::PreCommit | RegisterState::PreAbort);
     let is_same_ballot = is_proposal(from) && is_proposal(to) && from.accepted == to.accepted;
     invariant!(!is_same_ballot || (from.state, from.commit_id) == (to.state, to.commit_id), "a ballot has two values");
     invariant!(
@@ -221,7 +230,7 @@ pub(super) fn at_index(reply: Reply, index: u64) -> Reply {
     }
 }
 
-pub(super) fn corrupt(record: &RecordKey, header: Option<&Header>, message: Message) -> Halt {
+pub(super) fn corrupt(record: &RecordKey, header: Option<&RecordHeader>, message: RegisterMessage) -> EarlyReply {
     let state = header.map_or(RegisterState::None, |header| header.core.state);
     let id = header.map_or(TxnId(0), |header| header.core.commit_id);
     let text = format!("attempt {}: {message:?} contradicts a register in {state:?} at {id}", record.attempt);

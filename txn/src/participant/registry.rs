@@ -1,21 +1,21 @@
 //! The participants of a node: one per range that it leads.
 
 use super::batcher::ProposalBatcher;
-use super::gateways::{Alive, Gateways};
-use super::horizon::{Due, HOLD_LIMIT, Horizon};
-use super::memory::{RangeMemory, SWEEP};
+use super::gateways::{GatewayHeartbeat, GatewayTracker};
+use super::horizon::{DueTasks, GcHorizon, HOLD_LIMIT};
+use super::memory::{RangeMemory, SWEEP_INTERVAL};
 use super::reduce::SHORT_WORK;
-use super::service::{Halt, Ids, Participant, Parts, Resolver, Seams};
-use super::state::Floors;
-use crate::deadlock::{Refusal, Wait};
-use crate::inspect::{Inspection, MOST};
-use crate::reduce::Reduce;
+use super::service::{AttemptResolver, EarlyReply, IdSource, Participant, ParticipantParts, ParticipantSeams};
+use super::state::GcFloors;
+use crate::deadlock::{DeadlockVictim, WaitEdge};
+use crate::inspect::{Inspection, MAX_REPORTED};
+use crate::reduce::Reducer;
 use crate::timing::HOUSEKEEPING_TICK;
-use crate::{Attempt, Compare, TxnId, Usage};
+use crate::{Attempt, MainUser, TxnId, ValueComparator};
 use parking_lot::{Mutex, RwLock};
 use quorate_net::runtime::Runtime;
 use quorate_sort::IndirectSort;
-use quorate_storage::large_value::Reference;
+use quorate_storage::large_value::LargeValueRef;
 use quorate_storage::{DIRECTORY_RANGE, Engine, Keyspace, NodeId, ORACLE_RANGE, RangeId, Role, Span, StoreHandle};
 use std::collections::BTreeMap;
 use std::sync::atomic::{AtomicBool, Ordering};
@@ -25,25 +25,25 @@ use std::time::Duration;
 /// The participants of a node.
 #[derive(Debug, quorate_derive::SendSync)]
 pub struct Participants {
-    pub(super) parts: Parts,
+    pub(super) parts: ParticipantParts,
     /// Held for one lookup or one assignment.
     map: RwLock<BTreeMap<RangeId, Arc<Participant>>>,
     /// Held for one change or lookup.
-    horizon: Mutex<Horizon>,
+    horizon: Mutex<GcHorizon>,
     /// Whether a task is collecting garbage.
     collecting: AtomicBool,
     pub(super) memory: RangeMemory,
-    pub(super) flushes: super::flushes::Flushes,
+    pub(super) flushes: super::flushes::EngineFlushes,
 }
 
 impl Participants {
     /// An empty registry.
     pub fn new(node: NodeId, engine: Arc<dyn Engine>, store: StoreHandle, runtime: Runtime) -> Participants {
-        let gateways = Arc::new(Gateways::new(node, runtime.clone()));
-        let seams = Arc::new(Seams::default());
+        let gateways = Arc::new(GatewayTracker::new(node, runtime.clone()));
+        let seams = Arc::new(ParticipantSeams::default());
         let batcher = Arc::new(ProposalBatcher::new(store.clone()));
-        let parts = Parts { node, engine, store, runtime, gateways, batcher, seams };
-        let horizon = Mutex::new(Horizon::default());
+        let parts = ParticipantParts { node, engine, store, runtime, gateways, batcher, seams };
+        let horizon = Mutex::new(GcHorizon::default());
         Participants {
             parts,
             map: RwLock::default(),
@@ -56,7 +56,7 @@ impl Participants {
 
     /// Gives the participants recovery and the oracle; none becomes ready before this. Only the first call has an
     /// effect.
-    pub fn connect(&self, resolver: Weak<dyn Resolver>, ids: Weak<dyn Ids>) {
+    pub fn connect(&self, resolver: Weak<dyn AttemptResolver>, ids: Weak<dyn IdSource>) {
         let first = self.parts.seams.resolver.set(resolver).is_ok() && self.parts.seams.ids.set(ids).is_ok();
         if !first {
             tracing::warn!("participants are connected already");
@@ -70,14 +70,14 @@ impl Participants {
 
     /// Lets a read be validated against only the columns that it used. Without this, a change of any column invalidates
     /// it.
-    pub fn compare_with(&self, compare: Arc<dyn Compare>) {
+    pub fn compare_with(&self, compare: Arc<dyn ValueComparator>) {
         if self.parts.seams.compare.set(compare).is_err() {
             tracing::warn!("participants know how to compare values already");
         }
     }
 
     /// Lets ranges run the programs of reduced scans. Without it, they decline all.
-    pub fn reduce_with(&self, reduce: Arc<dyn Reduce>) {
+    pub fn reduce_with(&self, reduce: Arc<dyn Reducer>) {
         if self.parts.seams.reduce.set(reduce).is_err() {
             tracing::warn!("participants know how to reduce scans already");
         }
@@ -148,7 +148,7 @@ impl Participants {
         let mut swept = self.parts.runtime.now();
         loop {
             self.parts.runtime.sleep(HOUSEKEEPING_TICK).await;
-            if self.parts.runtime.now() - swept >= SWEEP {
+            if self.parts.runtime.now() - swept >= SWEEP_INTERVAL {
                 swept = self.parts.runtime.now();
                 let participants: Vec<_> = self.map.read().values().cloned().collect();
                 self.sweep(&participants);
@@ -161,7 +161,7 @@ impl Participants {
                 continue;
             }
             let due = self.horizon.lock().due(self.parts.runtime.now());
-            if due == Due::default() {
+            if due == DueTasks::default() {
                 self.collecting.store(false, Ordering::Release);
             } else {
                 self.parts.runtime.spawn(self.parts.runtime.demote_after(SHORT_WORK, self.clone().collect(due)));
@@ -184,7 +184,7 @@ impl Participants {
 
     /// Takes a sample, and makes every range collect the garbage below the horizon.
     #[crate::boxed]
-    async fn collect(self: Arc<Self>, due: Due) {
+    async fn collect(self: Arc<Self>, due: DueTasks) {
         let _collecting = Collecting(&self.collecting);
         if due.sample
             && let Some(ids) = self.parts.seams.ids.get().and_then(Weak::upgrade)
@@ -240,11 +240,11 @@ impl Participants {
         }
         let _collecting = Collecting(&self.collecting);
         let floor = self.parts.gateways.oldest().map_or(floor, |oldest| oldest.min(floor));
-        let due = Due { sample: false, records: true, history: true };
-        self.collect_below(Floors { history: floor, attempts: floor }, due).await;
+        let due = DueTasks { sample: false, records: true, history: true };
+        self.collect_below(GcFloors { history: floor, attempts: floor }, due).await;
     }
 
-    async fn collect_below(&self, floors: Floors, due: Due) {
+    async fn collect_below(&self, floors: GcFloors, due: DueTasks) {
         let participants: Vec<_> = self.map.read().values().cloned().collect();
         for participant in participants {
             if due.records && floors.attempts > TxnId(0) {
@@ -257,7 +257,7 @@ impl Participants {
     }
 
     /// Ascending samples of the versions in `span`, if this node has a replica and its engine knows them without reading.
-    pub(crate) fn cheap_samples(&self, span: &Span) -> Vec<quorate_storage::engine::Sample> {
+    pub(crate) fn cheap_samples(&self, span: &Span) -> Vec<quorate_storage::engine::KeySample> {
         let engine = &self.parts.engine;
         // A failure of the engine is left to the read that follows.
         let samples = engine.samples_cheaply().then(|| engine.sample(Keyspace::Data, span).ok());
@@ -267,7 +267,7 @@ impl Participants {
     }
 
     /// A large value, if this node's engine has it. After a failure of the engine, the range's leader is asked.
-    pub(crate) fn local_value(&self, row_key: &[u8], reference: Reference) -> Option<bytes::Bytes> {
+    pub(crate) fn local_value(&self, row_key: &[u8], reference: LargeValueRef) -> Option<bytes::Bytes> {
         super::large_values::find(self.parts.engine.as_ref(), row_key, reference).unwrap_or_default()
     }
 
@@ -281,7 +281,7 @@ impl Participants {
     }
 
     /// For each range that this node leads: how long it has led it, and which node has sent most of its requests.
-    pub fn usage(&self) -> BTreeMap<RangeId, (Duration, Usage)> {
+    pub fn usage(&self) -> BTreeMap<RangeId, (Duration, MainUser)> {
         self.map.read().iter().map(|(range, participant)| (*range, participant.usage())).collect()
     }
 
@@ -305,14 +305,14 @@ impl Participants {
     }
 
     /// Takes the traffic since the last call, of the ranges that have had any.
-    pub fn take_traffic(&self) -> BTreeMap<RangeId, crate::Traffic> {
+    pub fn take_traffic(&self) -> BTreeMap<RangeId, crate::RangeTraffic> {
         let map = self.map.read();
         let taken = map.iter().map(|(range, participant)| (*range, participant.take_traffic()));
         taken.filter(|(_, traffic)| !traffic.requests.is_empty()).collect()
     }
 
     /// Records a gateway's heartbeat.
-    pub fn heard(&self, alive: Alive) {
+    pub fn heard(&self, alive: GatewayHeartbeat) {
         self.parts.gateways.announced(alive);
     }
 
@@ -327,18 +327,18 @@ impl Participants {
     }
 
     /// The waits for volatile locks in the ranges that this node leads.
-    pub(crate) fn waits(&self) -> Vec<Wait> {
+    pub(crate) fn waits(&self) -> Vec<WaitEdge> {
         let mut all = Vec::new();
         for participant in self.watched() {
             participant.add_waits(&mut all);
         }
-        all.truncate(MOST);
+        all.truncate(MAX_REPORTED);
         all
     }
 
     /// Refuses requests that wait for locks.
-    pub(crate) fn refuse(&self, refusals: Vec<Refusal>) {
-        for Refusal { range, ticket, circle } in refusals {
+    pub(crate) fn refuse(&self, refusals: Vec<DeadlockVictim>) {
+        for DeadlockVictim { range, ticket, circle } in refusals {
             if let Some(participant) = self.get(range) {
                 participant.state.lock().refuse(ticket, circle);
             }
@@ -374,7 +374,7 @@ impl Drop for Collecting<'_> {
     }
 }
 
-fn log_halt(participant: &Participant, result: Result<(), Halt>) {
+fn log_halt(participant: &Participant, result: Result<(), EarlyReply>) {
     if let Err(halt) = result {
         tracing::debug!(range = %participant.range, ?halt, "collecting will be tried again");
     }

@@ -19,23 +19,23 @@
 
 use super::admit;
 use super::prepare::{next_header, vote};
-use super::propose::{Applied, Entry, Latched};
+use super::propose::{AppliedEntry, LatchGuard, PendingEntry};
 use super::registers::latch_key;
-use super::service::{Halt, Participant};
+use super::service::{EarlyReply, Participant};
 use crate::TxnId;
-use crate::api::{Prepare, RecordKey, RegisterState, Reply};
-use crate::lock::{Holder, Keys, Reservation};
+use crate::api::{PrepareRequest, RecordKey, RegisterState, Reply};
+use crate::lock::{IntentHolder, KeySet, Reservation};
 use crate::mvcc::{self, EntryBatch};
-use crate::record::{self, Header, Intent};
+use crate::record::{self, Intent, RecordHeader};
 use quorate_storage::mutation::planted;
-use quorate_storage::range::{Admin, NewVersions};
-use quorate_storage::sorted::{Block, BlockBuilder, KeyBounds};
+use quorate_storage::range::{AdminAction, NewVersions};
+use quorate_storage::sorted::{BlockBuilder, KeyBounds, SortedBlock};
 use quorate_storage::store::ReplicaView;
 use quorate_storage::{Error, Keyspace, Span};
 use std::sync::Arc;
 
 /// Maximum number of blocks that one entry releases.
-const RELEASED: usize = 64;
+const MAX_RELEASED_BLOCKS: usize = 64;
 /// Bytes of a span that are searched for aborted rows at a time.
 const SEARCHED_BYTES: usize = 512 << 10;
 
@@ -44,9 +44,9 @@ impl Participant {
     pub(super) async fn reserve(
         self: &Arc<Self>,
         view: &ReplicaView,
-        prepare: Prepare,
+        prepare: PrepareRequest,
         keys: Reservation,
-    ) -> Result<Reply, Halt> {
+    ) -> Result<Reply, EarlyReply> {
         let record = RecordKey { part_key: prepare.part_key.clone(), attempt: prepare.meta.attempt };
         let reserved = self.try_reserve(view, &record, &prepare, keys).await;
         self.answer_vote(view, &record, reserved).await
@@ -56,18 +56,18 @@ impl Participant {
         self: &Arc<Self>,
         view: &ReplicaView,
         record: &RecordKey,
-        prepare: &Prepare,
+        prepare: &PrepareRequest,
         keys: Reservation,
-    ) -> Result<Reply, Halt> {
+    ) -> Result<Reply, EarlyReply> {
         let latch = latch_key(record);
         let admitted =
             self.admit(view, record.attempt, |state| match state.admit_reservation(prepare, &keys, &latch) {
                 // The attempt may not write that key, so it stays alive and can reserve around it.
-                Err(admit::Block::Locked(key) | admit::Block::Held(key, _)) if keys.is_span() => Ok(Err(key)),
+                Err(admit::Blocker::Locked(key) | admit::Blocker::Held(key, _)) if keys.is_span() => Ok(Err(key)),
                 other => other.map(Ok),
             });
         let bound = admitted.await?.map_err(|key| Box::new(Reply::LockNotAvailable { key }))?;
-        let latched = Latched::new(self, latch, Vec::new());
+        let latched = LatchGuard::new(self, latch, Vec::new());
         let before = self.header(record).map_err(|error| self.failed(error))?;
         if let Some(header) = before.filter(|header| header.core.state != RegisterState::Pending) {
             return Ok(vote(&header));
@@ -82,11 +82,11 @@ impl Participant {
         let header = next_header(before.as_ref(), prepare, bound, RegisterState::Pending);
         let mut batch = self.intents(record, prepare, before.as_ref(), &header)?;
         batch.put(Keyspace::Lock, keys.first_key().to_vec(), Intent::encode_reservation(record, &keys));
-        let holder = Holder::new(record.clone(), &header, Keys::reserved(keys));
-        let entry = Entry { latched: Some(latched), ..Entry::new(view.descriptor.generation, batch) };
+        let holder = IntentHolder::new(record.clone(), &header, KeySet::reserved(keys));
+        let entry = PendingEntry { latched: Some(latched), ..PendingEntry::new(view.descriptor.generation, batch) };
         match self.propose_holder(entry, holder, prepare.superseded()).await? {
-            Applied::Yes(_) => Ok(vote(&header)),
-            Applied::Guard(_) => Err(Box::new(Reply::NotReady)),
+            AppliedEntry::Yes(_) => Ok(vote(&header)),
+            AppliedEntry::Guard(_) => Err(Box::new(Reply::NotReady)),
         }
     }
 
@@ -101,7 +101,7 @@ impl Participant {
         view: &ReplicaView,
         record: RecordKey,
         versions: NewVersions,
-    ) -> Result<Reply, Halt> {
+    ) -> Result<Reply, EarlyReply> {
         let header = match self.header(&record).map_err(|error| self.failed(error))? {
             Some(header) if header.core.state == RegisterState::Prepared => header,
             Some(header) => return Ok(vote(&header)),
@@ -112,15 +112,18 @@ impl Participant {
             return Ok(Reply::NotReady);
         }
         let mut batch = EntryBatch::default();
-        batch.guard(Keyspace::Record, record::header_key(&record), Header::guard(Some(&header)));
+        batch.guard(Keyspace::Record, record::header_key(&record), RecordHeader::guard(Some(&header)));
         batch.put(Keyspace::Record, record::fill_key(&record), versions.id.to_be_bytes().to_vec());
         let rows = versions.rows.clone();
-        let entry = Entry { admin: Some(Admin::Versions(versions)), ..Entry::new(view.descriptor.generation, batch) };
+        let entry = PendingEntry {
+            admin: Some(AdminAction::Versions(versions)),
+            ..PendingEntry::new(view.descriptor.generation, batch)
+        };
         match self.propose(entry, |_| {}).await? {
-            Applied::Yes(_) => Ok(Reply::Ok),
-            Applied::Guard(0) => Ok(Reply::NotReady),
-            Applied::Guard(guard) if guard > rows.count() => Ok(Reply::TooMuch),
-            Applied::Guard(guard) => {
+            AppliedEntry::Yes(_) => Ok(Reply::Ok),
+            AppliedEntry::Guard(0) => Ok(Reply::NotReady),
+            AppliedEntry::Guard(guard) if guard > rows.count() => Ok(Reply::TooMuch),
+            AppliedEntry::Guard(guard) => {
                 let key = rows.key(guard - 1).to_vec();
                 let newest = mvcc::newest(self.engine.as_ref(), &key).map_err(|error| self.failed(error))?;
                 Ok(Reply::WriteConflict { key, newest: newest.map_or(TxnId(0), |version| version.id) })
@@ -139,13 +142,13 @@ impl Participant {
         self: &Arc<Self>,
         generation: u64,
         record: &RecordKey,
-        header: &Header,
-    ) -> Result<bool, Halt> {
+        header: &RecordHeader,
+    ) -> Result<bool, EarlyReply> {
         let (undone, mut blocks, reserved, has_single) = {
             let state = self.state.lock();
             let Some(holder) = state.intents.get(record) else { return Ok(true) };
             let undone = holder.aborted_id();
-            let blocks = state.intents.next_blocks(record, if undone.is_some() { 1 } else { RELEASED });
+            let blocks = state.intents.next_blocks(record, if undone.is_some() { 1 } else { MAX_RELEASED_BLOCKS });
             (undone, blocks, holder.keys.blocks().len(), holder.keys.single().next().is_some())
         };
         let mut ready = 0;
@@ -174,14 +177,14 @@ impl Participant {
             self.leave_participants(&mut batch, record, header).map_err(|error| self.failed(error))?;
         }
         let record = record.clone();
-        let entry = Entry::new(generation, batch);
+        let entry = PendingEntry::new(generation, batch);
         self.propose(entry, move |state| if last { state.resolved(&record) } else { state.released(&record, &blocks) })
             .await?;
         Ok(last)
     }
 
     /// Like [`Participant::undo`], for all keys of a span.
-    async fn undo_span(self: &Arc<Self>, generation: u64, mut rest: Span, id: TxnId) -> Result<(), Halt> {
+    async fn undo_span(self: &Arc<Self>, generation: u64, mut rest: Span, id: TxnId) -> Result<(), EarlyReply> {
         while rest.start < rest.end {
             self.current(generation)?;
             match self.keys_written_at(&mut rest, id).map_err(|error| self.failed(error))? {
@@ -196,7 +199,7 @@ impl Participant {
     }
 
     /// The keys at the start of `rest` whose newest version has this ID. Shrinks `rest` to the part that is not searched yet.
-    fn keys_written_at(&self, rest: &mut Span, id: TxnId) -> Result<Option<Block>, Error> {
+    fn keys_written_at(&self, rest: &mut Span, id: TxnId) -> Result<Option<SortedBlock>, Error> {
         let (mut keys, mut bytes) = (BlockBuilder::default(), 0);
         for pair in self.engine.scan(Keyspace::Data, &rest.clone()) {
             let (key, stored) = pair?;
@@ -214,13 +217,13 @@ impl Participant {
     }
 
     /// Restores the versions that those at `id` replaced. Nothing else writes these keys while they are reserved.
-    async fn undo(self: &Arc<Self>, generation: u64, keys: &Block, id: TxnId) -> Result<(), Halt> {
+    async fn undo(self: &Arc<Self>, generation: u64, keys: &SortedBlock, id: TxnId) -> Result<(), EarlyReply> {
         let mut done = 0;
         while done < keys.count() {
             let mut batch = EntryBatch::default();
             done = batch.undo(self.engine.view().as_ref(), keys, done, id).map_err(|error| self.failed(error))?;
             if !batch.ops.is_empty() {
-                self.propose(Entry::new(generation, batch), |_| {}).await?;
+                self.propose(PendingEntry::new(generation, batch), |_| {}).await?;
             }
         }
         Ok(())

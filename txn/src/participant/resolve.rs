@@ -9,7 +9,7 @@
 //! So no request waits for the whole resolution, however large the transaction was. This is correct because:
 //!
 //! - A reader is admitted once every intent here that could commit at or below its ID is decided, and it applies those
-//!   decisions itself: [`crate::mvcc::Unresolved`]. It gets the same result whether it runs before or after the
+//!   decisions itself: [`crate::mvcc::UnresolvedAttempts`]. It gets the same result whether it runs before or after the
 //!   entries.
 //! - The recent writes track changes per key only for few keys. For many, they forget everything up to the commit ID at
 //!   the moment when readers begin to pass. Validation then reads the versions, and the intents that stand for
@@ -32,14 +32,14 @@
 //!
 //! Invariant: an intent of a decided attempt is removed by the entry that writes its version, and by no other.
 
-use super::propose::{Applied, Entry, Latched};
+use super::propose::{AppliedEntry, LatchGuard, PendingEntry};
 use super::registers::latch_key;
-use super::service::{Halt, Participant};
+use super::service::{EarlyReply, Participant};
 use crate::api::{RecordKey, RegisterState, Reply};
-use crate::commit::{MAX_ACCEPTORS, Message};
-use crate::lock::Owner;
-use crate::mvcc::{self, EntryBatch, Unresolved, Versions};
-use crate::record::{self, Header, Intent, Plan};
+use crate::commit::{MAX_ACCEPTORS, RegisterMessage};
+use crate::lock::LockOwner;
+use crate::mvcc::{self, EntryBatch, UnresolvedAttempts, Versions};
+use crate::record::{self, Intent, RecordHeader, RecordPlan};
 use crate::{Attempt, TxnId};
 use bytes::Bytes;
 use quorate_storage::mutation::planted;
@@ -60,9 +60,9 @@ impl Participant {
         self: &Arc<Self>,
         generation: u64,
         record: &RecordKey,
-        before: Option<&Header>,
-        header: &Header,
-    ) -> Result<Applied, Halt> {
+        before: Option<&RecordHeader>,
+        header: &RecordHeader,
+    ) -> Result<AppliedEntry, EarlyReply> {
         let (keys, all) = self.state.lock().intents.next(record, ENTRY_KEYS);
         let mut batch = decision(record, before, header);
         let whole = all && self.resolve_some(&mut batch, record, header, &keys)? == keys.len();
@@ -83,8 +83,8 @@ impl Participant {
         self.drop_prepared_locks(&mut batch, record);
         let wrote = (decided == RegisterState::Committed).then_some(header.core.commit_id);
         let commits = wrote.filter(|_| whole).map(|commit_id| (record.clone(), commit_id));
-        let patient = commits.is_some() && !is_wide;
-        let entry = Entry { commits, patient, ..Entry::new(generation, batch) };
+        let can_wait = commits.is_some() && !is_wide;
+        let entry = PendingEntry { commits, can_wait, ..PendingEntry::new(generation, batch) };
         let (of, start) = (record.clone(), header.start);
         let applied = self.propose(entry, move |state| {
             if whole {
@@ -94,7 +94,7 @@ impl Participant {
             }
             // After an abort the gateway may continue with another attempt and keep its locks.
             if wrote.is_some() {
-                state.unlock_committed(Owner { attempt: of.attempt, start });
+                state.unlock_committed(LockOwner { attempt: of.attempt, start });
             }
         });
         let applied = applied.await?;
@@ -125,7 +125,7 @@ impl Participant {
 
     /// Resolves the remaining intents, entry by entry. After each entry it pauses for as long as that took, to leave
     /// time for other work, unless a request waits for this attempt.
-    async fn resolve_rest(self: &Arc<Self>, record: &RecordKey) -> Result<(), Halt> {
+    async fn resolve_rest(self: &Arc<Self>, record: &RecordKey) -> Result<(), EarlyReply> {
         loop {
             let began = self.runtime.now();
             if self.resolve_next(record).await? {
@@ -140,13 +140,13 @@ impl Participant {
     }
 
     /// Resolves as many intents as fit into an entry. Returns whether none is left.
-    async fn resolve_next(self: &Arc<Self>, record: &RecordKey) -> Result<bool, Halt> {
+    async fn resolve_next(self: &Arc<Self>, record: &RecordKey) -> Result<bool, EarlyReply> {
         let Some(view) = self.store.view(self.range) else { return Ok(true) };
         let generation = view.descriptor.generation;
         self.current(generation)?;
         let latch = latch_key(record);
         self.admit(&view, record.attempt, |state| state.admit_resolution(record.attempt, &latch)).await?;
-        let latched = Latched::new(self, latch, Vec::new());
+        let latched = LatchGuard::new(self, latch, Vec::new());
         let header = self.header(record).map_err(|error| self.failed(error))?;
         let Some(header) = header.filter(|header| header.core.state.is_decided()) else {
             // The entry of an early commit was lost.
@@ -159,7 +159,7 @@ impl Participant {
                 .filter(|holder| holder.is_early)
                 .and_then(|holder| holder.commit_id);
             let Some(commit_id) = early else { return Ok(true) };
-            return self.transition(&view, record, Message::DoCommit { commit_id }).await.map(|_| false);
+            return self.transition(&view, record, RegisterMessage::DoCommit { commit_id }).await.map(|_| false);
         };
         if self.state.lock().intents.get(record).is_some_and(|holder| !holder.keys.blocks().is_empty()) {
             return self.release_next(generation, record, &header).await;
@@ -169,14 +169,14 @@ impl Participant {
             return Ok(true);
         }
         let mut batch = EntryBatch::with_capacity(keys.len());
-        batch.guard(Keyspace::Record, record::header_key(record), Header::guard(Some(&header)));
+        batch.guard(Keyspace::Record, record::header_key(record), RecordHeader::guard(Some(&header)));
         let taken = self.resolve_some(&mut batch, record, &header, &keys)?;
         let last = all && taken == keys.len();
         if last {
             self.leave_participants(&mut batch, record, &header).map_err(|error| self.failed(error))?;
         }
         keys.truncate(taken);
-        let entry = Entry { latched: Some(latched), ..Entry::new(generation, batch) };
+        let entry = PendingEntry { latched: Some(latched), ..PendingEntry::new(generation, batch) };
         let of = record.clone();
         let applied = self.propose(entry, move |state| {
             if last {
@@ -186,8 +186,8 @@ impl Participant {
             }
         });
         match applied.await? {
-            Applied::Yes(_) => Ok(last),
-            Applied::Guard(_) => Err(Box::new(Reply::NotReady)),
+            AppliedEntry::Yes(_) => Ok(last),
+            AppliedEntry::Guard(_) => Err(Box::new(Reply::NotReady)),
         }
     }
 
@@ -196,9 +196,9 @@ impl Participant {
         self: &Arc<Self>,
         generation: u64,
         record: &RecordKey,
-        header: &Header,
+        header: &RecordHeader,
         span: Span,
-    ) -> Result<bool, Halt> {
+    ) -> Result<bool, EarlyReply> {
         // The first key holds the reservation itself.
         let mut rest = Span::new(Span::point(&span.start).end, span.end);
         let mut has_any = false;
@@ -207,7 +207,7 @@ impl Participant {
             let mut batch = EntryBatch::with_capacity(keys.len());
             let taken = self.resolve_some(&mut batch, record, header, &keys)?;
             let Some(last) = keys[..taken].last() else { break };
-            if let Applied::Guard(_) = self.propose(Entry::new(generation, batch), |_| {}).await? {
+            if let AppliedEntry::Guard(_) = self.propose(PendingEntry::new(generation, batch), |_| {}).await? {
                 return Err(Box::new(Reply::NotReady));
             }
             rest.start = Span::point(last).end;
@@ -235,9 +235,9 @@ impl Participant {
         &self,
         batch: &mut EntryBatch,
         record: &RecordKey,
-        header: &Header,
+        header: &RecordHeader,
         keys: &[Vec<u8>],
-    ) -> Result<usize, Halt> {
+    ) -> Result<usize, EarlyReply> {
         invariant!(header.core.state.is_decided(), "the intents of an undecided attempt are resolved");
         let (mut bytes, mut moved, commits) = (0, 0, header.core.state == RegisterState::Committed);
         for (done, key) in keys.iter().enumerate() {
@@ -272,8 +272,8 @@ impl Participant {
     /// such as that of an index build, would undo the deletion. Only this leader remembers the deletion: the next one
     /// starts with a floor above every ID given out before.
     pub(super) fn deletes_nothing(&self, key: &[u8], commit_id: TxnId, attempt: Attempt) {
-        if !planted("deletion-unpromised") {
-            self.state.lock().cache.promise_key(key, commit_id, attempt);
+        if !planted("deletion-unrecorded") {
+            self.state.lock().cache.record_key(key, commit_id, attempt);
         }
     }
 
@@ -283,14 +283,18 @@ impl Participant {
         &self,
         batch: &mut EntryBatch,
         record: &RecordKey,
-        header: &Header,
+        header: &RecordHeader,
     ) -> Result<(), Error> {
         leave_names(batch, record, header, self.plan(record)?);
         Ok(())
     }
 
     /// The Data value of `key` once the intents of `committed` are resolved.
-    pub(super) fn replaced(&self, key: &[u8], committed: Option<&Unresolved>) -> Result<Option<Bytes>, Halt> {
+    pub(super) fn replaced(
+        &self,
+        key: &[u8],
+        committed: Option<&UnresolvedAttempts>,
+    ) -> Result<Option<Bytes>, EarlyReply> {
         let stored = if committed.is_some_and(|committed| committed.span().contains(key)) {
             let newest = Versions::new(self.engine.as_ref(), committed).newest(key);
             newest.map(|newest| newest.map(|newest| mvcc::encode_newest(newest.id, newest.value.as_deref()).into()))
@@ -311,23 +315,23 @@ impl Participant {
 fn leave_names(
     batch: &mut EntryBatch,
     record: &RecordKey,
-    header: &Header,
-    Plan { mut participants, acceptors, .. }: Plan,
+    header: &RecordHeader,
+    RecordPlan { mut participants, acceptors, .. }: RecordPlan,
 ) {
     let plan_key = record::plan_key(record);
     let arbiters: Vec<_> = acceptors.into_iter().filter(|acceptor| !participants.contains(acceptor)).collect();
     participants.extend(arbiters);
     if header.core.state == RegisterState::Committed && participants.len() > 1 {
-        batch.put(Keyspace::Record, plan_key, Plan { participants, ..Plan::default() }.encode());
+        batch.put(Keyspace::Record, plan_key, RecordPlan { participants, ..RecordPlan::default() }.encode());
     } else {
         batch.delete(Keyspace::Record, plan_key);
     }
 }
 
 /// An entry with only the decision.
-fn decision(record: &RecordKey, before: Option<&Header>, header: &Header) -> EntryBatch {
+fn decision(record: &RecordKey, before: Option<&RecordHeader>, header: &RecordHeader) -> EntryBatch {
     let (mut batch, key) = (EntryBatch::default(), record::header_key(record));
-    batch.guard(Keyspace::Record, key.clone(), Header::guard(before));
+    batch.guard(Keyspace::Record, key.clone(), RecordHeader::guard(before));
     batch.put(Keyspace::Record, key, header.encode());
     batch
 }

@@ -10,24 +10,24 @@
 //!
 //! Invariant: a sealed range has no intents, and no floor of collection above that of its left neighbour.
 
-use super::pins::Pins;
-use super::propose::{Applied, Entry};
-use super::service::{Halt, Participant};
-use super::state::Floors;
+use super::pins::PinnedBoundaries;
+use super::propose::{AppliedEntry, PendingEntry};
+use super::service::{EarlyReply, Participant};
+use super::state::GcFloors;
 use crate::api::{MergeOffer, MergeProposal, Reply, Request};
 use crate::mvcc::EntryBatch;
 use quorate_storage::keys::USER_PREFIX;
-use quorate_storage::range::Admin;
-use quorate_storage::range::merge::{self, MOST_CONTENT_BYTES, Sealed, UNFLUSHED};
-use quorate_storage::store::{Event, ReplicaView};
+use quorate_storage::range::AdminAction;
+use quorate_storage::range::merge::{self, MAX_CONTENT_BYTES, SealedRange, UNFLUSHED};
+use quorate_storage::store::{ReplicaView, StoreEvent};
 use quorate_storage::{Engine, Error, Feature, Keyspace, Op, invariant};
 use std::sync::Arc;
 use std::time::Duration;
 
 /// How long the left neighbour may take to agree, and this range to become idle.
-const PATIENCE: Duration = Duration::from_secs(1);
+const AGREEMENT_TIMEOUT: Duration = Duration::from_secs(1);
 /// The pause before a sealed range is offered again.
-const AGAIN: Duration = Duration::from_millis(100);
+const RETRY_PAUSE: Duration = Duration::from_millis(100);
 
 /// The conditions under which a range may be merged into its left neighbour.
 #[derive(Clone, Copy, Debug)]
@@ -40,7 +40,7 @@ pub struct MergeRule {
 
 /// The outcome of a try to merge a range.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
-pub enum Merged {
+pub enum MergeOutcome {
     /// The range is sealed. It was absorbed too, unless this leadership has ended.
     Yes,
     /// One of the two ranges is busy.
@@ -54,52 +54,52 @@ pub enum Merged {
 impl Participant {
     /// Merges this range into its left neighbour. The work continues if the caller is cancelled.
     #[crate::boxed]
-    pub async fn merge(self: &Arc<Self>, rule: MergeRule) -> Merged {
+    pub async fn merge(self: &Arc<Self>, rule: MergeRule) -> MergeOutcome {
         if std::mem::replace(&mut self.state.lock().leaving, true) {
-            return Merged::Later;
+            return MergeOutcome::Later;
         }
         let this = self.clone();
         let merging = async move {
             let merged = this.try_merge(rule).await;
             this.state.lock().leaving = false;
-            merged.unwrap_or(Merged::Later)
+            merged.unwrap_or(MergeOutcome::Later)
         };
-        self.runtime.spawn(merging).await.unwrap_or(Merged::Later)
+        self.runtime.spawn(merging).await.unwrap_or(MergeOutcome::Later)
     }
 
-    async fn try_merge(self: &Arc<Self>, rule: MergeRule) -> Result<Merged, Halt> {
+    async fn try_merge(self: &Arc<Self>, rule: MergeRule) -> Result<MergeOutcome, EarlyReply> {
         let Some(view) = self.serving().filter(|_| self.store.version().has(Feature::Merges)) else {
-            return Ok(Merged::Later);
+            return Ok(MergeOutcome::Later);
         };
         let key = view.descriptor.span.start.clone();
         if key.as_slice() <= [USER_PREFIX].as_slice() {
-            return Ok(Merged::No);
+            return Ok(MergeOutcome::No);
         }
         if !self.may_leave()? {
-            return Ok(Merged::Later);
+            return Ok(MergeOutcome::Later);
         }
-        let Some(bytes) = self.weigh(&view, rule).await? else { return Ok(Merged::No) };
+        let Some(bytes) = self.weigh(&view, rule).await? else { return Ok(MergeOutcome::No) };
         let pins = self.pins()?;
         if pins.holds(&key) && !rule.overrides_pin {
-            return Ok(Merged::Pinned);
+            return Ok(MergeOutcome::Pinned);
         }
         let floors = self.state.lock().floors;
         let room = (bytes > 0).then(|| (rule.range_size / 2).saturating_sub(bytes));
         let proposal = MergeProposal { key: key.clone(), room, history: floors.history, attempts: floors.attempts };
-        match self.runtime.timeout(PATIENCE, self.ask_left(&key, &Request::MayAbsorb(proposal))).await {
+        match self.runtime.timeout(AGREEMENT_TIMEOUT, self.ask_left(&key, &Request::MayAbsorb(proposal))).await {
             Some(Some(Reply::Ok)) => {}
-            Some(Some(Reply::Declined)) => return Ok(Merged::No),
-            _ => return Ok(Merged::Later),
+            Some(Some(Reply::Declined)) => return Ok(MergeOutcome::No),
+            _ => return Ok(MergeOutcome::Later),
         }
         if !self.seal(&view, rule, &pins, floors).await? {
-            return Ok(Merged::Later);
+            return Ok(MergeOutcome::Later);
         }
         self.clone().offer().await;
-        Ok(Merged::Yes)
+        Ok(MergeOutcome::Yes)
     }
 
     /// Whether no transaction holds anything here, and no merge with the right neighbour is in progress.
-    fn may_leave(&self) -> Result<bool, Halt> {
+    fn may_leave(&self) -> Result<bool, EarlyReply> {
         let (is_unflushed, now) = (self.is_marked(UNFLUSHED)?, self.runtime.now());
         let state = self.state.lock();
         let is_expecting = state.expects_until.is_some_and(|until| now < until);
@@ -107,9 +107,9 @@ impl Participant {
     }
 
     /// The bytes of the range's versions; `None` if it holds too much to be merged.
-    async fn weigh(&self, view: &ReplicaView, rule: MergeRule) -> Result<Option<u64>, Halt> {
+    async fn weigh(&self, view: &ReplicaView, rule: MergeRule) -> Result<Option<u64>, EarlyReply> {
         let span = view.descriptor.span.clone();
-        let content = self.read_apart(move |engine| merge::content(engine.view().as_ref(), &span, MOST_CONTENT_BYTES));
+        let content = self.read_apart(move |engine| merge::content(engine.view().as_ref(), &span, MAX_CONTENT_BYTES));
         let size = |op: &Op| match op {
             Op::Put { keyspace, key, value } if Keyspace::OF_ROWS.contains(keyspace) => {
                 (key.len() + value.len()) as u64
@@ -125,24 +125,24 @@ impl Participant {
         self: &Arc<Self>,
         view: &ReplicaView,
         rule: MergeRule,
-        pins: &Pins,
-        floors: Floors,
-    ) -> Result<bool, Halt> {
-        let still = self.runtime.timeout(PATIENCE, self.stand_still(&view.descriptor.span.end)).await;
+        pins: &PinnedBoundaries,
+        floors: GcFloors,
+    ) -> Result<bool, EarlyReply> {
+        let still = self.runtime.timeout(AGREEMENT_TIMEOUT, self.stand_still(&view.descriptor.span.end)).await;
         let Some(latched) = still.transpose()? else { return Ok(false) };
         if self.state.lock().raising != floors || !self.may_leave()? || self.weigh(view, rule).await?.is_none() {
             return Ok(false);
         }
         let mut batch = EntryBatch::default();
         pins.guard(self.range, &mut batch);
-        let entry = Entry::new(view.descriptor.generation, batch);
+        let entry = PendingEntry::new(view.descriptor.generation, batch);
         // Before the proposal: the new generation is published before this task learns of it.
         self.set_ready(false);
-        let entry = Entry { admin: Some(Admin::Seal), latched: Some(latched), ..entry };
+        let entry = PendingEntry { admin: Some(AdminAction::Seal), latched: Some(latched), ..entry };
         let applied =
             self.propose(entry, |state| invariant!(state.intents.is_empty(), "a sealed range has intents")).await;
         // After an unknown outcome the participant has stopped.
-        let is_sealed = matches!(applied, Ok(Applied::Yes(_)));
+        let is_sealed = matches!(applied, Ok(AppliedEntry::Yes(_)));
         self.set_ready(!is_sealed);
         Ok(is_sealed)
     }
@@ -152,7 +152,7 @@ impl Participant {
         let range = self.range;
         let read = move |engine: &dyn Engine| {
             let view = engine.view();
-            let Some(sealed) = Sealed::read(view.as_ref(), range)? else { return Ok(None) };
+            let Some(sealed) = SealedRange::read(view.as_ref(), range)? else { return Ok(None) };
             let content = merge::content(view.as_ref(), &sealed.span, usize::MAX)?;
             Ok(content.map(|content| MergeOffer { sealed, content }))
         };
@@ -160,11 +160,11 @@ impl Participant {
         let (key, request) = (offer.sealed.span.start.clone(), Request::Absorb(offer));
         while !self.is_stopped() {
             let reply = self.ask_left(&key, &request).await;
-            if reply == Some(Reply::Ok) && self.store.try_send(Event::Absorbed { range }) {
+            if reply == Some(Reply::Ok) && self.store.try_send(StoreEvent::Absorbed { range }) {
                 return;
             }
             tracing::debug!(%range, ?reply, "a sealed range will be offered again");
-            self.runtime.sleep(AGAIN).await;
+            self.runtime.sleep(RETRY_PAUSE).await;
         }
     }
 
@@ -176,14 +176,14 @@ impl Participant {
     pub(super) async fn read_apart<T: Send + 'static>(
         &self,
         read: impl FnOnce(&dyn Engine) -> Result<T, Error> + Send + 'static,
-    ) -> Result<T, Halt> {
+    ) -> Result<T, EarlyReply> {
         let engine = self.engine.clone();
         let read = self.runtime.blocking(move || read(engine.as_ref())).await;
         read.ok_or_else(|| Box::new(Reply::NotReady))?.map_err(|error| self.failed(error))
     }
 
     /// Whether the range has one of the floors of [`merge`].
-    pub(super) fn is_marked(&self, suffix: &[u8]) -> Result<bool, Halt> {
+    pub(super) fn is_marked(&self, suffix: &[u8]) -> Result<bool, EarlyReply> {
         merge::is_marked(self.engine.as_ref(), self.range, suffix).map_err(|error| self.failed(error))
     }
 }

@@ -1,20 +1,20 @@
 //! The participant's fields, and the dispatch of a request to its evaluation.
 
-use super::absorb::Neighbours;
+use super::absorb::MergeCalls;
 use super::batcher::ProposalBatcher;
-use super::gateways::Gateways;
-use super::holding::Locking;
-use super::read::Refresh;
-use super::state::State;
-use crate::Compare;
-use crate::api::{LockTerms, MOST_GAPS, RangeRequest, Read, ReadChanges, RecordKey, Reply, Request, TxnMeta};
-use crate::columns::{ReadSpan, Whole};
-use crate::commit::Message;
+use super::gateways::GatewayTracker;
+use super::holding::LockArguments;
+use super::read::RefreshRequest;
+use super::state::ParticipantState;
+use crate::ValueComparator;
+use crate::api::{LockTerms, MAX_GAPS, RangeRequest, Read, ReadChanges, RecordKey, Reply, Request, TxnMeta};
+use crate::columns::{OpaqueComparator, ReadSpan};
+use crate::commit::RegisterMessage;
 use crate::lock::{LockTable, Reservation};
 use crate::oracle::CommitIds;
-use crate::record::Plan;
-use crate::reduce::Reduce;
-use crate::usage::Meter;
+use crate::record::RecordPlan;
+use crate::reduce::Reducer;
+use crate::usage::UsageMeter;
 use crate::{TxnId, mvcc};
 use async_trait::async_trait;
 use futures::future::{BoxFuture, FutureExt};
@@ -31,10 +31,10 @@ use tokio::sync::Notify;
 
 /// The recovery operations that a participant needs; the coordinator implements them.
 #[async_trait]
-pub trait Resolver: Send + Sync {
+pub trait AttemptResolver: Send + Sync {
     /// Drives an attempt to its outcome and tells all participants. Returns after one try, successful or not; it will
     /// be asked again.
-    async fn terminate(&self, record: RecordKey, plan: Plan) -> Ended;
+    async fn terminate(&self, record: RecordKey, plan: RecordPlan) -> RecoveryOutcome;
 
     /// Which of these records of committed attempts are known to be decided, without intents, or forgotten.
     async fn ended(&self, records: Vec<RecordKey>) -> Vec<bool>;
@@ -45,7 +45,7 @@ pub trait Resolver: Send + Sync {
 
 /// The result of one try to recover an attempt.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
-pub enum Ended {
+pub enum RecoveryOutcome {
     /// The outcome is being distributed, or could not be learned: try again soon.
     Perhaps,
     /// It stays prepared until its client has decided: there is no hurry.
@@ -54,7 +54,7 @@ pub enum Ended {
 
 /// The oracle operations that a participant needs; the oracle's client implements them.
 #[async_trait]
-pub trait Ids: Send + Sync {
+pub trait IdSource: Send + Sync {
     /// The largest ID handed out at some moment after the call; `None` if the oracle cannot be reached now.
     async fn newest_id(&self) -> Option<TxnId>;
     /// A commit ID above `above`, which was handed out; `None` if the oracle cannot be reached now.
@@ -66,21 +66,21 @@ pub trait Ids: Send + Sync {
 
 /// The participants' links to the rest of the node. Weak, because the rest holds the participants.
 #[derive(Default)]
-pub(super) struct Seams {
-    pub resolver: OnceLock<Weak<dyn Resolver>>,
-    pub ids: OnceLock<Weak<dyn Ids>>,
-    pub neighbours: OnceLock<Weak<dyn Neighbours>>,
-    pub compare: OnceLock<Arc<dyn Compare>>,
-    pub reduce: OnceLock<Arc<dyn Reduce>>,
+pub(super) struct ParticipantSeams {
+    pub resolver: OnceLock<Weak<dyn AttemptResolver>>,
+    pub ids: OnceLock<Weak<dyn IdSource>>,
+    pub neighbours: OnceLock<Weak<dyn MergeCalls>>,
+    pub compare: OnceLock<Arc<dyn ValueComparator>>,
+    pub reduce: OnceLock<Arc<dyn Reducer>>,
     /// Notified when a request begins to wait for a lock.
     pub waiting: Notify,
     /// The greatest horizon that this node has learned of.
     pub horizon: AtomicU64,
-    /// The leaderships, by range and term, that hold locks or intents. Held for one change or copy, also inside [`State`]'s mutex.
+    /// The leaderships, by range and term, that hold locks or intents. Held for one change or copy, also inside [`ParticipantState`]'s mutex.
     pub watched: Mutex<std::collections::BTreeSet<(RangeId, u64)>>,
     /// Held for one addition.
     pub heat: Mutex<crate::heat::HeatSample>,
-    /// See [`Seams::round_trip`]; in microseconds.
+    /// See [`ParticipantSeams::round_trip`]; in microseconds.
     pub round_trip: AtomicU64,
     /// The requests that the participants have accepted.
     pub requests: AtomicU64,
@@ -88,37 +88,37 @@ pub(super) struct Seams {
     pub remote_requests: AtomicU64,
 }
 
-impl Seams {
+impl ParticipantSeams {
     /// The round trip to the farthest node; zero on a local network.
     pub fn round_trip(&self) -> Duration {
         Duration::from_micros(self.round_trip.load(Ordering::Relaxed))
     }
 
     /// Compares values by column.
-    pub fn compare(&self) -> &dyn Compare {
-        self.compare.get().map_or(&Whole, |compare| compare.as_ref())
+    pub fn compare(&self) -> &dyn ValueComparator {
+        self.compare.get().map_or(&OpaqueComparator, |compare| compare.as_ref())
     }
 }
 
-impl std::fmt::Debug for Seams {
+impl std::fmt::Debug for ParticipantSeams {
     fn fmt(&self, f: &mut std::fmt::Formatter<'_>) -> std::fmt::Result {
         f.debug_struct("Seams").field("connected", &self.ids.get().is_some()).finish()
     }
 }
 
 /// A reply that ends the evaluation early.
-pub(super) type Halt = Box<Reply>;
+pub(super) type EarlyReply = Box<Reply>;
 
 /// The shared components from which a [`Participant`] is built.
 #[derive(Clone, Debug)]
-pub(super) struct Parts {
+pub(super) struct ParticipantParts {
     pub node: NodeId,
     pub engine: Arc<dyn Engine>,
     pub store: StoreHandle,
     pub runtime: Runtime,
-    pub gateways: Arc<Gateways>,
+    pub gateways: Arc<GatewayTracker>,
     pub batcher: Arc<ProposalBatcher>,
-    pub seams: Arc<Seams>,
+    pub seams: Arc<ParticipantSeams>,
 }
 
 /// The leaseholder's side of transactions, for one range and one term.
@@ -130,10 +130,10 @@ pub struct Participant {
     pub(super) engine: Arc<dyn Engine>,
     pub(super) store: StoreHandle,
     pub(super) runtime: Runtime,
-    pub(super) gateways: Arc<Gateways>,
+    pub(super) gateways: Arc<GatewayTracker>,
     /// The node's batcher, shared by all its participants.
     pub(super) batcher: Arc<ProposalBatcher>,
-    pub(super) seams: Arc<Seams>,
+    pub(super) seams: Arc<ParticipantSeams>,
     /// The bound that a quorum has granted to this leadership.
     pub(super) lease: Arc<Lease>,
     /// Greatest ID known to be handed out when a round started that confirmed this leadership.
@@ -145,18 +145,18 @@ pub struct Participant {
     /// When this leadership began.
     pub(super) since: Instant,
     /// Locked for a count or a copy.
-    pub(super) meter: Mutex<Meter>,
+    pub(super) meter: Mutex<UsageMeter>,
     /// Notified when a request waits to write a key that a decided attempt holds.
     pub(super) wanted: Notify,
-    /// See [`State`] for what it guards and how long it is held.
-    pub(super) state: Mutex<State>,
+    /// See [`ParticipantState`] for what it guards and how long it is held.
+    pub(super) state: Mutex<ParticipantState>,
 }
 
 impl Participant {
-    pub(super) fn new(parts: Parts, range: RangeId, lease: Arc<Lease>) -> Participant {
-        let Parts { node, engine, store, runtime, gateways, batcher, seams } = parts;
+    pub(super) fn new(parts: ParticipantParts, range: RangeId, lease: Arc<Lease>) -> Participant {
+        let ParticipantParts { node, engine, store, runtime, gateways, batcher, seams } = parts;
         let since = runtime.now();
-        let mut state = State::new();
+        let mut state = ParticipantState::new();
         state.locks = LockTable::of(range, lease.term());
         Participant {
             node,
@@ -182,7 +182,7 @@ impl Participant {
 
     /// The reply to a failure of the engine. It also stops this leader, so that a replica with intact data can take
     /// over.
-    pub(super) fn failed(&self, error: Error) -> Halt {
+    pub(super) fn failed(&self, error: Error) -> EarlyReply {
         // Not `step_down`: the caller may hold the mutex.
         self.stopped.store(true, Ordering::Release);
         self.store.read_failed(self.range, error);
@@ -221,12 +221,12 @@ impl Participant {
     }
 
     /// Checks and counts a request; returns the view under which it is evaluated.
-    pub(super) fn accept(&self, request: &RangeRequest) -> Result<ReplicaView, Halt> {
+    pub(super) fn accept(&self, request: &RangeRequest) -> Result<ReplicaView, EarlyReply> {
         self.check(request).inspect(|_| self.count(&request.request))
     }
 
     /// Like [`Participant::accept`], without the count.
-    pub(super) fn check(&self, request: &RangeRequest) -> Result<ReplicaView, Halt> {
+    pub(super) fn check(&self, request: &RangeRequest) -> Result<ReplicaView, EarlyReply> {
         let view = self.ready_view(request.generation)?;
         if !is_well_formed(&request.request) {
             return Err(malformed());
@@ -238,7 +238,7 @@ impl Participant {
     }
 
     /// Like [`Participant::current`], for a new request: the leadership must be ready too.
-    pub(super) fn ready_view(&self, generation: u64) -> Result<ReplicaView, Halt> {
+    pub(super) fn ready_view(&self, generation: u64) -> Result<ReplicaView, EarlyReply> {
         let view = self.current(generation)?;
         if !self.is_ready() {
             return Err(Box::new(if self.is_stopped() { *self.not_leader(false) } else { Reply::NotReady }));
@@ -246,7 +246,7 @@ impl Participant {
         Ok(view)
     }
 
-    async fn evaluate(self: &Arc<Self>, request: RangeRequest) -> Result<Reply, Halt> {
+    async fn evaluate(self: &Arc<Self>, request: RangeRequest) -> Result<Reply, EarlyReply> {
         let view = self.accept(&request)?;
         match request.request {
             Request::Read { meta, reads, lock: None, .. } => {
@@ -256,25 +256,30 @@ impl Participant {
             Request::ReadWithGaps { meta, reads, gaps } => {
                 boxed(|| self.read_with_gaps(&view, meta, &reads, gaps)).await
             }
-            Request::Promise { meta, .. } => Ok(boxed(|| self.promise_to_copy(request.generation, meta.read_id)).await),
+            Request::CloseTimestamp { meta, .. } => {
+                Ok(boxed(|| self.close_for_copy(request.generation, meta.read_id)).await)
+            }
             Request::Read { meta, reads, lock: Some(lock), speculative } => {
                 self.gateways.heard(meta.attempt);
                 let locking =
-                    Locking { meta, reads, lock, speculative, terms: LockTerms::ORDINARY, order: 0, held: None };
+                    LockArguments { meta, reads, lock, speculative, terms: LockTerms::ORDINARY, order: 0, held: None };
                 self.read_locked(&view, locking).await.map(|(reply, ..)| reply)
             }
             Request::Lock { meta, reads, lock, speculative, order, held } => {
                 self.gateways.heard(meta.attempt);
-                self.lock(&view, Locking { meta, reads, lock, speculative, terms: LockTerms::ORDINARY, order, held })
-                    .await
+                self.lock(
+                    &view,
+                    LockArguments { meta, reads, lock, speculative, terms: LockTerms::ORDINARY, order, held },
+                )
+                .await
             }
             Request::LockWith { meta, reads, lock, terms, order, held } => {
                 self.gateways.heard(meta.attempt);
-                self.lock(&view, Locking { meta, reads, lock, speculative: false, terms, order, held }).await
+                self.lock(&view, LockArguments { meta, reads, lock, speculative: false, terms, order, held }).await
             }
             Request::Reduce { meta, span, program } => boxed(|| self.reduce(&view, meta, span, &program)).await,
             Request::Refresh { meta, spans, from, to, prepared } => {
-                let refresh = Refresh { meta, spans: &spans, from, to, prepared };
+                let refresh = RefreshRequest { meta, spans: &spans, from, to, prepared };
                 self.refresh(&view, refresh).await
             }
             Request::Unlock { attempt } => self.unlock(&view, attempt, None).await,
@@ -321,7 +326,7 @@ impl Participant {
     }
 
     /// The published view, if this leadership still serves requests of `generation`.
-    pub(super) fn current(&self, generation: u64) -> Result<ReplicaView, Halt> {
+    pub(super) fn current(&self, generation: u64) -> Result<ReplicaView, EarlyReply> {
         let Some(view) = self.store.view(self.range) else {
             return Err(self.not_leader(false));
         };
@@ -334,7 +339,7 @@ impl Participant {
         Ok(view)
     }
 
-    pub(super) fn not_leader(&self, maybe_applied: bool) -> Halt {
+    pub(super) fn not_leader(&self, maybe_applied: bool) -> EarlyReply {
         let leader = match self.store.view(self.range).map(|view| view.role) {
             Some(Role::Follower(leader)) => leader,
             _ => None,
@@ -343,26 +348,26 @@ impl Participant {
     }
 
     /// This range's descriptor and that of its neighbour on the right, if it is here.
-    pub(super) fn epoch_mismatch(&self, view: &ReplicaView) -> Halt {
+    pub(super) fn epoch_mismatch(&self, view: &ReplicaView) -> EarlyReply {
         let mut descriptors = vec![(*view.descriptor).clone()];
         descriptors.extend(self.store.view_holding(&view.descriptor.span.end).map(|next| (*next.descriptor).clone()));
         Box::new(Reply::EpochMismatch { descriptors })
     }
 }
 
-fn malformed() -> Halt {
+fn malformed() -> EarlyReply {
     Box::new(Reply::Failed("a malformed request".into()))
 }
 
 /// The record that a request is for, and the message to its register.
-fn register_message(request: Request) -> Option<(RecordKey, Message)> {
+fn register_message(request: Request) -> Option<(RecordKey, RegisterMessage)> {
     Some(match request {
-        Request::Inquire { record, ballot } => (record, Message::Inquire { ballot }),
-        Request::PreCommit { record, ballot, commit_id } => (record, Message::PreCommit { ballot, commit_id }),
-        Request::PreAbort { record, ballot } => (record, Message::PreAbort { ballot }),
-        Request::DoCommit { record, commit_id } => (record, Message::DoCommit { commit_id }),
-        Request::DoAbort { record } => (record, Message::DoAbort),
-        Request::Settle { record } => (record, Message::Settle),
+        Request::Inquire { record, ballot } => (record, RegisterMessage::Inquire { ballot }),
+        Request::PreCommit { record, ballot, commit_id } => (record, RegisterMessage::PreCommit { ballot, commit_id }),
+        Request::PreAbort { record, ballot } => (record, RegisterMessage::PreAbort { ballot }),
+        Request::DoCommit { record, commit_id } => (record, RegisterMessage::DoCommit { commit_id }),
+        Request::DoAbort { record } => (record, RegisterMessage::DoAbort),
+        Request::Settle { record } => (record, RegisterMessage::Settle),
         _ => return None,
     })
 }
@@ -382,7 +387,7 @@ fn is_well_formed(request: &Request) -> bool {
             reads.iter().all(read_ok)
         }
         Request::ReadWithGaps { reads, gaps, .. } => {
-            reads.len().max(gaps.len()) <= MOST_GAPS && reads.iter().all(read_ok) && gaps.iter().all(span_ok)
+            reads.len().max(gaps.len()) <= MAX_GAPS && reads.iter().all(read_ok) && gaps.iter().all(span_ok)
         }
         Request::Reduce { span, .. } => span_ok(span),
         Request::LargeValues(_, wanted) => wanted.iter().all(|(key, _)| fits(key)),
@@ -431,7 +436,7 @@ fn is_well_formed(request: &Request) -> bool {
         Request::Pin { key, .. } | Request::Unpin { key } => fits(key),
         Request::MayAbsorb(proposal) => fits(&proposal.key),
         Request::Absorb(offer) => span_ok(&offer.sealed.span) && offer.is_well_formed(),
-        Request::Unlock { .. } | Request::UnlockSince { .. } | Request::Promise { .. } => true,
+        Request::Unlock { .. } | Request::UnlockSince { .. } | Request::CloseTimestamp { .. } => true,
     }
 }
 
@@ -456,7 +461,7 @@ fn covers(view: &ReplicaView, request: &Request) -> bool {
         }
         Request::Discard { span, .. } => range.covers(span),
         Request::Refresh { spans, .. } => spans.iter().all(|read| range.covers(&read.span)),
-        Request::Unlock { .. } | Request::UnlockSince { .. } | Request::Promise { .. } => true,
+        Request::Unlock { .. } | Request::UnlockSince { .. } | Request::CloseTimestamp { .. } => true,
         Request::CommitOne(prepare)
         | Request::CommitOneHolding(prepare, _)
         | Request::CanCommit(prepare)
@@ -491,7 +496,7 @@ fn covers(view: &ReplicaView, request: &Request) -> bool {
 
 impl TxnMeta {
     /// The owner of the volatile locks that this transaction takes.
-    pub(super) fn owner(&self) -> crate::lock::Owner {
-        crate::lock::Owner { attempt: self.attempt, start: self.start }
+    pub(super) fn owner(&self) -> crate::lock::LockOwner {
+        crate::lock::LockOwner { attempt: self.attempt, start: self.start }
     }
 }

@@ -6,15 +6,15 @@
 //!                            └────────────────────────────────────────────────────────────────┘
 //! ```
 
-use super::propose::{Applied, Entry, Latched};
-use super::service::{Halt, Participant};
-use super::state::{State, WHOLE_RANGE};
-use super::wait::Waiting;
+use super::propose::{AppliedEntry, LatchGuard, PendingEntry};
+use super::service::{EarlyReply, Participant};
+use super::state::{ParticipantState, WHOLE_RANGE};
+use super::wait::QueuedRequest;
 use crate::api::{RecordKey, RegisterState, Reply};
-use crate::lock::{Holder, LockTable};
+use crate::lock::{IntentHolder, LockTable};
 use crate::timing::SPLIT_WAIT;
 use quorate_storage::mutation::planted;
-use quorate_storage::range::Admin;
+use quorate_storage::range::AdminAction;
 use quorate_storage::range::merge::UNFLUSHED;
 use quorate_storage::store::ReplicaView;
 use quorate_storage::{Feature, RangeId, invariant};
@@ -22,10 +22,10 @@ use std::sync::Arc;
 use std::time::Duration;
 
 /// How long new requests are held while writes in flight finish: much longer than those take, yet short for a client.
-const STANDSTILL: Duration = Duration::from_millis(500);
+const DRAIN_TIMEOUT: Duration = Duration::from_millis(500);
 
 /// An attempt with this many keys in a range is a large one.
-const LARGE: usize = 1000;
+const LARGE_ATTEMPT_KEYS: usize = 1000;
 
 impl Participant {
     /// Whether a large transaction has rows here that are locked, undecided or unresolved. A split would have to wait
@@ -36,8 +36,8 @@ impl Participant {
         }
         self.state.lock().intents.holders().any(|holder| {
             let keys = holder.keys.len();
-            let has_reservations = holder.keys.single().take(LARGE).count() < keys;
-            holder.state == RegisterState::Pending || keys >= LARGE || has_reservations
+            let has_reservations = holder.keys.single().take(LARGE_ATTEMPT_KEYS).count() < keys;
+            holder.state == RegisterState::Pending || keys >= LARGE_ATTEMPT_KEYS || has_reservations
         })
     }
 
@@ -50,7 +50,7 @@ impl Participant {
         key: Vec<u8>,
         right: RangeId,
         pins: bool,
-    ) -> Result<Reply, Halt> {
+    ) -> Result<Reply, EarlyReply> {
         if key == view.descriptor.span.start {
             // Another request split here, or this is a second try after an answer that was lost.
             return if pins { self.set_pin(view, true).await } else { Ok(Reply::Ok) };
@@ -71,19 +71,19 @@ impl Participant {
         if self.store.version().has(Feature::Merges) {
             self.divide_pins(view, pins.then_some(&key), &mut batch)?;
         }
-        let entry = Entry {
-            admin: Some(Admin::Split { key: key.clone(), right }),
+        let entry = PendingEntry {
+            admin: Some(AdminAction::Split { key: key.clone(), right }),
             latched: Some(latched),
-            ..Entry::new(view.descriptor.generation, batch)
+            ..PendingEntry::new(view.descriptor.generation, batch)
         };
         match self.propose(entry, move |state| state.forget_from(&key)).await? {
-            Applied::Yes(_) => Ok(Reply::Ok),
-            Applied::Guard(_) => Err(Box::new(Reply::NotReady)),
+            AppliedEntry::Yes(_) => Ok(Reply::Ok),
+            AppliedEntry::Guard(_) => Err(Box::new(Reply::NotReady)),
         }
     }
 
     /// Latches the whole range once no write is in flight, and no attempt is prepared on both sides of `key`.
-    pub(super) async fn stand_still(self: &Arc<Self>, key: &[u8]) -> Result<Latched, Halt> {
+    pub(super) async fn stand_still(self: &Arc<Self>, key: &[u8]) -> Result<LatchGuard, EarlyReply> {
         loop {
             self.outlast(key).await?;
             let latched = {
@@ -91,9 +91,9 @@ impl Participant {
                 if std::mem::replace(&mut state.frozen, true) {
                     return Err(Box::new(Reply::NotReady));
                 }
-                Latched::whole(self)
+                LatchGuard::whole(self)
             };
-            if self.runtime.timeout(STANDSTILL, self.alone(key)).await.transpose()?.is_some() {
+            if self.runtime.timeout(DRAIN_TIMEOUT, self.alone(key)).await.transpose()?.is_some() {
                 return Ok(latched);
             }
         }
@@ -102,7 +102,7 @@ impl Participant {
     /// Waits until the attempts now prepared on both sides of `key` have ended. It ignores later ones, which might
     /// never stop coming. The range must not be frozen meanwhile, or an attempt that writes chunk after chunk could not
     /// finish.
-    async fn outlast(&self, key: &[u8]) -> Result<(), Halt> {
+    async fn outlast(&self, key: &[u8]) -> Result<(), EarlyReply> {
         let astride: Vec<RecordKey> = self.state.lock().astride(key).map(|holder| holder.record.clone()).collect();
         for record in astride {
             loop {
@@ -110,7 +110,7 @@ impl Participant {
                     let mut state = self.state.lock();
                     let held = state.intents.get(&record).and_then(|holder| holder.keys.first().map(<[u8]>::to_vec));
                     let Some(held) = held else { break };
-                    Waiting::new(self, state.wait_on(held, None))
+                    QueuedRequest::new(self, state.wait_on(held, None))
                 };
                 waiting.woken().await?;
             }
@@ -119,27 +119,27 @@ impl Participant {
     }
 
     /// Waits until no write is in flight, and no attempt is prepared on both sides of `key`.
-    async fn alone(&self, key: &[u8]) -> Result<(), Halt> {
+    async fn alone(&self, key: &[u8]) -> Result<(), EarlyReply> {
         loop {
             let waiting = {
                 let mut state = self.state.lock();
                 if state.is_alone(key) {
                     return Ok(());
                 }
-                Waiting::new(self, state.wait_on(WHOLE_RANGE.to_vec(), None))
+                QueuedRequest::new(self, state.wait_on(WHOLE_RANGE.to_vec(), None))
             };
             waiting.woken().await?;
         }
     }
 }
 
-impl State {
+impl ParticipantState {
     fn is_alone(&self, key: &[u8]) -> bool {
         self.latches.is_empty() && self.astride(key).next().is_none()
     }
 
     /// The attempts prepared on both sides of `key`.
-    fn astride(&self, key: &[u8]) -> impl Iterator<Item = &Holder> {
+    fn astride(&self, key: &[u8]) -> impl Iterator<Item = &IntentHolder> {
         self.intents.holders().filter(move |holder| is_astride(holder, key))
     }
 
@@ -169,7 +169,7 @@ impl State {
 }
 
 /// Whether the holder has keys or stored locks on the opposite side of `key` from its record.
-fn is_astride(holder: &Holder, key: &[u8]) -> bool {
+fn is_astride(holder: &IntentHolder, key: &[u8]) -> bool {
     let right = |own: &[u8]| own >= key;
     let record = right(&holder.record.part_key);
     let has_locks_astride = holder.locked.as_ref().is_some_and(|span| !right(&span.start) && span.contains(key));

@@ -1,16 +1,16 @@
 //! The start of a leadership: set the floor, index the intents, take over stored locks, become ready.
 //!
-//! The floor is above all that earlier leaders may have promised. It is the greatest of a fresh ID, the floor in the
+//! The floor is above all reads that earlier leaders may have served. It is the greatest of a fresh ID, the floor in the
 //! log, and the bounds that this leader's voters granted to others. Those bounds may be ahead of the IDs handed out. In
 //! that case the oracle first skips to the floor: otherwise writers would be refused until the IDs reached it, and an
 //! ID would count as handed out that is not.
 
 use super::prepared_locks::PreparedLocks;
-use super::propose::{Applied, Entry};
-use super::service::{Halt, Participant};
-use super::state::Floors;
+use super::propose::{AppliedEntry, PendingEntry};
+use super::service::{EarlyReply, Participant};
+use super::state::GcFloors;
 use crate::api::RecordKey;
-use crate::lock::{Holder, Keys, Recent, Travelling};
+use crate::lock::{IntentHolder, KeySet, RecentWrites, TransferredLocks};
 use crate::mvcc::EntryBatch;
 use crate::record::{self, Intent};
 use crate::{Attempt, TxnId};
@@ -25,7 +25,7 @@ use std::sync::atomic::Ordering;
 use std::time::Duration;
 
 /// Pause before the oracle is asked again, or the floor is proposed again.
-const AGAIN: Duration = Duration::from_millis(20);
+const RETRY_PAUSE: Duration = Duration::from_millis(20);
 /// The key of the floor in this range's part of [`Keyspace::Local`]. The value is eight bytes, big endian.
 pub const FLOOR: &[u8] = b"floor/id";
 /// The key of the history floor, whose value has the same form.
@@ -42,11 +42,11 @@ impl Participant {
                 Ok(false) => {}
                 Err(halt) => tracing::debug!(range = %self.range, term = self.term, ?halt, "not ready yet"),
             }
-            self.runtime.sleep(AGAIN).await;
+            self.runtime.sleep(RETRY_PAUSE).await;
         }
     }
 
-    async fn try_start(self: &Arc<Self>) -> Result<bool, Halt> {
+    async fn try_start(self: &Arc<Self>) -> Result<bool, EarlyReply> {
         let Some(ids) = self.seams.ids.get().and_then(std::sync::Weak::upgrade) else {
             return Ok(false);
         };
@@ -58,7 +58,7 @@ impl Participant {
         };
         self.current(view.descriptor.generation)?;
         if self.is_marked(SEALED)? {
-            // The leader that sealed the range has logged the floor, and no later one promises anything.
+            // The leader that sealed the range has logged the floor, and no later one serves a read.
             self.lease.keep_floor();
             self.runtime.spawn(self.clone().offer());
             return Ok(true);
@@ -80,15 +80,17 @@ impl Participant {
             self.load_prepared_locks(&view.descriptor.span, &mut batch).map_err(|error| self.failed(error))?;
         let locks = locks.unwrap_or_default();
         self.inherit((&locks, &prepared), floor, &mut batch).map_err(|error| self.failed(error))?;
-        if let Applied::Guard(_) = self.propose(Entry::new(view.descriptor.generation, batch), |_| {}).await? {
+        if let AppliedEntry::Guard(_) =
+            self.propose(PendingEntry::new(view.descriptor.generation, batch), |_| {}).await?
+        {
             return Ok(false);
         }
         self.lease.keep_floor();
         let mut holders = self.stored_holders(&view.descriptor.span).map_err(|error| self.failed(error))?;
         holders.extend(self.stored_arbiters(&view.descriptor.span).map_err(|error| self.failed(error))?);
         for prepared in &prepared {
-            let holder = self.stored_holder(prepared.record.clone(), Keys::default());
-            holders.push(Holder { locked: Some(prepared.span()), ..holder.map_err(|error| self.failed(error))? });
+            let holder = self.stored_holder(prepared.record.clone(), KeySet::default());
+            holders.push(IntentHolder { locked: Some(prepared.span()), ..holder.map_err(|error| self.failed(error))? });
         }
         let floors = self.stored_floors().map_err(|error| self.failed(error))?;
         self.collected.store(floors.history.0, Ordering::Release);
@@ -101,8 +103,8 @@ impl Participant {
         Ok(true)
     }
 
-    fn stored_floors(&self) -> Result<Floors, Error> {
-        Ok(Floors { history: self.stored_floor(HISTORY_FLOOR)?, attempts: self.stored_floor(ATTEMPT_FLOOR)? })
+    fn stored_floors(&self) -> Result<GcFloors, Error> {
+        Ok(GcFloors { history: self.stored_floor(HISTORY_FLOOR)?, attempts: self.stored_floor(ATTEMPT_FLOOR)? })
     }
 
     pub(super) fn stored_floor(&self, suffix: &[u8]) -> Result<TxnId, Error> {
@@ -110,20 +112,20 @@ impl Participant {
     }
 
     /// All holders of intents in the engine.
-    fn stored_holders(&self, span: &Span) -> Result<Vec<Holder>, Error> {
-        let mut keys_of: BTreeMap<(Bytes, Attempt), (Vec<Vec<u8>>, Keys)> = BTreeMap::new();
+    fn stored_holders(&self, span: &Span) -> Result<Vec<IntentHolder>, Error> {
+        let mut keys_of: BTreeMap<(Bytes, Attempt), (Vec<Vec<u8>>, KeySet)> = BTreeMap::new();
         for pair in self.engine.scan(Keyspace::Lock, &span.in_keyspace(Keyspace::Lock)) {
             let (key, stored) = pair?;
             let intent = Intent::decode(&stored)?;
             let reservation = intent.reservation()?;
             let (single, reserved) = keys_of.entry((intent.part_key, intent.attempt)).or_default();
             match reservation {
-                Some(reservation) => reserved.add(Keys::reserved(reservation)),
+                Some(reservation) => reserved.add(KeySet::reserved(reservation)),
                 None if reserved.is_in_span(&key) => {}
                 None => single.push(key.to_vec()),
             }
         }
-        let holder = |((part_key, attempt), (single, mut keys)): ((Bytes, Attempt), (Vec<_>, Keys))| {
+        let holder = |((part_key, attempt), (single, mut keys)): ((Bytes, Attempt), (Vec<_>, KeySet))| {
             keys.add(single.into());
             self.stored_holder(RecordKey { part_key: part_key.to_vec(), attempt }, keys)
         };
@@ -131,28 +133,28 @@ impl Participant {
     }
 
     /// All undecided arbiters. They hold no intents, so the scan of intents does not find them.
-    fn stored_arbiters(&self, span: &Span) -> Result<Vec<Holder>, Error> {
+    fn stored_arbiters(&self, span: &Span) -> Result<Vec<IntentHolder>, Error> {
         let Some(span) = span.intersect(&Span::new([ARBITER_PREFIX], [ARBITER_PREFIX + 1])) else {
             return Ok(Vec::new());
         };
         let undecided = record::undecided(self.engine.as_ref(), &span)?;
-        undecided.into_iter().map(|record| self.stored_holder(record, Keys::default())).collect()
+        undecided.into_iter().map(|record| self.stored_holder(record, KeySet::default())).collect()
     }
 
-    fn stored_holder(&self, record: RecordKey, keys: Keys) -> Result<Holder, Error> {
+    fn stored_holder(&self, record: RecordKey, keys: KeySet) -> Result<IntentHolder, Error> {
         let Some(header) = self.header(&record)? else {
             return Err(Error::Damaged(format!("{}: intents without a record", record.attempt)));
         };
         let (detached, fill_id) = (self.plan(&record)?.detached.is_some(), self.stored_fill_id(&record)?);
         let commit_id = header.core.only_commit_id(detached);
-        Ok(Holder { detached, commit_id, fill_id, ..Holder::new(record, &header, keys) })
+        Ok(IntentHolder { detached, commit_id, fill_id, ..IntentHolder::new(record, &header, keys) })
     }
 
     fn install(
         &self,
-        (floor, floors): (TxnId, Floors),
-        holders: Vec<Holder>,
-        locks: Vec<Travelling>,
+        (floor, floors): (TxnId, GcFloors),
+        holders: Vec<IntentHolder>,
+        locks: Vec<TransferredLocks>,
         prepared: Vec<PreparedLocks>,
     ) {
         let now = self.runtime.now();
@@ -161,7 +163,7 @@ impl Participant {
         let mut state = self.state.lock();
         state.floor = if planted("floor-ignored") { TxnId(0) } else { floor };
         (state.floors, state.raising) = (floors, floors);
-        state.recent = Recent::new(floor);
+        state.recent = RecentWrites::new(floor);
         state.saw(floor);
         state.locks.unpack(locks);
         for holder in holders.into_iter().filter(|_| !planted("intents-unloaded")) {

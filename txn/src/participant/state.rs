@@ -1,10 +1,10 @@
 //! The state behind a participant's mutex: the tables of [`crate::lock`], and the waiting requests.
 
-use super::ahead::Ahead;
+use super::ahead::PredrawnIds;
 use crate::api::{RecordKey, RegisterState};
 use crate::lock::{
-    FormerHolders, Holder, Intents, Latches, LockTable, Owner, PinnedLocks, Proposed, ReadCache, Recent, Reservation,
-    Ticket, Unclaimed, Wake,
+    FormerHolders, IntentHolder, IntentTable, LatchTable, LockOwner, LockTable, PinnedLocks, ProposedVersion,
+    RecentWrites, ReclaimEvidence, Reservation, TimestampCache, WaitTicket, WakeReason,
 };
 use crate::{Attempt, TxnId};
 use bytes::Bytes;
@@ -20,7 +20,7 @@ use tokio::sync::oneshot;
 
 /// The signal that wakes a waiting request.
 #[derive(Clone, Debug, PartialEq, Eq)]
-pub(super) enum Signal {
+pub(super) enum WakeSignal {
     /// The lock is granted, or the request should check again.
     Go,
     /// The request's attempt has ended.
@@ -36,34 +36,34 @@ pub(super) const RAISING: &[u8] = b"\0";
 
 /// The floors of garbage collection in a range. They only rise.
 #[derive(Clone, Copy, Debug, Default, PartialEq, Eq)]
-pub(super) struct Floors {
+pub(super) struct GcFloors {
     /// Versions that no read at or above it sees may be gone: nothing reads below it, and nothing commits at or below.
     pub history: TxnId,
     /// Decided records of attempts born below it may be gone: none is made for them again.
     pub attempts: TxnId,
 }
 
-impl Floors {
+impl GcFloors {
     /// The higher of each.
-    pub fn max(self, other: Floors) -> Floors {
-        Floors { history: self.history.max(other.history), attempts: self.attempts.max(other.attempts) }
+    pub fn max(self, other: GcFloors) -> GcFloors {
+        GcFloors { history: self.history.max(other.history), attempts: self.attempts.max(other.attempts) }
     }
 }
 
 /// All in-memory state. Locked for one admission or one release; nothing is awaited and no engine is read meanwhile.
 #[derive(Debug)]
-pub(super) struct State {
+pub(super) struct ParticipantState {
     /// Writes at or below it are refused.
     pub floor: TxnId,
     /// The greatest ID seen in any request or version, which is therefore known to be handed out.
     pub max_seen: TxnId,
-    /// The promise of the whole range, for followers.
-    pub whole: super::follower::Whole,
+    /// The closed timestamp, for followers.
+    pub whole: super::follower::ClosedTimestampState,
     pub write_rate: super::copies::WriteRate,
     /// The floors in the replicated state.
-    pub floors: Floors,
+    pub floors: GcFloors,
     /// The floors being raised to; requests between the old and the new ones wait.
-    pub raising: Floors,
+    pub raising: GcFloors,
     /// Another range waits for this range's attempt floor before it collects records. An idle range would not raise it
     /// otherwise.
     pub floor_awaited: bool,
@@ -79,41 +79,41 @@ pub(super) struct State {
     pub expects_until: Option<Instant>,
     /// The term is over: requests fail instead of waiting.
     pub stopped: bool,
-    pub cache: ReadCache,
-    pub recent: Recent,
-    pub swept: super::memory::Swept,
-    pub latches: Latches,
-    pub intents: Intents,
+    pub cache: TimestampCache,
+    pub recent: RecentWrites,
+    pub swept: super::memory::SweepState,
+    pub latches: LatchTable,
+    pub intents: IntentTable,
     pub locks: LockTable,
     pub former: FormerHolders,
-    pub unclaimed: Unclaimed,
+    pub unclaimed: ReclaimEvidence,
     /// Whether this leader logs its revocations. That is settled when it starts.
     pub logs_revocations: bool,
     pub pinned: PinnedLocks,
     /// Commit IDs for requests that wait for locks.
-    pub ahead: Ahead,
+    pub ahead: PredrawnIds,
     /// When each holder of intents was last heard of.
     pub news: BTreeMap<RecordKey, Instant>,
     /// Records that the resolver is working on.
     pub terminating: BTreeSet<RecordKey>,
     /// Records of decided attempts whose intents are being resolved.
     pub resolving: BTreeSet<RecordKey>,
-    pub confirm: super::confirm::Rounds,
-    waiters: BTreeMap<Vec<u8>, SmallVec<[(Ticket, Option<Attempt>); 1]>>,
+    pub confirm: super::confirm::ConfirmationRounds,
+    waiters: BTreeMap<Vec<u8>, SmallVec<[(WaitTicket, Option<Attempt>); 1]>>,
     /// Each ticket's channel, and the key that it waits on unless it waits for a lock.
-    tickets: BTreeMap<Ticket, (oneshot::Sender<Signal>, Option<Vec<u8>>)>,
+    tickets: BTreeMap<WaitTicket, (oneshot::Sender<WakeSignal>, Option<Vec<u8>>)>,
     next_ticket: u64,
 }
 
-impl State {
-    pub fn new() -> State {
-        State {
+impl ParticipantState {
+    pub fn new() -> ParticipantState {
+        ParticipantState {
             floor: TxnId(0),
             max_seen: TxnId(0),
             whole: Default::default(),
             write_rate: Default::default(),
-            floors: Floors::default(),
-            raising: Floors::default(),
+            floors: GcFloors::default(),
+            raising: GcFloors::default(),
             floor_awaited: false,
             is_watched: false,
             empty_at: BTreeMap::new(),
@@ -121,21 +121,21 @@ impl State {
             leaving: false,
             expects_until: None,
             stopped: false,
-            cache: ReadCache::default(),
-            recent: Recent::new(TxnId(u64::MAX)),
+            cache: TimestampCache::default(),
+            recent: RecentWrites::new(TxnId(u64::MAX)),
             swept: Default::default(),
-            latches: Latches::default(),
-            intents: Intents::default(),
+            latches: LatchTable::default(),
+            intents: IntentTable::default(),
             locks: LockTable::default(),
             former: FormerHolders::default(),
-            unclaimed: Unclaimed::default(),
+            unclaimed: ReclaimEvidence::default(),
             logs_revocations: false,
             pinned: PinnedLocks::default(),
-            ahead: Ahead::default(),
+            ahead: PredrawnIds::default(),
             news: BTreeMap::new(),
             terminating: BTreeSet::new(),
             resolving: BTreeSet::new(),
-            confirm: super::confirm::Rounds::default(),
+            confirm: super::confirm::ConfirmationRounds::default(),
             waiters: BTreeMap::new(),
             tickets: BTreeMap::new(),
             next_ticket: 0,
@@ -147,17 +147,17 @@ impl State {
         self.max_seen = self.max_seen.max(id);
     }
 
-    pub fn ticket(&mut self) -> Ticket {
+    pub fn ticket(&mut self) -> WaitTicket {
         self.next_ticket += 1;
-        Ticket(self.next_ticket)
+        WaitTicket(self.next_ticket)
     }
 
     /// Registers `ticket`, and returns the channel on which its signal arrives.
-    pub fn expect(&mut self, ticket: Ticket) -> oneshot::Receiver<Signal> {
+    pub fn expect(&mut self, ticket: WaitTicket) -> oneshot::Receiver<WakeSignal> {
         self.expect_on(ticket, None)
     }
 
-    fn expect_on(&mut self, ticket: Ticket, key: Option<Vec<u8>>) -> oneshot::Receiver<Signal> {
+    fn expect_on(&mut self, ticket: WaitTicket, key: Option<Vec<u8>>) -> oneshot::Receiver<WakeSignal> {
         let (sender, receiver) = oneshot::channel();
         if !self.stopped {
             self.tickets.insert(ticket, (sender, key));
@@ -166,7 +166,7 @@ impl State {
     }
 
     /// Registers a wait until the state of `key` changes, on behalf of an attempt or of the range itself.
-    pub fn wait_on(&mut self, key: Vec<u8>, attempt: Option<Attempt>) -> (Ticket, oneshot::Receiver<Signal>) {
+    pub fn wait_on(&mut self, key: Vec<u8>, attempt: Option<Attempt>) -> (WaitTicket, oneshot::Receiver<WakeSignal>) {
         let ticket = self.ticket();
         self.waiters.entry(key.clone()).or_default().push((ticket, attempt));
         (ticket, self.expect_on(ticket, Some(key)))
@@ -205,31 +205,31 @@ impl State {
         let mut waiting = self.waiters.remove(key).unwrap_or_default();
         waiting.indirect_sort_by_key(|(_, attempt)| attempt.map(|attempt| attempt.birth));
         for (ticket, _) in waiting {
-            self.signal(ticket, Signal::Go);
+            self.signal(ticket, WakeSignal::Go);
         }
     }
 
     /// Wakes all waiting requests.
     pub fn signal_all(&mut self) {
         self.waiters.clear();
-        let tickets: Vec<Ticket> = self.tickets.keys().copied().collect();
+        let tickets: Vec<WaitTicket> = self.tickets.keys().copied().collect();
         for ticket in tickets {
-            self.signal(ticket, Signal::Go);
+            self.signal(ticket, WakeSignal::Go);
         }
     }
 
     /// Signals the requests that the lock table has woken.
-    pub fn deliver(&mut self, wakes: Vec<Wake>) {
+    pub fn deliver(&mut self, wakes: Vec<WakeReason>) {
         for wake in wakes {
             match wake {
-                Wake::Granted(ticket) => self.signal(ticket, Signal::Go),
-                Wake::Unlocked(ticket) => self.signal(ticket, Signal::Unlocked),
+                WakeReason::Granted(ticket) => self.signal(ticket, WakeSignal::Go),
+                WakeReason::Unlocked(ticket) => self.signal(ticket, WakeSignal::Unlocked),
             }
         }
     }
 
     /// Removes a waiting request that was cancelled.
-    pub fn forget(&mut self, ticket: Ticket) {
+    pub fn forget(&mut self, ticket: WaitTicket) {
         if let Some((_, Some(key))) = self.tickets.remove(&ticket)
             && let Entry::Occupied(mut waiting) = self.waiters.entry(key)
         {
@@ -244,9 +244,9 @@ impl State {
 
     /// Refuses a request that waits for a lock, unless it was granted it meanwhile. A ticket of another term may match no
     /// request or the wrong one, so the requester is checked against the head of the cycle.
-    pub fn refuse(&mut self, ticket: Ticket, circle: Vec<Attempt>) {
+    pub fn refuse(&mut self, ticket: WaitTicket, circle: Vec<Attempt>) {
         if self.locks.waits_as(ticket) == circle.first().copied() {
-            self.signal(ticket, Signal::Deadlock(circle));
+            self.signal(ticket, WakeSignal::Deadlock(circle));
             self.forget(ticket);
         }
     }
@@ -260,7 +260,7 @@ impl State {
     }
 
     /// Drops the volatile locks of a transaction that this attempt has committed.
-    pub fn unlock_committed(&mut self, committer: Owner) {
+    pub fn unlock_committed(&mut self, committer: LockOwner) {
         self.unlock(self.locks.locker_of(committer));
     }
 
@@ -289,7 +289,7 @@ impl State {
         self.saw(id);
         let mut keys = Vec::with_capacity(versions.len());
         for (key, stored) in versions {
-            self.latches.propose(&key, Proposed { attempt, id, stored });
+            self.latches.propose(&key, ProposedVersion { attempt, id, stored });
             keys.push(key);
         }
         self.unlock_keys(attempt, &keys);
@@ -326,7 +326,7 @@ impl State {
     }
 
     /// Notes that a holder's intents are in the engine.
-    pub fn hold(&mut self, holder: Holder, now: Instant) {
+    pub fn hold(&mut self, holder: IntentHolder, now: Instant) {
         self.news.insert(holder.record.clone(), now);
         if holder.locked.is_some() {
             self.pinned.pin(self.locks.locker_of(holder.owner()), &holder.record);
@@ -334,8 +334,8 @@ impl State {
         self.intents.hold(holder);
     }
 
-    /// Notes that a holder's intents are resolved. Its versions were noted by [`State::committed_early`] or
-    /// [`State::decided`].
+    /// Notes that a holder's intents are resolved. Its versions were noted by [`ParticipantState::committed_early`] or
+    /// [`ParticipantState::decided`].
     pub fn resolved(&mut self, record: &RecordKey) {
         self.wake_for(record);
         self.news.remove(record);
@@ -354,7 +354,7 @@ impl State {
         self.saw(commit_id);
         self.wake_for(record);
         self.unpin(record);
-        if let Some(committer) = self.intents.get(record).map(Holder::owner) {
+        if let Some(committer) = self.intents.get(record).map(IntentHolder::owner) {
             self.unlock_committed(committer);
         }
     }
@@ -372,7 +372,7 @@ impl State {
             }
             // Deletions of absent keys among them have left no version: see `Participant::deletes_nothing`.
             for block in self.intents.get(record).iter().flat_map(|holder| holder.keys.blocks().iter()) {
-                self.cache.promise_span(&block.span(), id, record.attempt);
+                self.cache.record_span(&block.span(), id, record.attempt);
             }
             self.saw(id);
         }
@@ -420,7 +420,7 @@ impl State {
         }
     }
 
-    fn signal(&mut self, ticket: Ticket, signal: Signal) {
+    fn signal(&mut self, ticket: WaitTicket, signal: WakeSignal) {
         let Some((sender, _)) = self.tickets.remove(&ticket) else {
             return;
         };
@@ -437,7 +437,7 @@ mod tests {
 
     #[test]
     fn who_went_away_waits_on_nothing() {
-        let mut state = State::new();
+        let mut state = ParticipantState::new();
         let attempt = |counter| Attempt { gateway: 1, incarnation: 1, counter, birth: TxnId(1) };
         let [one, two] = [1, 2].map(|counter| state.wait_on(b"k".to_vec(), Some(attempt(counter))));
         state.forget(one.0);

@@ -13,11 +13,11 @@
 //! Invariant: the record changes in the entry that prepares, guarded by its previous value; so the log decides the
 //! order.
 
-use super::propose::{Applied, Entry};
+use super::propose::{AppliedEntry, PendingEntry};
 use super::registers::MAX_RACES;
-use super::service::{Halt, Participant};
+use super::service::{EarlyReply, Participant};
 use crate::Attempt;
-use crate::api::{Prepare, RecordKey, Reply};
+use crate::api::{PrepareRequest, RecordKey, Reply};
 use crate::mvcc::EntryBatch;
 use crate::record::{self, TokenState};
 use quorate_storage::store::ReplicaView;
@@ -27,7 +27,7 @@ use std::sync::Arc;
 impl Participant {
     /// Adds a write to the attempt's entry that names it as the newest of its token; [`Reply::Aborted`] if it may no
     /// longer prepare.
-    pub(super) fn name_newest(&self, batch: &mut EntryBatch, prepare: &Prepare) -> Result<(), Halt> {
+    pub(super) fn name_newest(&self, batch: &mut EntryBatch, prepare: &PrepareRequest) -> Result<(), EarlyReply> {
         let Some(first) = prepare.token else { return Ok(()) };
         let token = RecordKey { part_key: prepare.part_key.clone(), attempt: first };
         let attempt = prepare.meta.attempt;
@@ -51,7 +51,7 @@ impl Participant {
         view: &ReplicaView,
         token: &RecordKey,
         aborted: Attempt,
-    ) -> Result<Reply, Halt> {
+    ) -> Result<Reply, EarlyReply> {
         let _latched = self.latch_record(view, token, || Ok(self.token(token)?.is_some())).await?;
         for _ in 0..MAX_RACES {
             let before = self.token(token).map_err(|error| self.failed(error))?;
@@ -67,8 +67,8 @@ impl Participant {
             batch.guard(Keyspace::Record, key.clone(), TokenState::guard(before));
             batch.put(Keyspace::Record, key, TokenState::Closed.encode());
             let generation = view.descriptor.generation;
-            let entry = Entry::new(generation, batch);
-            if let Applied::Yes(_) = self.propose(entry, |_| {}).await? {
+            let entry = PendingEntry::new(generation, batch);
+            if let AppliedEntry::Yes(_) = self.propose(entry, |_| {}).await? {
                 return Ok(Reply::Token(None));
             }
         }

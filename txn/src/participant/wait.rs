@@ -1,41 +1,44 @@
 //! Waiting for a ticket.
 
-use super::service::{Halt, Participant};
-use super::state::Signal;
-use crate::admission::{Wait, waiting};
+use super::service::{EarlyReply, Participant};
+use super::state::WakeSignal;
+use crate::admission::{WaitReason, waiting};
 use crate::api::Reply;
-use crate::lock::Ticket;
+use crate::lock::WaitTicket;
 use tokio::sync::oneshot;
 
 /// A request in a queue; dropping it takes the request out.
-pub(super) struct Waiting<'a> {
+pub(super) struct QueuedRequest<'a> {
     participant: &'a Participant,
-    ticket: Ticket,
-    receiver: oneshot::Receiver<Signal>,
+    ticket: WaitTicket,
+    receiver: oneshot::Receiver<WakeSignal>,
 }
 
-impl<'a> Waiting<'a> {
-    pub fn new(participant: &'a Participant, (ticket, receiver): (Ticket, oneshot::Receiver<Signal>)) -> Waiting<'a> {
-        Waiting { participant, ticket, receiver }
+impl<'a> QueuedRequest<'a> {
+    pub fn new(
+        participant: &'a Participant,
+        (ticket, receiver): (WaitTicket, oneshot::Receiver<WakeSignal>),
+    ) -> QueuedRequest<'a> {
+        QueuedRequest { participant, ticket, receiver }
     }
 
     /// Waits until the ticket is woken. A lock is then granted; after any other wait the caller must check again.
-    pub async fn woken(mut self) -> Result<(), Halt> {
-        let signal = waiting(&mut self.receiver, || Wait::Idle).await;
+    pub async fn woken(mut self) -> Result<(), EarlyReply> {
+        let signal = waiting(&mut self.receiver, || WaitReason::Idle).await;
         self.outcome(signal)
     }
 
-    fn outcome(&self, signal: Result<Signal, oneshot::error::RecvError>) -> Result<(), Halt> {
+    fn outcome(&self, signal: Result<WakeSignal, oneshot::error::RecvError>) -> Result<(), EarlyReply> {
         match signal {
-            Ok(Signal::Go) => Ok(()),
-            Ok(Signal::Unlocked) => Err(Box::new(Reply::Aborted)),
-            Ok(Signal::Deadlock(circle)) => Err(Box::new(Reply::Deadlock { circle })),
+            Ok(WakeSignal::Go) => Ok(()),
+            Ok(WakeSignal::Unlocked) => Err(Box::new(Reply::Aborted)),
+            Ok(WakeSignal::Deadlock(circle)) => Err(Box::new(Reply::Deadlock { circle })),
             Err(_) => Err(self.participant.not_leader(false)),
         }
     }
 }
 
-impl Drop for Waiting<'_> {
+impl Drop for QueuedRequest<'_> {
     fn drop(&mut self) {
         self.participant.state.lock().forget(self.ticket);
     }

@@ -12,7 +12,7 @@
 //!                                                                  3, reserved span (bincode)
 //!  attempt  gateway (8, BE) | incarnation (8, BE) | counter (8, BE) | birth (8, BE)
 //! ```
-//! `seq` counts the header's changes, so that a guard compares eight bytes ([`quorate_storage::Expect::StartsWith`]). A
+//! `seq` counts the header's changes, so that a guard compares eight bytes ([`quorate_storage::GuardCondition::StartsWith`]). A
 //! decided header is the whole record: 17 bytes stay behind, the same for path ONE (where it is the marker) and for
 //! three-phase commit. The plan has its own key because a register changes three times and the plan never does. Once a
 //! commit over several ranges is decided, the plan shrinks to the list of participants, and is later deleted with the
@@ -26,13 +26,13 @@
 //! record of attempts that old.
 
 use crate::api::{RecordKey, Register, RegisterState, ReservedSpan};
-use crate::commit::Core;
+use crate::commit::RegisterCore;
 use crate::lock::Reservation;
 use crate::{Attempt, Ballot, ReadSpan, StartId, TxnId};
 use bincode::{Decode, Encode};
 use bytes::Bytes;
-use quorate_storage::sorted::Block;
-use quorate_storage::{Engine, Error, Expect, Keyspace, Span, codec, keys};
+use quorate_storage::sorted::SortedBlock;
+use quorate_storage::{Engine, Error, GuardCondition, Keyspace, Span, codec, keys};
 
 /// The suffix that turns a header's key into the key of the plan.
 pub const PLAN: u8 = 1;
@@ -44,16 +44,16 @@ const RESERVED_SPAN: u8 = 3;
 const CLOSED: u8 = 0;
 const NEWEST: u8 = 1;
 /// Maximum number of entries that one call of [`old`] examines.
-const STEP: usize = 8 << 10;
+const ENTRIES_PER_STEP: usize = 8 << 10;
 const ATTEMPT_LEN: usize = 32;
 
 /// The head of a record.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
-pub struct Header {
+pub struct RecordHeader {
     /// Counts its changes, from 1.
     pub seq: u64,
     /// The register.
-    pub core: Core,
+    pub core: RegisterCore,
     /// Age of the attempt.
     pub start: StartId,
     /// S of the attempt.
@@ -72,7 +72,7 @@ struct Undecided {
 
 /// The part of a record that never changes.
 #[derive(Clone, Debug, Default, PartialEq, Eq, Encode, Decode)]
-pub struct Plan {
+pub struct RecordPlan {
     /// Part keys of all participants.
     pub participants: Vec<Vec<u8>>,
     /// Part keys of the acceptors.
@@ -140,16 +140,16 @@ pub fn attempt_of_key(engine_key: &[u8]) -> Option<Attempt> {
 
 /// Records that are old enough to be collected.
 #[derive(Clone, Debug, Default, PartialEq, Eq)]
-pub struct Old {
+pub struct OldRecords {
     /// Records of attempts.
-    pub decided: Vec<Decided>,
+    pub decided: Vec<DecidedRecord>,
     /// Engine keys of the records of tokens.
     pub tokens: Vec<Vec<u8>>,
 }
 
 /// A decided record that is old enough to be collected.
 #[derive(Clone, Debug, PartialEq, Eq)]
-pub struct Decided {
+pub struct DecidedRecord {
     pub record: RecordKey,
     /// COMMITTED or ABORTED.
     pub state: RegisterState,
@@ -162,8 +162,8 @@ pub struct Decided {
 ///
 /// # Errors
 /// The engine cannot be read, or holds a malformed record.
-pub fn old(engine: &dyn Engine, rest: &mut Span, floor: TxnId, most: usize) -> Result<Old, Error> {
-    let Old { decided: mut found, mut tokens } = Old::default();
+pub fn old(engine: &dyn Engine, rest: &mut Span, floor: TxnId, most: usize) -> Result<OldRecords, Error> {
+    let OldRecords { decided: mut found, mut tokens } = OldRecords::default();
     // The engine key of the header found last.
     let mut last = Vec::new();
     for (seen, pair) in engine.scan(Keyspace::Record, &rest.clone()).enumerate() {
@@ -175,23 +175,23 @@ pub fn old(engine: &dyn Engine, rest: &mut Span, floor: TxnId, most: usize) -> R
             } else if let Some(decided) =
                 found.last_mut().filter(|_| engine_key.strip_prefix(last.as_slice()) == Some(&[PLAN]))
             {
-                decided.participants = Plan::decode(&stored)?.participants;
+                decided.participants = RecordPlan::decode(&stored)?.participants;
             }
             continue;
         };
-        if seen >= STEP || found.len() + tokens.len() >= most {
+        if seen >= ENTRIES_PER_STEP || found.len() + tokens.len() >= most {
             rest.start = engine_key.to_vec();
-            return Ok(Old { decided: found, tokens });
+            return Ok(OldRecords { decided: found, tokens });
         }
-        let state = Header::decode(&stored)?.core.state;
+        let state = RecordHeader::decode(&stored)?.core.state;
         if attempt.birth < floor && state.is_decided() {
             let (part_key, _) = keys::unescape_terminated(&engine_key).ok_or_else(|| damaged("record"))?;
-            found.push(Decided { record: RecordKey { part_key, attempt }, state, participants: Vec::new() });
+            found.push(DecidedRecord { record: RecordKey { part_key, attempt }, state, participants: Vec::new() });
             last = engine_key.to_vec();
         }
     }
     rest.start.clone_from(&rest.end);
-    Ok(Old { decided: found, tokens })
+    Ok(OldRecords { decided: found, tokens })
 }
 
 /// The undecided records whose part keys lie in `span`.
@@ -203,7 +203,7 @@ pub fn undecided(engine: &dyn Engine, span: &Span) -> Result<Vec<RecordKey>, Err
     for pair in engine.scan(Keyspace::Record, &span.in_keyspace(Keyspace::Record)) {
         let (engine_key, stored) = pair?;
         let Some(attempt) = attempt_of_key(&engine_key) else { continue };
-        if !Header::decode(&stored)?.core.state.is_decided() {
+        if !RecordHeader::decode(&stored)?.core.state.is_decided() {
             let (part_key, _) = keys::unescape_terminated(&engine_key).ok_or_else(|| damaged("record"))?;
             found.push(RecordKey { part_key, attempt });
         }
@@ -211,15 +211,15 @@ pub fn undecided(engine: &dyn Engine, span: &Span) -> Result<Vec<RecordKey>, Err
     Ok(found)
 }
 
-impl Header {
+impl RecordHeader {
     /// The header of an attempt that is decided.
-    pub fn decided(seq: u64, core: Core) -> Header {
-        Header { seq, core, start: StartId::default(), read_id: TxnId(0) }
+    pub fn decided(seq: u64, core: RegisterCore) -> RecordHeader {
+        RecordHeader { seq, core, start: StartId::default(), read_id: TxnId(0) }
     }
 
     /// The next header of the same record.
-    pub fn next(&self, core: Core) -> Header {
-        Header { seq: self.seq + 1, core, ..*self }
+    pub fn next(&self, core: RegisterCore) -> RecordHeader {
+        RecordHeader { seq: self.seq + 1, core, ..*self }
     }
 
     /// Serializes the header.
@@ -229,7 +229,7 @@ impl Header {
         bytes.push(state_byte(self.core.state));
         bytes.extend_from_slice(&self.core.commit_id.0.to_be_bytes());
         if !self.core.state.is_decided() {
-            let Core { promised, accepted, min_commit_id, .. } = self.core;
+            let RegisterCore { promised, accepted, min_commit_id, .. } = self.core;
             let rest = Undecided { promised, accepted, min_commit_id, start: self.start, read_id: self.read_id };
             bytes.extend_from_slice(&codec::encode(&rest));
         }
@@ -237,29 +237,35 @@ impl Header {
     }
 
     /// Parses a header.
-    pub fn decode(bytes: &[u8]) -> Result<Header, Error> {
+    pub fn decode(bytes: &[u8]) -> Result<RecordHeader, Error> {
         let (seq, rest) = bytes.split_first_chunk::<8>().ok_or_else(|| damaged("record"))?;
         let (state, rest) = rest.split_first().ok_or_else(|| damaged("record"))?;
         let (commit_id, rest) = rest.split_first_chunk::<8>().ok_or_else(|| damaged("record"))?;
         let state = state_of(*state)?;
-        let mut core = Core { state, commit_id: TxnId(u64::from_be_bytes(*commit_id)), ..Core::default() };
+        let mut core =
+            RegisterCore { state, commit_id: TxnId(u64::from_be_bytes(*commit_id)), ..RegisterCore::default() };
         let seq = u64::from_be_bytes(*seq);
         if state.is_decided() {
-            return if rest.is_empty() { Ok(Header::decided(seq, core)) } else { Err(damaged("record")) };
+            return if rest.is_empty() { Ok(RecordHeader::decided(seq, core)) } else { Err(damaged("record")) };
         }
         let rest: Undecided = codec::decode(rest)?;
-        core = Core { promised: rest.promised, accepted: rest.accepted, min_commit_id: rest.min_commit_id, ..core };
-        Ok(Header { seq, core, start: rest.start, read_id: rest.read_id })
+        core = RegisterCore {
+            promised: rest.promised,
+            accepted: rest.accepted,
+            min_commit_id: rest.min_commit_id,
+            ..core
+        };
+        Ok(RecordHeader { seq, core, start: rest.start, read_id: rest.read_id })
     }
 
     /// The guard that holds while `header` is the stored header.
-    pub fn guard(header: Option<&Header>) -> Expect {
-        header.map_or(Expect::Absent, |header| Expect::StartsWith(header.seq.to_be_bytes().to_vec()))
+    pub fn guard(header: Option<&RecordHeader>) -> GuardCondition {
+        header.map_or(GuardCondition::Absent, |header| GuardCondition::StartsWith(header.seq.to_be_bytes().to_vec()))
     }
 
     /// The register as others see it.
-    pub fn register(header: Option<&Header>, plan: Plan) -> Register {
-        let core = header.map_or_else(Core::default, |header| header.core);
+    pub fn register(header: Option<&RecordHeader>, plan: RecordPlan) -> Register {
+        let core = header.map_or_else(RegisterCore::default, |header| header.core);
         Register {
             state: core.state,
             promised: core.promised,
@@ -279,14 +285,14 @@ impl Header {
     }
 }
 
-impl Plan {
+impl RecordPlan {
     /// Serializes the plan.
     pub fn encode(&self) -> Vec<u8> {
         codec::encode(self)
     }
 
     /// Parses a plan.
-    pub fn decode(bytes: &[u8]) -> Result<Plan, Error> {
+    pub fn decode(bytes: &[u8]) -> Result<RecordPlan, Error> {
         codec::decode(bytes)
     }
 }
@@ -313,8 +319,8 @@ impl TokenState {
     }
 
     /// The guard that holds while `state` is the stored state.
-    pub fn guard(state: Option<TokenState>) -> Expect {
-        state.map_or(Expect::Absent, |state| Expect::StartsWith(state.encode()))
+    pub fn guard(state: Option<TokenState>) -> GuardCondition {
+        state.map_or(GuardCondition::Absent, |state| GuardCondition::StartsWith(state.encode()))
     }
 }
 
@@ -337,7 +343,7 @@ impl Intent {
     pub fn reservation(&self) -> Result<Option<Reservation>, Error> {
         let Some(stored) = &self.reserved else { return Ok(None) };
         if stored.starts_with(&[RESERVED_KEYS]) {
-            return Ok(Some(Reservation::Keys(Block::from_bytes(stored.slice(1..))?)));
+            return Ok(Some(Reservation::Keys(SortedBlock::from_bytes(stored.slice(1..))?)));
         }
         let span: ReservedSpan = codec::decode(&stored[1..])?;
         if span.is_valid() { Ok(Some(Reservation::Span(span))) } else { Err(damaged("reservation")) }

@@ -9,16 +9,16 @@ fn attempt() -> Attempt {
 
 #[test]
 fn a_decided_header_is_seventeen_bytes() {
-    let core = Core { state: RegisterState::Committed, commit_id: TxnId(258), ..Core::default() };
-    let header = Header::decided(1, core);
+    let core = RegisterCore { state: RegisterState::Committed, commit_id: TxnId(258), ..RegisterCore::default() };
+    let header = RecordHeader::decided(1, core);
     assert_eq!(header.encode(), [0, 0, 0, 0, 0, 0, 0, 1, 5, 0, 0, 0, 0, 0, 0, 1, 2]);
-    assert_eq!(Header::decode(&header.encode()).unwrap(), header);
+    assert_eq!(RecordHeader::decode(&header.encode()).unwrap(), header);
 }
 
 #[test]
 fn an_undecided_header_keeps_everything() {
     let ballot = |round| Ballot { round, terminator: (7, 8) };
-    let core = Core {
+    let core = RegisterCore {
         state: RegisterState::PreCommit,
         promised: ballot(4),
         accepted: ballot(3),
@@ -26,9 +26,9 @@ fn an_undecided_header_keeps_everything() {
         min_commit_id: TxnId(8),
     };
     let start = StartId { read_id: TxnId(5), first: attempt() };
-    let header = Header { seq: 3, core, start, read_id: TxnId(6) };
-    assert_eq!(Header::decode(&header.encode()).unwrap(), header);
-    assert_eq!(Header::guard(Some(&header)), Expect::StartsWith(vec![0, 0, 0, 0, 0, 0, 0, 3]));
+    let header = RecordHeader { seq: 3, core, start, read_id: TxnId(6) };
+    assert_eq!(RecordHeader::decode(&header.encode()).unwrap(), header);
+    assert_eq!(RecordHeader::guard(Some(&header)), GuardCondition::StartsWith(vec![0, 0, 0, 0, 0, 0, 0, 3]));
 }
 
 #[test]
@@ -55,7 +55,7 @@ proptest! {
         if let Ok(token) = TokenState::decode(&bytes) {
             prop_assert_eq!(token.encode(), bytes.clone());
         }
-        if let Ok(header) = Header::decode(&bytes) {
+        if let Ok(header) = RecordHeader::decode(&bytes) {
             prop_assert_eq!(header.encode(), bytes);
         }
     }

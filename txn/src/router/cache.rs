@@ -7,7 +7,7 @@
 //! Invariant: no two routes of the cache overlap.
 
 use super::copies::CopyUse;
-use super::demand::Users;
+use super::demand::RangeUsers;
 use parking_lot::Mutex;
 use quorate_net::runtime::Instant;
 use quorate_storage::{NodeId, RangeDescriptor, Span};
@@ -25,7 +25,7 @@ pub struct Route {
     leader: AtomicU64,
     /// When the leader was last found to have changed or to be unreachable. Locked only briefly.
     trouble: Mutex<Option<Instant>>,
-    pub(crate) users: Users,
+    pub(crate) users: RangeUsers,
     /// Held for one count, or one change of its requests.
     pub(super) copy: Mutex<CopyUse>,
 }
@@ -72,11 +72,11 @@ impl Route {
 
 /// Known routes.
 #[derive(Debug, Default)]
-pub struct Cache {
+pub struct RouteCache {
     by_end: BTreeMap<Vec<u8>, Arc<Route>>,
 }
 
-impl Cache {
+impl RouteCache {
     /// The route of the range that holds `key`.
     pub fn holding(&self, key: &[u8]) -> Option<&Arc<Route>> {
         let (_, route) = self.by_end.range::<[u8], _>((Bound::Excluded(key), Bound::Unbounded)).next()?;
@@ -151,13 +151,13 @@ mod tests {
         }
     }
 
-    fn ids(cache: &Cache, keys: &[&str]) -> Vec<u64> {
+    fn ids(cache: &RouteCache, keys: &[&str]) -> Vec<u64> {
         keys.iter().map(|key| cache.holding(key.as_bytes()).map_or(0, |route| route.descriptor.id.0)).collect()
     }
 
     #[test]
     fn finds_by_key_and_from_below() {
-        let mut cache = Cache::default();
+        let mut cache = RouteCache::default();
         assert!(cache.insert(descriptor(4, "a", "d", 1)));
         assert!(cache.insert(descriptor(5, "f", "k", 1)));
         assert_eq!(ids(&cache, &["a", "czz", "d", "e", "f", "k"]), [4, 4, 0, 0, 5, 0]);
@@ -170,7 +170,7 @@ mod tests {
 
     #[test]
     fn a_split_replaces_the_parent_and_never_goes_back() {
-        let mut cache = Cache::default();
+        let mut cache = RouteCache::default();
         cache.insert(descriptor(4, "a", "z", 1));
         cache.holding(b"a").unwrap().set_leader(Some(NodeId(3)));
         assert!(cache.insert(descriptor(4, "a", "m", 2)));

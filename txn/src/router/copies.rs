@@ -1,7 +1,7 @@
 //! Local copies: the reads of a hardly written range are answered by the gateway's own replica, also on a local network.
 //!
-//! A promise costs a request, as a read does, so the gateway asks for one only where it would serve more than two reads. It finds that
-//! out by counting the reads that a promise at the time of an earlier one would have covered. That catches the transaction with several
+//! A closed timestamp costs a request, as a read does, so the gateway asks for one only where it would serve more than two reads. It finds that
+//! out by counting the reads that a closed timestamp at the time of an earlier one would have covered. That catches the transaction with several
 //! reads as well as many concurrent ones with a single read. The leader declines while the range is written (`participant/copies.rs`).
 //!
 //! ```text
@@ -10,9 +10,9 @@
 //!                                    [12, 11]────────────────►      a caller joins a request whose ID is high enough,
 //!                                                        [15, 14, 13]──►    or else the next one; two are in flight at most
 //! ```
-//! Invariant: the end of a wait proves nothing. A caller reads its replica only under a promise that it then finds kept.
+//! Invariant: the end of a wait proves nothing. A caller reads its replica only under a closed timestamp that it then finds kept.
 
-use super::{Answer, Route, Router};
+use super::{Route, Router, SendOutcome};
 use crate::TxnId;
 use crate::api::{Reply, Request, TxnMeta};
 use crate::timing::LEADER_CHECK;
@@ -23,22 +23,22 @@ use std::sync::Arc;
 use std::time::Duration;
 use tokio::sync::oneshot;
 
-/// The lead of covered reads over other ones from which promises are asked for, and the greatest lead that is remembered.
+/// The lead of covered reads over other ones from which closed timestamps are asked for, and the greatest lead that is remembered.
 const PAYS: u8 = 4;
-const MOST_LEAD: u8 = 16;
+const MAX_LEAD: u8 = 16;
 /// Maximum number of requests in flight for one range. With two, a caller waits for another's request only under load.
-const MOST_REQUESTS: usize = 2;
-/// The number of local reads after which the leader is told of them, even if no promise is needed.
-const REPORTED: u32 = 32;
-/// How long no promise is asked for after the leader has not answered, or the replica has lagged behind.
-const RESTING: Duration = Duration::from_millis(100);
+const MAX_REQUESTS: usize = 2;
+/// The number of local reads after which the leader is told of them, even if no closed timestamp is needed.
+const READS_PER_REPORT: u32 = 32;
+/// How long no closed timestamp is asked for after the leader has not answered, or the replica has lagged behind.
+const RETRY_PAUSES: Duration = Duration::from_millis(100);
 /// The longest pause that a leader can demand.
-const LONGEST_PAUSE: Duration = Duration::from_secs(10);
+const MAX_PAUSE: Duration = Duration::from_secs(10);
 
 /// A gateway's use of its replica of one range.
 #[derive(Debug, Default)]
 pub(super) struct CopyUse {
-    /// The ID that a promise would have, had one been asked for at the last read that found none.
+    /// The ID that a closed timestamp would have, had one been asked for at the last read that found none.
     reach: TxnId,
     lead: u8,
     /// The local reads that the leader has not been told of.
@@ -48,19 +48,19 @@ pub(super) struct CopyUse {
     next: Option<Round>,
 }
 
-/// One request for a promise. Dropping it wakes its callers.
+/// One request for a closed timestamp. Dropping it wakes its callers.
 #[derive(Debug)]
 struct Round {
-    /// One of the callers, with the ID to promise.
+    /// One of the callers, with the ID to close.
     meta: TxnMeta,
     callers: Vec<oneshot::Sender<()>>,
 }
 
 impl CopyUse {
-    /// Counts a read at `at`, and returns whether promises pay.
+    /// Counts a read at `at`, and returns whether closed timestamps pay.
     fn count(&mut self, at: TxnId, newest: impl FnOnce() -> TxnId) -> bool {
         if at <= self.reach {
-            self.lead = MOST_LEAD.min(self.lead + 1);
+            self.lead = MAX_LEAD.min(self.lead + 1);
         } else {
             (self.lead, self.reach) = (self.lead.saturating_sub(1), newest());
         }
@@ -76,12 +76,12 @@ impl CopyUse {
         self.next = None;
     }
 
-    /// Notes that the replica has not caught up with a promise in time.
+    /// Notes that the replica has not caught up with a closed timestamp in time.
     pub fn lagged(&mut self, now: Instant) {
-        self.pause(now + RESTING);
+        self.pause(now + RETRY_PAUSES);
     }
 
-    /// The request for a caller that needs a promise at `at`, and would like one at `meta.read_id`.
+    /// The request for a caller that needs a closed timestamp at `at`, and would like one at `meta.read_id`.
     fn round_for(&mut self, at: TxnId, meta: TxnMeta) -> &mut Round {
         if let Some(round) = self.in_flight.iter_mut().find(|round| at <= round.meta.read_id) {
             return round;
@@ -93,7 +93,7 @@ impl CopyUse {
 
     /// Puts the next request in flight, if there is one and it may leave. Returns its fields.
     fn depart(&mut self) -> Option<(TxnMeta, u32)> {
-        let round = self.next.take_if(|_| self.in_flight.len() < MOST_REQUESTS)?;
+        let round = self.next.take_if(|_| self.in_flight.len() < MAX_REQUESTS)?;
         let meta = round.meta;
         self.in_flight.push(round);
         Some((meta, std::mem::take(&mut self.unreported)))
@@ -102,7 +102,7 @@ impl CopyUse {
 
 impl Router {
     /// Counts a read without locks at `at`, and returns whether the own replica should answer it. `newest` gives the ID at which a
-    /// promise would be asked for.
+    /// closed timestamp would be asked for.
     pub(crate) fn prefers_copy(&self, route: &Route, at: TxnId, newest: impl FnOnce() -> TxnId) -> bool {
         let range = route.descriptor.id;
         self.transport().is_some()
@@ -114,9 +114,9 @@ impl Router {
             && (self.longest_round_trip().is_zero() || self.distant_leader(route).is_none())
     }
 
-    /// Asks for a promise at `at` or above, at best at `meta.read_id`. Returns a short wait for the answer; `None` while the leader
+    /// Asks for a closed timestamp at `at` or above, at best at `meta.read_id`. Returns a short wait for the answer; `None` while the leader
     /// declines.
-    pub(crate) fn ask_promise(
+    pub(crate) fn ask_to_close(
         self: &Arc<Self>,
         route: &Arc<Route>,
         at: TxnId,
@@ -135,12 +135,12 @@ impl Router {
         Some(answered.map(drop))
     }
 
-    /// Counts a read that the own replica has answered. While no ID is handed out, one promise serves all reads, and the leader would
+    /// Counts a read that the own replica has answered. While no ID is handed out, one closed timestamp serves all reads, and the leader would
     /// take the copy for unused.
     pub(crate) fn note_copy_read(self: &Arc<Self>, route: &Arc<Route>, meta: TxnMeta) {
         let mut copy = route.copy.lock();
         copy.unreported = copy.unreported.saturating_add(1);
-        if copy.unreported >= REPORTED && copy.in_flight.is_empty() && !copy.is_paused(self.runtime().now()) {
+        if copy.unreported >= READS_PER_REPORT && copy.in_flight.is_empty() && !copy.is_paused(self.runtime().now()) {
             copy.round_for(meta.read_id, meta);
             let departed = copy.depart();
             drop(copy);
@@ -157,7 +157,7 @@ impl Router {
         let (router, route) = (Arc::clone(self), Arc::clone(route));
         self.tasks().spawn(async move {
             while let Some((meta, reads)) = departed {
-                let declined = router.fetch_promise(&route, meta, reads).await.err();
+                let declined = router.fetch_closed_timestamp(&route, meta, reads).await.err();
                 let mut copy = route.copy.lock();
                 copy.in_flight.retain(|round| round.meta != meta);
                 if let Some(pause) = declined {
@@ -168,16 +168,16 @@ impl Router {
         });
     }
 
-    /// Keeps the leader's promise, or returns for how long it should not be asked again.
-    async fn fetch_promise(&self, route: &Arc<Route>, meta: TxnMeta, reads: u32) -> Result<(), Duration> {
-        let sending = self.send(route, || Request::Promise { meta, reads });
+    /// Keeps the leader's closed timestamp, or returns for how long it should not be asked again.
+    async fn fetch_closed_timestamp(&self, route: &Arc<Route>, meta: TxnMeta, reads: u32) -> Result<(), Duration> {
+        let sending = self.send(route, || Request::CloseTimestamp { meta, reads });
         match self.runtime().timeout(LEADER_CHECK, sending).await.map(|delivery| delivery.answer) {
-            Some(Answer::Reply(Reply::Promised(promise))) => {
-                self.keep(route.descriptor.id, promise);
+            Some(SendOutcome::Reply(Reply::Closed(closed))) => {
+                self.keep(route.descriptor.id, closed);
                 Ok(())
             }
-            Some(Answer::Reply(Reply::Unpromised(pause))) => Err(pause.min(LONGEST_PAUSE)),
-            _ => Err(RESTING),
+            Some(SendOutcome::Reply(Reply::NotClosed(pause))) => Err(pause.min(MAX_PAUSE)),
+            _ => Err(RETRY_PAUSES),
         }
     }
 }

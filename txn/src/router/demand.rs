@@ -20,17 +20,17 @@ const BITS: u64 = 64 * WORDS as u64;
 
 /// A gateway's use of the cluster in the last ten seconds.
 #[derive(Clone, Debug, Default, PartialEq, Eq, Encode, Decode)]
-pub struct Demand {
+pub struct GatewayDemand {
     /// The use of any range.
-    pub all: Use,
-    pub ranges: BTreeMap<RangeId, Use>,
+    pub all: RangeUse,
+    pub ranges: BTreeMap<RangeId, RangeUse>,
     /// The distance to each connected node.
     pub round_trips: BTreeMap<NodeId, Duration>,
 }
 
 /// A gateway's use of a range.
 #[derive(Clone, Copy, Debug, Default, PartialEq, Eq, Encode, Decode)]
-pub struct Use {
+pub struct RangeUse {
     pub sessions: u32,
     /// Those of the sessions that have written.
     pub writers: u32,
@@ -40,9 +40,9 @@ pub struct Use {
 
 /// The sessions that have used a range in the current window: all of them, then the writers.
 #[derive(Debug, Default)]
-pub(crate) struct Users([[AtomicU64; WORDS]; 2]);
+pub(crate) struct RangeUsers([[AtomicU64; WORDS]; 2]);
 
-impl Users {
+impl RangeUsers {
     /// Notes a session by its number.
     pub fn note(&self, session: u64, writes: bool) {
         let (word, bit) = ((session % BITS / 64) as usize, 1 << (session % 64));
@@ -59,7 +59,7 @@ impl Users {
     }
 }
 
-/// The [`Users`] of a window that has ended.
+/// The [`RangeUsers`] of a window that has ended.
 #[derive(Clone, Copy, Debug, Default)]
 struct Sets([[u64; WORDS]; 2]);
 
@@ -77,18 +77,18 @@ impl Sum {
         self.used |= 1 << age;
     }
 
-    fn estimate(&self) -> Use {
+    fn estimate(&self) -> RangeUse {
         let [sessions, writers] = self.sets.0.map(|set| {
             let clear = set.iter().map(|word| word.count_zeros()).sum::<u32>().max(1);
             (BITS as f64 * (BITS as f64 / f64::from(clear)).ln()).round() as u32
         });
-        Use { sessions, writers, lately: (self.used & 0b11).count_ones() as u8 }
+        RangeUse { sessions, writers, lately: (self.used & 0b11).count_ones() as u8 }
     }
 }
 
 /// The last windows, the newest first.
 #[derive(Debug, Default)]
-pub(super) struct Windows {
+pub(super) struct DemandWindows {
     ended: VecDeque<BTreeMap<RangeId, Sets>>,
     began: Option<Instant>,
 }
@@ -108,7 +108,7 @@ impl Router {
     }
 
     /// This gateway's report to the planner.
-    pub fn demand(&self) -> Demand {
+    pub fn demand(&self) -> GatewayDemand {
         let (mut all, mut ranges) = (Sum::default(), BTreeMap::<RangeId, Sum>::new());
         for (age, window) in self.windows.lock().ended.iter().enumerate() {
             for (range, sets) in window {
@@ -117,7 +117,7 @@ impl Router {
             }
         }
         let ranges = ranges.into_iter().map(|(range, sum)| (range, sum.estimate())).collect();
-        Demand { all: all.estimate(), ranges, round_trips: self.distances().collect() }
+        GatewayDemand { all: all.estimate(), ranges, round_trips: self.distances().collect() }
     }
 }
 
@@ -127,12 +127,12 @@ mod tests {
 
     #[test]
     fn sessions_count_once_however_often_they_ask() {
-        let (users, mut sum) = (Users::default(), Sum::default());
+        let (users, mut sum) = (RangeUsers::default(), Sum::default());
         for age in [0, 3] {
             (0..1_000).for_each(|request| users.note(700 + request % 10, request % 10 < 3));
             sum.add(&users.take().unwrap(), age);
         }
-        assert_eq!(sum.estimate(), Use { sessions: 10, writers: 3, lately: 1 });
+        assert_eq!(sum.estimate(), RangeUse { sessions: 10, writers: 3, lately: 1 });
         assert!(users.take().is_none());
     }
 }

@@ -12,21 +12,21 @@
 //!
 //! Invariant: a range id is given out once.
 
-use crate::service::{Answer, Service, kind};
+use crate::service::{RangeService, ServiceAnswer, kind};
 use bincode::{Decode, Encode};
 use quorate_storage::keys::DIRECTORY_PREFIX;
 use quorate_storage::{
-    Command, DIRECTORY_RANGE, Engine, Error, Expect, FIRST_USER_RANGE, Guard, Keyspace, Op, Outcome, RangeDescriptor,
-    RangeId, Role, Span, StoreHandle, codec,
+    Command, DIRECTORY_RANGE, Engine, Error, FIRST_USER_RANGE, Guard, GuardCondition, Keyspace, Op, ProposalOutcome,
+    RangeDescriptor, RangeId, Role, Span, StoreHandle, codec,
 };
 use std::sync::Arc;
 
 const DESCRIPTORS: [u8; 2] = [DIRECTORY_PREFIX, b'd'];
 const LAST_ID: [u8; 2] = [DIRECTORY_PREFIX, b'n'];
 /// Maximum number of descriptors in one answer to [`DirectoryRequest::List`].
-const MOST_LISTED: usize = 1_000;
+const MAX_LISTED: usize = 1_000;
 /// Maximum entries of absorbed ranges that one write removes: so many fit into a proposal even with the longest keys.
-const MOST_REMOVED: usize = 64;
+const MAX_REMOVED: usize = 64;
 
 /// A request to the directory.
 #[derive(Clone, Debug, PartialEq, Eq, Encode, Decode)]
@@ -62,28 +62,28 @@ pub struct DirectoryService {
     writing: Arc<tokio::sync::Mutex<()>>,
 }
 
-impl Service for DirectoryService {
+impl RangeService for DirectoryService {
     const RANGE: RangeId = DIRECTORY_RANGE;
     const KIND: u16 = kind::DIRECTORY;
     type Request = DirectoryRequest;
     type Reply = DirectoryReply;
 
-    async fn serve(&self, request: &DirectoryRequest) -> Answer<DirectoryReply> {
+    async fn serve(&self, request: &DirectoryRequest) -> ServiceAnswer<DirectoryReply> {
         match self.store.view(DIRECTORY_RANGE).map(|view| view.role) {
-            None => return Answer::NotLeader(None),
-            Some(Role::Follower(leader)) => return Answer::NotLeader(leader),
-            Some(Role::Candidate) => return Answer::NotReady,
+            None => return ServiceAnswer::NotLeader(None),
+            Some(Role::Follower(leader)) => return ServiceAnswer::NotLeader(leader),
+            Some(Role::Candidate) => return ServiceAnswer::NotReady,
             Some(Role::Leader) => {}
         }
         match self.answer(request).await {
-            Ok(Some(reply)) => Answer::Done(reply),
-            Ok(None) => Answer::NotReady,
+            Ok(Some(reply)) => ServiceAnswer::Done(reply),
+            Ok(None) => ServiceAnswer::NotReady,
             Err(error) => {
                 tracing::error!(%error, "the directory cannot read its state");
                 if matches!(error, Error::DamagedTable(_)) {
                     self.store.read_failed(DIRECTORY_RANGE, error);
                 }
-                Answer::NotReady
+                ServiceAnswer::NotReady
             }
         }
     }
@@ -113,7 +113,7 @@ impl DirectoryService {
                 Some(DirectoryReply::Found(found.filter(|range| range.span.start < *end).into_iter().collect()))
             }
             DirectoryRequest::List(key) => {
-                let found: Result<_, _> = self.from(&Span::point(key).end)?.take(MOST_LISTED).collect();
+                let found: Result<_, _> = self.from(&Span::point(key).end)?.take(MAX_LISTED).collect();
                 Some(DirectoryReply::Found(found?))
             }
             DirectoryRequest::Update(descriptors) => self.update(descriptors).await?.then_some(DirectoryReply::Updated),
@@ -149,7 +149,7 @@ impl DirectoryService {
                 if inside.span.end >= descriptor.span.end {
                     break;
                 }
-                if removed == MOST_REMOVED {
+                if removed == MAX_REMOVED {
                     // The caller asks again.
                     self.write(guards, ops).await;
                     return Ok(false);
@@ -182,7 +182,7 @@ impl DirectoryService {
     async fn write(&self, guards: Vec<Guard>, ops: Vec<Op>) -> bool {
         let Some(view) = self.store.view(DIRECTORY_RANGE) else { return false };
         let command = Command { generation: view.descriptor.generation, term: view.term, guards, ops, admin: None };
-        matches!(self.store.propose(DIRECTORY_RANGE, command).await, Outcome::Applied { .. })
+        matches!(self.store.propose(DIRECTORY_RANGE, command).await, ProposalOutcome::Applied { .. })
     }
 }
 
@@ -196,6 +196,6 @@ fn entry_key(end: &[u8]) -> Vec<u8> {
 }
 
 fn guard(key: &[u8], known: Option<&[u8]>) -> Guard {
-    let expect = known.map_or(Expect::Absent, |bytes| Expect::Equals(bytes.to_vec()));
+    let expect = known.map_or(GuardCondition::Absent, |bytes| GuardCondition::Equals(bytes.to_vec()));
     Guard { keyspace: Keyspace::Data, key: key.to_vec(), expect }
 }

@@ -14,9 +14,9 @@ use std::collections::BTreeMap;
 use std::time::Duration;
 
 /// A round trip up to this is one of a local network, and counts as no distance.
-pub const NEAR: Duration = Duration::from_millis(2);
+pub const NEAR_ROUND_TRIP: Duration = Duration::from_millis(2);
 /// A leader farther away than this lies in another failure domain.
-const FAR: Duration = Duration::from_millis(10);
+const FAR_ROUND_TRIP: Duration = Duration::from_millis(10);
 
 /// The reason why a range may soon become unreachable.
 #[derive(Clone, Copy, Debug, PartialEq, Eq, Hash)]
@@ -30,13 +30,13 @@ pub enum Suspicion {
 }
 
 impl Router {
-    /// The shortest round trip to a connected node; zero up to [`NEAR`].
+    /// The shortest round trip to a connected node; zero up to [`NEAR_ROUND_TRIP`].
     pub fn distance(&self, node: NodeId) -> Option<Duration> {
         if node == self.node() {
             return Some(Duration::ZERO);
         }
         let round_trip = self.transport()?.shortest_round_trip(PeerId(node.0))?;
-        Some(if round_trip <= NEAR { Duration::ZERO } else { round_trip })
+        Some(if round_trip <= NEAR_ROUND_TRIP { Duration::ZERO } else { round_trip })
     }
 
     /// The distances to all other connected nodes.
@@ -75,7 +75,9 @@ impl Router {
         if count > 2 && connected <= count / 2 + 1 {
             return Some(Suspicion::UnderReplicated);
         }
-        self.led_elsewhere(route).and_then(|leader| self.distance(leader)).filter(|distance| *distance > FAR)?;
+        self.led_elsewhere(route)
+            .and_then(|leader| self.distance(leader))
+            .filter(|distance| *distance > FAR_ROUND_TRIP)?;
         let regions = self.regions.read();
         others.any(|other| home(&regions, other) != home(&regions, route)).then_some(Suspicion::Far)
     }

@@ -5,7 +5,7 @@
 
 use super::{Route, Router};
 use crate::api::{Blob, RangeRequest, Reply, Request};
-use crate::service::{MOST_BYTES, kind};
+use crate::service::{MAX_BYTES, kind};
 use crate::timing::BATCH_CALL;
 use futures::future::{join, join_all};
 use quorate_net::{Message, PeerId, codec};
@@ -17,24 +17,24 @@ use std::sync::Arc;
 const CALL_BYTES: usize = 2 << 20;
 
 /// Minimum number of ranges in a wave, and maximum number of waves: each costs a round trip.
-const WAVE: usize = 16;
-const MOST_WAVES: usize = 64;
+const WAVE_LIMITS: usize = 16;
+const MAX_WAVES: usize = 64;
 
 /// Divides `items` into waves.
 pub(crate) fn waves<T>(items: Vec<T>) -> impl Iterator<Item = Vec<T>> {
-    let (size, mut items) = (items.len().div_ceil(MOST_WAVES).max(WAVE), items.into_iter());
+    let (size, mut items) = (items.len().div_ceil(MAX_WAVES).max(WAVE_LIMITS), items.into_iter());
     std::iter::from_fn(move || (items.len() > 0).then(|| items.by_ref().take(size).collect()))
 }
 
 /// Encoded requests for one node, with their indexes in the whole list.
 #[derive(Default)]
-pub(super) struct Call {
+pub(super) struct BatchedCall {
     pub(super) places: Vec<usize>,
     pub(super) requests: Vec<Blob>,
     bytes: usize,
 }
 
-impl Call {
+impl BatchedCall {
     pub(super) fn has_room(&self) -> bool {
         self.bytes < CALL_BYTES
     }
@@ -77,7 +77,7 @@ impl Router {
 
     async fn send_wave(&self, requests: Vec<(Arc<Route>, Request)>) -> Vec<Option<Reply>> {
         let mut replies = vec![None; requests.len()];
-        let (mut here, mut away) = (Vec::new(), BTreeMap::<NodeId, Vec<Call>>::new());
+        let (mut here, mut away) = (Vec::new(), BTreeMap::<NodeId, Vec<BatchedCall>>::new());
         for (place, (route, request)) in requests.into_iter().enumerate() {
             let request = RangeRequest { range: route.descriptor.id, generation: route.descriptor.generation, request };
             if let Some(participant) = self.participants.get(request.range) {
@@ -100,10 +100,10 @@ impl Router {
         replies
     }
 
-    async fn call_many(&self, node: NodeId, call: Call) -> Option<Vec<(usize, Reply)>> {
+    async fn call_many(&self, node: NodeId, call: BatchedCall) -> Option<Vec<(usize, Reply)>> {
         let message = Message { kind: kind::RANGES, payload: codec::encode(&call.requests).into() };
         let answer = self.transport()?.call(PeerId(node.0), message, BATCH_CALL).await.ok()?;
-        let replies: Vec<Reply> = codec::decode(&answer, MOST_BYTES).ok()?;
+        let replies: Vec<Reply> = codec::decode(&answer, MAX_BYTES).ok()?;
         Some(call.places.into_iter().zip(replies).collect())
     }
 }

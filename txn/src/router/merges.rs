@@ -1,26 +1,26 @@
 //! Carries the requests of merging ranges to their left neighbours and to their members.
 
-use super::{Answer, Router};
+use super::{Router, SendOutcome};
 use crate::api::{Reply, Request};
-use crate::participant::Neighbours;
-use crate::service::{MOST_BYTES, kind};
+use crate::participant::MergeCalls;
+use crate::service::{MAX_BYTES, kind};
 use crate::timing::RANGE_CALL;
 use async_trait::async_trait;
 use quorate_net::{Message, PeerId, codec};
 use quorate_storage::{NodeId, RangeId};
 
 /// How often a request follows a changed range before the retry is left to its sender.
-const MOST_MOVES: usize = 8;
+const MAX_MOVES: usize = 8;
 
 #[async_trait]
-impl Neighbours for Router {
+impl MergeCalls for Router {
     async fn ask_below(&self, key: &[u8], request: &Request) -> Option<Reply> {
-        for _ in 0..MOST_MOVES {
+        for _ in 0..MAX_MOVES {
             let route = self.locate_below(key).await.ok()?;
             match self.send(&route, || request.clone()).await.answer {
-                Answer::Reply(reply) => return Some(reply),
-                Answer::Moved => {}
-                Answer::Unavailable => break,
+                SendOutcome::Reply(reply) => return Some(reply),
+                SendOutcome::Moved => {}
+                SendOutcome::Unavailable => break,
             }
         }
         None
@@ -33,6 +33,6 @@ impl Neighbours for Router {
         let Some(transport) = self.transport() else { return false };
         let message = Message { kind: kind::FLUSH, payload: codec::encode(&(range, generation)).into() };
         let answer = transport.call(PeerId(node.0), message, RANGE_CALL).await;
-        answer.is_ok_and(|bytes| codec::decode(&bytes, MOST_BYTES).unwrap_or(false))
+        answer.is_ok_and(|bytes| codec::decode(&bytes, MAX_BYTES).unwrap_or(false))
     }
 }

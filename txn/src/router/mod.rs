@@ -31,10 +31,10 @@ mod splits;
 mod visit;
 
 pub use cache::Route;
-pub use demand::{Demand, Use};
+pub use demand::{GatewayDemand, RangeUse};
 pub use directory::{DirectoryReply, DirectoryRequest, DirectoryService};
-pub use health::{NEAR, Suspicion};
+pub use health::{NEAR_ROUND_TRIP, Suspicion};
 pub(crate) use many::waves;
-pub use send::{Answer, Delivery, Router};
-pub use server::Server;
-pub use visit::{Start, Visit, Visited, Wish};
+pub use send::{Delivery, Router, SendOutcome};
+pub use server::RpcServer;
+pub use visit::{FollowerReadMode, PiggybackedRead, PiggybackedReply, StartConditions};

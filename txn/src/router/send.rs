@@ -1,14 +1,14 @@
 //! Sends a request to the leaseholder of a range, wherever it is.
 
-use super::cache::{Cache, Route};
+use super::cache::{Route, RouteCache};
 use super::directory::{DirectoryReply, DirectoryRequest, DirectoryService};
-use crate::admission::{Wait, waiting};
+use crate::admission::{WaitReason, waiting};
 use crate::api::{RangeRequest, Reply, Request};
 use crate::columns::ReadSpan;
 use crate::error::{Error, Result};
-use crate::participant::{Alive, Participants};
-use crate::service::{Caller, MOST_BYTES, Peers, REQUEST_BACKOFF, kind};
-use crate::tasks::Tasks;
+use crate::participant::{GatewayHeartbeat, Participants};
+use crate::service::{MAX_BYTES, PeerAccess, REQUEST_BACKOFF, ServiceCaller, kind};
+use crate::tasks::TaskGroup;
 use crate::timing::{LEADER_CHECK, RANGE_CALL, UNAVAILABLE_AFTER, UNSTABLE_FOR};
 use bincode::Decode;
 use bytes::Bytes;
@@ -30,24 +30,24 @@ const LOCKING_CALL: Duration = Duration::from_secs(60);
 const SLOWEST_LINK: usize = 64 << 10;
 
 /// Time limit for sending this gateway's heartbeat to a node.
-const ANNOUNCING: Duration = Duration::from_secs(1);
+const HEARTBEAT_TIMEOUT: Duration = Duration::from_secs(1);
 
 /// After this many rejections of a descriptor without a newer one, the keys are located again. A few are tolerated,
 /// since the answering replica may have to catch up first.
-const MOST_MISMATCHES: usize = 3;
+const MAX_MISMATCHES: usize = 3;
 
 /// Refusals in a row after which the range is looked up again: all its replicas may have moved.
-const MOST_REFUSALS: usize = 8;
+const MAX_REFUSALS: usize = 8;
 /// The number of tries, about a second's worth, that skip an unresponsive node: the local replica may be out of date.
-const MOST_SILENT_TRIES: usize = 12;
+const MAX_SILENT_TRIES: usize = 12;
 /// Time limit for asking the directory whether a range has moved.
-const ASKING: Duration = Duration::from_secs(1);
+const DIRECTORY_TIMEOUT: Duration = Duration::from_secs(1);
 
 /// The result of sending a request.
 #[derive(Debug)]
 pub struct Delivery {
     /// The leaseholder's answer, or why there is none.
-    pub answer: Answer,
+    pub answer: SendOutcome,
     /// Whether an earlier, unanswered try may still take effect.
     pub in_doubt: bool,
     /// Calls made to other nodes.
@@ -56,7 +56,7 @@ pub struct Delivery {
 
 /// How a request ended.
 #[derive(Debug)]
-pub enum Answer {
+pub enum SendOutcome {
     /// The leaseholder answered. Never `NotLeader`, `NotReady` or `EpochMismatch`.
     Reply(Reply),
     /// The range has changed, and the cache is updated. Locate the keys again.
@@ -69,15 +69,15 @@ pub enum Answer {
 #[derive(Debug, quorate_derive::SendSync)]
 pub struct Router {
     node: NodeId,
-    peers: Peers,
+    peers: PeerAccess,
     pub(crate) participants: Arc<Participants>,
-    directory: Caller<DirectoryService>,
+    directory: ServiceCaller<DirectoryService>,
     /// Held for one lookup or change.
-    pub(super) cache: RwLock<Cache>,
-    /// The promises under which this node's replicas are read. Held for one lookup or change.
-    pub(super) promises: Mutex<BTreeMap<RangeId, super::visit::Kept>>,
+    pub(super) cache: RwLock<RouteCache>,
+    /// The closed timestamps under which this node's replicas are read. Held for one lookup or change.
+    pub(super) closed_timestamps: Mutex<BTreeMap<RangeId, super::visit::CachedClosedTimestamp>>,
     /// The recent use of ranges. Held for one window's turn, or a copy.
-    pub(super) windows: Mutex<super::demand::Windows>,
+    pub(super) windows: Mutex<super::demand::DemandWindows>,
     /// The largest failure domain of each node that names one. Held for one lookup or change.
     pub(super) regions: RwLock<BTreeMap<NodeId, String>>,
     /// One permit for each processor; see `transaction/reduce.rs`.
@@ -89,15 +89,26 @@ impl Router {
     /// A router with an empty cache.
     pub(crate) fn new(
         node: NodeId,
-        peers: Peers,
+        peers: PeerAccess,
         participants: Arc<Participants>,
         directory: DirectoryService,
     ) -> Router {
-        let directory = Caller::new(node, Arc::new(directory), peers.clone());
+        let directory = ServiceCaller::new(node, Arc::new(directory), peers.clone());
         let processors = std::thread::available_parallelism().map_or(1, std::num::NonZero::get);
         let scan_permits = Arc::new(tokio::sync::Semaphore::new(processors));
-        let (cache, promises, windows, regions, scan_slots) = Default::default();
-        Router { node, peers, participants, directory, cache, promises, windows, regions, scan_permits, scan_slots }
+        let (cache, closed_timestamps, windows, regions, scan_slots) = Default::default();
+        Router {
+            node,
+            peers,
+            participants,
+            directory,
+            cache,
+            closed_timestamps,
+            windows,
+            regions,
+            scan_permits,
+            scan_slots,
+        }
     }
 
     /// This node.
@@ -126,7 +137,7 @@ impl Router {
     }
 
     /// The node's background tasks.
-    pub(crate) fn tasks(&self) -> &Tasks {
+    pub(crate) fn tasks(&self) -> &TaskGroup {
         &self.peers.tasks
     }
 
@@ -165,7 +176,7 @@ impl Router {
 
     async fn find(
         &self,
-        cached: impl Fn(&Cache) -> Option<Arc<Route>>,
+        cached: impl Fn(&RouteCache) -> Option<Arc<Route>>,
         local: impl Fn(&StoreHandle) -> Option<ReplicaView>,
         question: DirectoryRequest,
     ) -> Result<Arc<Route>> {
@@ -190,7 +201,7 @@ impl Router {
             if self.runtime().now() - start > UNAVAILABLE_AFTER || self.peers.is_over() {
                 return Err(Error::Unavailable(None));
             }
-            waiting(pin!(backoff.wait(self.runtime())), || Wait::Idle).await;
+            waiting(pin!(backoff.wait(self.runtime())), || WaitReason::Idle).await;
         }
     }
 
@@ -232,8 +243,8 @@ impl Router {
     pub async fn send_to_key(&self, key: &[u8], make: impl Fn() -> Request) -> Result<Reply> {
         let (range, delivery) = self.deliver_to_key(key, make).await?;
         match delivery.answer {
-            Answer::Reply(reply) => Ok(reply),
-            Answer::Moved | Answer::Unavailable => Err(Error::Unavailable(Some(range))),
+            SendOutcome::Reply(reply) => Ok(reply),
+            SendOutcome::Moved | SendOutcome::Unavailable => Err(Error::Unavailable(Some(range))),
         }
     }
 
@@ -245,7 +256,7 @@ impl Router {
             let delivery = self.send(&route, &make).await;
             let now = self.runtime().now();
             let moving = now - *first_answer.get_or_insert(now);
-            if !matches!(delivery.answer, Answer::Moved) || moving >= UNAVAILABLE_AFTER {
+            if !matches!(delivery.answer, SendOutcome::Moved) || moving >= UNAVAILABLE_AFTER {
                 return Ok((route.descriptor.id, delivery));
             }
         }
@@ -278,9 +289,9 @@ impl Router {
             }
             let answer = match self.judge(route, &mut tries, reply) {
                 Some(answer) => Some(answer),
-                None if self.was_absorbed_here(route) => Some(Answer::Moved),
-                None if tries.count.is_multiple_of(MOST_REFUSALS) && Box::pin(self.is_outdated(route)).await => {
-                    Some(Answer::Moved)
+                None if self.was_absorbed_here(route) => Some(SendOutcome::Moved),
+                None if tries.count.is_multiple_of(MAX_REFUSALS) && Box::pin(self.is_outdated(route)).await => {
+                    Some(SendOutcome::Moved)
                 }
                 None => tries.pause(&self.peers).await,
             };
@@ -291,7 +302,7 @@ impl Router {
     }
 
     /// Returns the reply if it is final; otherwise updates the route from the refusal.
-    fn judge(&self, route: &Arc<Route>, tries: &mut Tries, reply: Result<Reply, NetError>) -> Option<Answer> {
+    fn judge(&self, route: &Arc<Route>, tries: &mut Tries, reply: Result<Reply, NetError>) -> Option<SendOutcome> {
         tries.count += 1;
         match reply {
             Ok(Reply::NotLeader { leader, maybe_applied }) => {
@@ -303,11 +314,11 @@ impl Router {
             Ok(Reply::EpochMismatch { descriptors }) => {
                 let learned = self.learn(descriptors);
                 self.cache.write().evict(route);
-                if learned || tries.count > MOST_MISMATCHES {
-                    return Some(Answer::Moved);
+                if learned || tries.count > MAX_MISMATCHES {
+                    return Some(SendOutcome::Moved);
                 }
             }
-            Ok(reply) => return Some(Answer::Reply(reply)),
+            Ok(reply) => return Some(SendOutcome::Reply(reply)),
             Err(NetError::Deadline) => {
                 tries.in_doubt = true;
                 tries.slow = true;
@@ -335,7 +346,7 @@ impl Router {
             self.learn([RangeDescriptor::clone(&view.descriptor)]);
         }
         let question = DirectoryRequest::Holding(start.clone());
-        let asked = self.runtime().timeout(ASKING, self.directory.ask(&question)).await;
+        let asked = self.runtime().timeout(DIRECTORY_TIMEOUT, self.directory.ask(&question)).await;
         if let Some(Ok(DirectoryReply::Found(found))) = asked {
             self.learn(found);
         }
@@ -351,7 +362,7 @@ impl Router {
         }
         // A call to a killed node hangs until the next check for a leader. The replica here knows the new one sooner.
         store.seek_leader(range);
-        match store.view(range).filter(|_| count < MOST_SILENT_TRIES).map(|view| view.role) {
+        match store.view(range).filter(|_| count < MAX_SILENT_TRIES).map(|view| view.role) {
             Some(Role::Follower(leader)) => leader.filter(|leader| !store.is_silent(*leader)),
             Some(Role::Leader | Role::Candidate) => None,
             None => Some(node),
@@ -406,7 +417,7 @@ impl Router {
             // The node did not take the request: it is still starting, say.
             return Ok(Reply::NotLeader { leader: None, maybe_applied: false });
         }
-        let reply = codec::decode(&bytes, MOST_BYTES);
+        let reply = codec::decode(&bytes, MAX_BYTES);
         Ok(reply.unwrap_or_else(|error| Reply::Failed(format!("the answer of {node} cannot be read: {error}"))))
     }
 
@@ -420,14 +431,15 @@ impl Router {
     }
 
     /// Sends this gateway's heartbeat to this node and to all connected ones.
-    pub async fn announce(&self, alive: Alive) {
-        let alive = if planted("late-locks") { Alive { locking: 0, ..alive } } else { alive };
+    pub async fn announce(&self, alive: GatewayHeartbeat) {
+        let alive = if planted("late-locks") { GatewayHeartbeat { locking: 0, ..alive } } else { alive };
         self.participants.heard(alive.clone());
         let Some(transport) = &self.peers.transport else { return };
         let payload = Bytes::from(codec::encode(&alive));
         let connected = transport.reachable().into_iter().filter(|(_, connected)| *connected);
-        let calls = connected
-            .map(|(peer, _)| transport.call(peer, Message { kind: kind::ALIVE, payload: payload.clone() }, ANNOUNCING));
+        let calls = connected.map(|(peer, _)| {
+            transport.call(peer, Message { kind: kind::ALIVE, payload: payload.clone() }, HEARTBEAT_TIMEOUT)
+        });
         for lost in join_all(calls).await.into_iter().filter_map(Result::err) {
             tracing::trace!(%lost, "a node does not know that this gateway lives");
         }
@@ -439,8 +451,8 @@ impl Router {
         let connected = transport.reachable().into_iter().filter(|(_, connected)| *connected);
         let ask = connected.map(|(peer, _)| async move {
             let message = Message { kind, payload: Bytes::new() };
-            let bytes = transport.call(peer, message, ANNOUNCING).await.ok()?;
-            Some((NodeId(peer.0), codec::decode(&bytes, MOST_BYTES).ok()?))
+            let bytes = transport.call(peer, message, HEARTBEAT_TIMEOUT).await.ok()?;
+            Some((NodeId(peer.0), codec::decode(&bytes, MAX_BYTES).ok()?))
         });
         join_all(ask).await.into_iter().flatten().collect()
     }
@@ -481,9 +493,9 @@ struct Tries {
 
 impl Tries {
     /// Waits before the next try, or gives up.
-    async fn pause(&mut self, peers: &Peers) -> Option<Answer> {
+    async fn pause(&mut self, peers: &PeerAccess) -> Option<SendOutcome> {
         if peers.is_over() {
-            return Some(Answer::Unavailable);
+            return Some(SendOutcome::Unavailable);
         }
         let runtime = &peers.runtime;
         if std::mem::take(&mut self.slow) {
@@ -492,7 +504,7 @@ impl Tries {
         }
         let (since, backoff) = self.waiting.get_or_insert_with(|| (runtime.now(), REQUEST_BACKOFF));
         if runtime.now() - *since > UNAVAILABLE_AFTER {
-            return Some(Answer::Unavailable);
+            return Some(SendOutcome::Unavailable);
         }
         if !std::mem::take(&mut self.hurry) || self.count.is_multiple_of(8) {
             backoff.wait(runtime).await;

@@ -2,12 +2,12 @@
 
 use super::directory::DirectoryService;
 use crate::api::{Blob, RangeRequest, Reply};
-use crate::bulletin::Bulletin;
-use crate::deadlock::Detector;
-use crate::inspect::{Commits, Inspection, Open};
-use crate::oracle::{MarkService, OracleService, Witness};
+use crate::bulletin::BroadcastReceiver;
+use crate::deadlock::DeadlockDetector;
+use crate::inspect::{CommitCounters, Inspection, OpenTransactions};
+use crate::oracle::{MarkService, OracleService, TermWitness};
 use crate::participant::Participants;
-use crate::service::{MOST_BYTES, kind, serve_encoded};
+use crate::service::{MAX_BYTES, kind, serve_encoded};
 use bytes::Bytes;
 use futures::stream::FuturesUnordered;
 use futures::{FutureExt as _, StreamExt as _};
@@ -17,35 +17,35 @@ use std::sync::Arc;
 
 /// Answers calls of other nodes.
 #[derive(Clone, Debug)]
-pub struct Server {
+pub struct RpcServer {
     pub(crate) node: NodeId,
     pub(crate) store: StoreHandle,
     pub(crate) participants: Arc<Participants>,
     pub(crate) oracle: Arc<OracleService>,
     pub(crate) directory: Arc<DirectoryService>,
-    pub(crate) detector: Arc<Detector>,
-    pub(crate) commits: Arc<Commits>,
-    pub(crate) open: Arc<Open>,
-    pub(crate) bulletin: Arc<Bulletin>,
+    pub(crate) detector: Arc<DeadlockDetector>,
+    pub(crate) commits: Arc<CommitCounters>,
+    pub(crate) open: Arc<OpenTransactions>,
+    pub(crate) bulletin: Arc<BroadcastReceiver>,
 }
 
-impl Server {
+impl RpcServer {
     /// The encoded answer to a call; `None` if its kind is not one of [`kind`], or its payload cannot be read.
     #[crate::boxed]
     pub async fn serve(&self, kind: u16, payload: &[u8]) -> Option<Bytes> {
         match kind {
             kind::RANGE => {
-                let request: RangeRequest = codec::decode(payload, MOST_BYTES).ok()?;
+                let request: RangeRequest = codec::decode(payload, MAX_BYTES).ok()?;
                 Some(Bytes::from(codec::encode(&self.handle(request).await)))
             }
             kind::RANGES => {
-                let encoded: Vec<Blob> = codec::decode(payload, MOST_BYTES).ok()?;
-                let decode = |bytes: &Blob| codec::decode(bytes, MOST_BYTES).ok();
+                let encoded: Vec<Blob> = codec::decode(payload, MAX_BYTES).ok()?;
+                let decode = |bytes: &Blob| codec::decode(bytes, MAX_BYTES).ok();
                 let handling = self.handle_many(encoded.iter().map(decode).collect::<Option<_>>()?);
                 Some(Bytes::from(codec::encode(&self.participants.together(handling).await)))
             }
             kind::VISIT => {
-                let visited = Box::pin(self.visit(codec::decode(payload, MOST_BYTES).ok()?)).await?;
+                let visited = Box::pin(self.visit(codec::decode(payload, MAX_BYTES).ok()?)).await?;
                 Some(Bytes::from(codec::encode(&visited)))
             }
             kind::ORACLE => serve_encoded(&*self.oracle, payload).await,
@@ -53,18 +53,18 @@ impl Server {
             kind::DIRECTORY => serve_encoded(&*self.directory, payload).await,
             kind::WAITS => serve_encoded(&*self.detector, payload).await,
             kind::ALIVE => {
-                self.participants.heard(codec::decode(payload, MOST_BYTES).ok()?);
+                self.participants.heard(codec::decode(payload, MAX_BYTES).ok()?);
                 Some(Bytes::new())
             }
             kind::TERM => {
-                let witness: Witness = codec::decode(payload, MOST_BYTES).ok()?;
+                let witness: TermWitness = codec::decode(payload, MAX_BYTES).ok()?;
                 Some(Bytes::from(codec::encode(&witness.confirms(self.node, &self.store))))
             }
             kind::POST => {
-                Some(Bytes::from(codec::encode(&self.bulletin.read(&codec::decode(payload, MOST_BYTES).ok()?))))
+                Some(Bytes::from(codec::encode(&self.bulletin.read(&codec::decode(payload, MAX_BYTES).ok()?))))
             }
             kind::FLUSH => {
-                let (range, generation) = codec::decode(payload, MOST_BYTES).ok()?;
+                let (range, generation) = codec::decode(payload, MAX_BYTES).ok()?;
                 Some(Bytes::from(codec::encode(&self.participants.flush(range, generation).await)))
             }
             kind::JOBS => Some(Bytes::from(codec::encode(&self.open.jobs()))),

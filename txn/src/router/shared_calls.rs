@@ -7,10 +7,10 @@
 //! ```
 //! Each range still votes for itself, and each call is awaited by itself. So a range that waits for a lock holds back no refusal.
 
-use super::many::Call;
-use super::{Answer, Delivery, Route, Router};
+use super::many::BatchedCall;
+use super::{Delivery, Route, Router, SendOutcome};
 use crate::api::{RangeRequest, Reply, Request};
-use crate::service::{MOST_BYTES, kind};
+use crate::service::{MAX_BYTES, kind};
 use futures::future::{BoxFuture, FutureExt, Shared};
 use quorate_net::codec;
 use quorate_storage::{Feature, NodeId};
@@ -65,18 +65,18 @@ impl SharedCalls<'_> {
         (place, first): (usize, RangeRequest),
         others: &mut impl Iterator<Item = (usize, RangeRequest)>,
     ) {
-        let mut call = Call::default();
+        let mut call = BatchedCall::default();
         call.push(place, &first);
         while call.has_room()
             && let Some((place, request)) = others.next()
         {
             call.push(place, &request);
         }
-        let Call { places, requests, .. } = call;
+        let BatchedCall { places, requests, .. } = call;
         let router = self.router;
         let call = async move {
             let answer = router.call_leader(node, kind::RANGES, codec::encode(&requests), &first).await.ok();
-            answer.and_then(|answer| codec::decode::<Vec<Reply>>(&answer, MOST_BYTES).ok()).unwrap_or_default().into()
+            answer.and_then(|answer| codec::decode::<Vec<Reply>>(&answer, MAX_BYTES).ok()).unwrap_or_default().into()
         };
         let call: Replies<'_> = call.boxed().shared();
         self.calls.extend(places.into_iter().enumerate().map(|(within, place)| (place, (call.clone(), within))));
@@ -97,7 +97,7 @@ impl SharedCalls<'_> {
         let within = self.calls.get(&place).map(|(_, within)| *within);
         let calls = u32::from(within == Some(0));
         if let Some(reply) = self.reply(place, route).await {
-            return Delivery { answer: Answer::Reply(reply), in_doubt: false, calls };
+            return Delivery { answer: SendOutcome::Reply(reply), in_doubt: false, calls };
         }
         if within.is_some() {
             // Another range's refusal may have cut the call short. The caller sees it first, and then drops this request.

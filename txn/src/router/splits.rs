@@ -3,7 +3,7 @@
 //! Invariant: a range id is offered to one generation of one range, which splits at most once. An id that had been used and merged
 //! away has tombstones, so every store would delete the keys of a second range with that id.
 
-use super::send::{Answer, Router};
+use super::send::{Router, SendOutcome};
 use crate::api::{Reply, Request};
 use crate::error::{Error, Result};
 use crate::timing::UNAVAILABLE_AFTER;
@@ -34,9 +34,11 @@ impl Router {
                 key => Request::Split { key, right },
             };
             match self.send(&route, make).await.answer {
-                Answer::Reply(reply) => return Ok((reply, right)),
-                Answer::Moved if self.runtime().now() - began < UNAVAILABLE_AFTER => {}
-                Answer::Moved | Answer::Unavailable => return Err(Error::Unavailable(Some(route.descriptor.id))),
+                SendOutcome::Reply(reply) => return Ok((reply, right)),
+                SendOutcome::Moved if self.runtime().now() - began < UNAVAILABLE_AFTER => {}
+                SendOutcome::Moved | SendOutcome::Unavailable => {
+                    return Err(Error::Unavailable(Some(route.descriptor.id)));
+                }
             }
         }
     }

@@ -2,73 +2,76 @@
 //!
 //! ```text
 //!   start     the leader also leads the oracle: it chooses S on arrival, and reads there if the catalog is the expected one
-//!   promise   the leader promises its whole range at S, so that the gateway's own replica answers the next reads
+//!   close     the leader closes S for its whole range, so that the gateway's own replica answers the next reads
 //! ```
 //! A visit is tried once. Whatever it does not bring back is asked for in the usual way.
 
-use super::{Route, Router, Server};
-use crate::api::{RangePromise, RangeRequest, Read, ReadResult, Reply, Request};
-use crate::oracle::{Reading, Witness};
-use crate::participant::HeldPromise;
-use crate::service::{MOST_BYTES, kind};
+use super::{Route, Router, RpcServer};
+use crate::api::{ClosedTimestamp, RangeRequest, Read, ReadResult, Reply, Request};
+use crate::oracle::{OracleReading, TermWitness};
+use crate::participant::HeldClosedTimestamp;
+use crate::service::{MAX_BYTES, kind};
 use crate::{ReadSpan, TxnId};
 use bincode::{Decode, Encode};
 use quorate_net::codec;
 use quorate_storage::mutation::planted;
-use quorate_storage::range::local::Position;
-use quorate_storage::store::Event;
+use quorate_storage::range::local::RaftPosition;
+use quorate_storage::store::StoreEvent;
 use quorate_storage::{NodeId, RangeId, Span};
 use std::sync::Arc;
 use std::time::Duration;
 
-/// How often, and for how long each time, a read waits for the own replica to apply what a promise names.
+/// How often, and for how long each time, a read waits for the own replica to apply what a closed timestamp names.
 const CATCHING_UP: (usize, Duration) = (4, Duration::from_millis(1));
 
 /// A [`Request::Read`] or [`Request::Lock`], and what else its sender wants.
 #[derive(Clone, Debug, PartialEq, Eq, Encode, Decode)]
-pub struct Visit {
+pub struct PiggybackedRead {
     pub request: RangeRequest,
     /// Set if the S in the request is to be replaced by a fresh one.
-    pub start: Option<Start>,
-    pub promise: Option<Wish>,
+    pub start: Option<StartConditions>,
+    pub closed: Option<FollowerReadMode>,
 }
 
 /// The conditions under which a leader chooses the S of a request.
 #[derive(Clone, Copy, Debug, PartialEq, Eq, Encode, Decode)]
-pub struct Start {
+pub struct StartConditions {
     /// The gateway's replica of the oracle, with the term that it had after the statement began.
-    pub witness: Option<Witness>,
+    pub witness: Option<TermWitness>,
     /// The catalog that the statement was planned with, if it has been.
     pub catalog_id: Option<TxnId>,
 }
 
-/// How much a gateway wants a promise of the whole range.
+/// How much a gateway wants a closed timestamp.
 #[derive(Clone, Copy, Debug, PartialEq, Eq, Encode, Decode)]
-pub enum Wish {
-    /// Unless such promises have hindered commits lately.
+pub enum FollowerReadMode {
+    /// Unless such closed timestamps have hindered commits lately.
     Modest,
     /// A session has asked for stale reads.
     Insistent,
 }
 
-/// The answer to a [`Visit`]. Any part may be missing.
+/// The answer to a [`PiggybackedRead`]. Any part may be missing.
 #[derive(Clone, Debug, Default, PartialEq, Eq, Encode, Decode)]
-pub struct Visited {
-    pub reading: Option<Reading>,
+pub struct PiggybackedReply {
+    pub reading: Option<OracleReading>,
     pub reply: Option<Reply>,
-    pub promise: Option<RangePromise>,
+    pub closed: Option<ClosedTimestamp>,
 }
 
-/// The newest promise of a range that a gateway has got.
+/// The newest closed timestamp of a range that a gateway has got.
 #[derive(Debug)]
-pub(super) struct Kept {
-    held: Arc<HeldPromise>,
+pub(super) struct CachedClosedTimestamp {
+    held: Arc<HeldClosedTimestamp>,
     /// A read has waited in vain for the replica to catch up.
     is_late: bool,
 }
 
-impl Server {
-    pub(super) async fn visit(&self, Visit { mut request, start, promise }: Visit) -> Option<Visited> {
+impl RpcServer {
+    pub(super) async fn visit(
+        &self,
+        PiggybackedRead { mut request, start, closed }: PiggybackedRead,
+    ) -> Option<PiggybackedReply> {
         let (Request::Read { meta, .. }
         | Request::ReadWithGaps { meta, .. }
         | Request::Lock { meta, .. }
@@ -76,8 +79,8 @@ impl Server {
         else {
             return None;
         };
-        let mut visited = Visited::default();
-        if let Some(Start { witness, catalog_id }) = start {
+        let mut visited = PiggybackedReply::default();
+        if let Some(StartConditions { witness, catalog_id }) = start {
             visited.reading = self.oracle.read_for(NodeId(meta.attempt.gateway), witness).await;
             match visited.reading {
                 Some(reading)
@@ -91,23 +94,23 @@ impl Server {
         let (range, generation, at) = (request.range, request.generation, meta.read_id);
         let reply = self.handle(request).await;
         if let (Some(wish), Reply::Rows { .. } | Reply::RowsWithGaps { .. }, Some(leader)) =
-            (promise, &reply, self.participants.get(range))
+            (closed, &reply, self.participants.get(range))
         {
-            visited.promise = leader.promise_whole(generation, at, wish == Wish::Insistent).await;
+            visited.closed = leader.close_timestamp(generation, at, wish == FollowerReadMode::Insistent).await;
         }
-        Some(Visited { reply: Some(reply), ..visited })
+        Some(PiggybackedReply { reply: Some(reply), ..visited })
     }
 }
 
 impl Router {
     /// Sends a visit to the `node` that seems to lead a range. The reply is left out unless it is the leaseholder's.
-    pub(crate) async fn visit(&self, node: NodeId, visit: &Visit) -> Visited {
+    pub(crate) async fn visit(&self, node: NodeId, visit: &PiggybackedRead) -> PiggybackedReply {
         let answer = self.call_leader(node, kind::VISIT, codec::encode(visit), &visit.request).await;
-        let mut visited: Visited =
-            answer.ok().and_then(|bytes| codec::decode(&bytes, MOST_BYTES).ok()).unwrap_or_default();
+        let mut visited: PiggybackedReply =
+            answer.ok().and_then(|bytes| codec::decode(&bytes, MAX_BYTES).ok()).unwrap_or_default();
         visited.reply.take_if(|reply| !reply.is_of_leaseholder());
-        if let Some(promise) = visited.promise.take() {
-            self.keep(visit.request.range, promise);
+        if let Some(closed) = visited.closed.take() {
+            self.keep(visit.request.range, closed);
         }
         visited
     }
@@ -119,67 +122,71 @@ impl Router {
         self.store().view(route.descriptor.id).map(|_| leader)
     }
 
-    /// Keeps a promise unless the node has a later one, and tells the own replica that the entry which it names is committed.
-    pub(super) fn keep(&self, range: RangeId, promise: RangePromise) {
-        let (index, term) = promise.applied;
+    /// Keeps a closed timestamp unless the node has a later one, and tells the own replica that the entry which it names is committed.
+    pub(super) fn keep(&self, range: RangeId, closed: ClosedTimestamp) {
+        let (index, term) = closed.applied;
         if self.store().view(range).is_some_and(|view| view.applied < index) {
-            self.store().try_send(Event::Committed { range, position: Position { index, term } });
+            self.store().try_send(StoreEvent::Committed { range, position: RaftPosition { index, term } });
         }
-        let mut promises = self.promises.lock();
-        if promises.get(&range).is_none_or(|kept| kept.held.promise.at <= promise.at) {
-            promises.insert(range, Kept { held: Arc::new(promise.into()), is_late: false });
+        let mut closed_timestamps = self.closed_timestamps.lock();
+        if closed_timestamps.get(&range).is_none_or(|kept| kept.held.closed.at <= closed.at) {
+            closed_timestamps.insert(range, CachedClosedTimestamp { held: Arc::new(closed.into()), is_late: false });
         }
     }
 
-    /// Drops the promises of ranges that have left this node.
-    pub(crate) fn forget_promises(&self) {
-        self.promises.lock().retain(|range, _| self.store().view(*range).is_some());
+    /// Drops the closed timestamps of ranges that have left this node.
+    pub(crate) fn forget_closed_timestamps(&self) {
+        self.closed_timestamps.lock().retain(|range, _| self.store().view(*range).is_some());
     }
 
-    /// Whether this node has a promise of the range that reaches `at`.
-    pub(crate) fn is_promised(&self, route: &Route, at: TxnId) -> bool {
-        let reaches = |Kept { held, is_late }: &Kept| {
-            !is_late && held.promise.generation == route.descriptor.generation && held.promise.reaches(at)
+    /// Whether this node has a closed timestamp of the range that reaches `at`.
+    pub(crate) fn is_closed(&self, route: &Route, at: TxnId) -> bool {
+        let reaches = |CachedClosedTimestamp { held, is_late }: &CachedClosedTimestamp| {
+            !is_late && held.closed.generation == route.descriptor.generation && held.closed.reaches(at)
         };
-        self.promises.lock().get(&route.descriptor.id).is_some_and(reaches)
+        self.closed_timestamps.lock().get(&route.descriptor.id).is_some_and(reaches)
     }
 
-    /// Answers reads at `at` from this node's replica, if a promise allows that.
+    /// Answers reads at `at` from this node's replica, if a closed timestamp allows that.
     pub(crate) async fn read_nearby(&self, route: &Route, reads: &[Read], at: TxnId) -> Option<Vec<ReadResult>> {
-        let promise = self.catch_up(route, at, &|span| reads.iter().any(|read| read.overlaps(span))).await?;
-        self.participants.read_replica(route.descriptor.id, &promise, reads, at)
+        let closed = self.catch_up(route, at, &|span| reads.iter().any(|read| read.overlaps(span))).await?;
+        self.participants.read_replica(route.descriptor.id, &closed, reads, at)
     }
 
-    /// Whether reads are unchanged in `(from, to]`, if a promise allows this node's replica to tell.
+    /// Whether reads are unchanged in `(from, to]`, if a closed timestamp allows this node's replica to tell.
     pub(crate) async fn refresh_nearby(
         &self,
         route: &Route,
         reads: &[ReadSpan],
         (from, to): (TxnId, TxnId),
     ) -> Option<bool> {
-        let promise = self.catch_up(route, to, &|span| reads.iter().any(|read| read.span.overlaps(span))).await?;
-        self.participants.refresh_replica(route.descriptor.id, &promise, reads, (from, to))
+        let closed = self.catch_up(route, to, &|span| reads.iter().any(|read| read.span.overlaps(span))).await?;
+        self.participants.refresh_replica(route.descriptor.id, &closed, reads, (from, to))
     }
 
-    /// The kept promise, if it [covers](RangePromise::covers) a request. Gives the replica a moment to apply what it names.
+    /// The kept closed timestamp, if it [covers](ClosedTimestamp::covers) a request. Gives the replica a moment to apply what it names.
     async fn catch_up(
         &self,
         route: &Route,
         at: TxnId,
         is_asked: &(dyn Fn(&Span) -> bool + Sync),
-    ) -> Option<Arc<HeldPromise>> {
+    ) -> Option<Arc<HeldClosedTimestamp>> {
         let range = route.descriptor.id;
-        let (held, is_late) = self.promises.lock().get(&range).map(|kept| (kept.held.clone(), kept.is_late))?;
-        let promise = &held.promise;
-        if promise.generation != route.descriptor.generation || !promise.covers(at, is_asked) {
+        let (held, is_late) =
+            self.closed_timestamps.lock().get(&range).map(|kept| (kept.held.clone(), kept.is_late))?;
+        let closed = &held.closed;
+        if closed.generation != route.descriptor.generation || !closed.covers(at, is_asked) {
             return None;
         }
-        let lags = || self.store().view(range).is_some_and(|view| view.applied < promise.applied.0);
+        let lags = || self.store().view(range).is_some_and(|view| view.applied < closed.applied.0);
         for _ in (0..CATCHING_UP.0).take_while(|_| !is_late && lags()) {
             self.runtime().sleep(CATCHING_UP.1).await;
         }
         if !is_late && lags() {
-            self.promises.lock().entry(range).and_modify(|kept| kept.is_late |= Arc::ptr_eq(&kept.held, &held));
+            self.closed_timestamps
+                .lock()
+                .entry(range)
+                .and_modify(|kept| kept.is_late |= Arc::ptr_eq(&kept.held, &held));
             route.copy.lock().lagged(self.runtime().now());
         }
         Some(held)

@@ -2,9 +2,9 @@
 //! by one.
 
 use super::handle::Transaction;
-use super::reads::MOST_SPANS;
+use super::reads::MAX_SPANS;
 use crate::TxnId;
-use crate::api::Base;
+use crate::api::BaseVersion;
 use crate::error::Result;
 use ahash::AHashSet;
 use quorate_storage::Span;
@@ -12,7 +12,7 @@ use smallvec::SmallVec;
 use std::ops::Range;
 
 /// Fewer writes than these are buffered one by one, where later reads find them faster.
-const MANY: usize = 256;
+const MIN_BATCH_WRITES: usize = 256;
 /// Up to so many keys are sorted by comparing them whole.
 const FEW_KEYS: usize = 32;
 /// How often a sort abbreviates keys before it compares the remaining ties whole.
@@ -131,14 +131,14 @@ impl Transaction {
     /// # Errors
     /// As [`Transaction::make_room`].
     pub async fn write_all(&mut self, batch: &mut WriteBatch) -> Result<()> {
-        if batch.count() < MANY {
+        if batch.count() < MIN_BATCH_WRITES {
             for place in 0..batch.count() {
                 let (key, value) = batch.get(place);
                 self.write(key, value);
             }
         } else {
             self.write_sorted(batch, self.base());
-            if self.overlay.mark() > MOST_SPANS as u64 {
+            if self.overlay.mark() > MAX_SPANS as u64 {
                 self.reads.written(batch, self.overlay.mark());
             }
         }
@@ -159,7 +159,7 @@ impl Transaction {
                 return Ok(false);
             }
         }
-        self.write_sorted(batch, Base::NotAfter(free_at));
+        self.write_sorted(batch, BaseVersion::NotAfter(free_at));
         self.make_room().await.map(|()| true)
     }
 
@@ -180,7 +180,7 @@ impl Transaction {
         Ok(batch)
     }
 
-    fn write_sorted(&mut self, batch: &WriteBatch, base: Base) {
+    fn write_sorted(&mut self, batch: &WriteBatch, base: BaseVersion) {
         self.overlay.write_all(batch, base);
         self.memory.keys(batch.count(), batch.keys().map(<[u8]>::len).sum());
         self.count_sorted();

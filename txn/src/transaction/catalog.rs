@@ -6,7 +6,7 @@
 //!               a newer one                                    the spans must be unchanged at the commit ID: a refresh
 //!   new S       the same, up to that S; the next statement is planned with the catalog of then
 //! ```
-//! So a change aborts the transactions that used the changed definition, and no others; a [`Reliance`] says how much of
+//! So a change aborts the transactions that used the changed definition, and no others; a [`CatalogUse`] says how much of
 //! a definition was used. A transaction that changes the catalog always checks, as other changes may have come first. A
 //! vote of three-phase commit lists the spans among its reads, so that recovery makes the same check.
 //!
@@ -16,8 +16,8 @@
 use super::handle::Transaction;
 use super::options::Isolation;
 use crate::error::{Error, Result, RetryReason};
-use crate::oracle::{CommitIds, Reading};
-use crate::{Columns, DEFINITION, LOCKED, ReadSpan, TxnId, WRITTEN};
+use crate::oracle::{CommitIds, OracleReading};
+use crate::{DEFINITION, LOCKED, ReadSpan, TxnId, UsedColumns, WRITTEN};
 use quorate_storage::mutation::planted;
 use quorate_storage::{Feature, Span};
 use smallvec::SmallVec;
@@ -25,11 +25,11 @@ use std::collections::{BTreeMap, BTreeSet};
 use std::sync::Arc;
 
 /// Maximum number of lists of spans that are kept separately; more are merged into a set.
-const MOST_LISTS: usize = 32;
+const MAX_LISTS: usize = 32;
 
 /// The use that a statement makes of a definition.
 #[derive(Clone, Copy, Debug, PartialEq, Eq, PartialOrd, Ord)]
-pub enum Reliance {
+pub enum CatalogUse {
     /// The statement reads rows by this definition.
     Read,
     /// The statement locks rows by this definition, or needs them to stay as they are.
@@ -43,31 +43,31 @@ pub enum Reliance {
 
 /// A part of the catalog, with its use.
 #[derive(Clone, Debug, PartialEq, Eq, PartialOrd, Ord)]
-pub struct Relied {
+pub struct CatalogDependency {
     pub span: Span,
-    pub reliance: Reliance,
+    pub reliance: CatalogUse,
 }
 
 /// A transaction's view of the catalog, and its dependencies on it.
 #[derive(Debug)]
-pub(super) struct Catalog {
+pub(super) struct CatalogState {
     /// The newest change as of `seen`.
     pub id: TxnId,
     /// The S at which the catalog was last checked: all dependencies are valid up to it.
     pub seen: TxnId,
-    lists: SmallVec<[Arc<[Relied]>; 2]>,
+    lists: SmallVec<[Arc<[CatalogDependency]>; 2]>,
     /// The position of the first of `lists` among all that the transaction has had.
     first: usize,
     /// One bit for each of `lists` whose reads still count.
     reading: u64,
     /// The entries of earlier lists, each with the first position that it had. Most transactions have none, and pay nothing for it.
-    merged: Option<BTreeMap<Relied, usize>>,
+    merged: Option<BTreeMap<CatalogDependency, usize>>,
 }
 
-impl Catalog {
-    pub fn of(reading: Reading) -> Catalog {
+impl CatalogState {
+    pub fn of(reading: OracleReading) -> CatalogState {
         let (id, seen) = (reading.catalog_id, reading.read_id);
-        Catalog { id, seen, lists: SmallVec::new(), first: 0, reading: 0, merged: None }
+        CatalogState { id, seen, lists: SmallVec::new(), first: 0, reading: 0, merged: None }
     }
 
     /// Drops all dependencies of earlier plans.
@@ -93,11 +93,11 @@ impl Catalog {
     fn forget_reads(&mut self) {
         self.reading = 0;
         if let Some(merged) = &mut self.merged {
-            merged.retain(|relied, _| relied.reliance != Reliance::Read);
+            merged.retain(|relied, _| relied.reliance != CatalogUse::Read);
         }
     }
 
-    fn add(&mut self, list: &Arc<[Relied]>) {
+    fn add(&mut self, list: &Arc<[CatalogDependency]>) {
         if list.is_empty() {
             return;
         }
@@ -107,7 +107,7 @@ impl Catalog {
         }
         self.reading |= 1 << self.lists.len();
         self.lists.push(Arc::clone(list));
-        if self.lists.len() > MOST_LISTS {
+        if self.lists.len() > MAX_LISTS {
             let mut merged = self.merged.take().unwrap_or_default();
             for (position, relied) in self.listed() {
                 merged.entry(relied.clone()).or_insert(position);
@@ -118,14 +118,15 @@ impl Catalog {
     }
 
     /// The entries of `lists` that count, with their positions.
-    fn listed(&self) -> impl Iterator<Item = (usize, &Relied)> {
+    fn listed(&self) -> impl Iterator<Item = (usize, &CatalogDependency)> {
         self.lists.iter().enumerate().flat_map(move |(place, list)| {
-            let counts = move |it: &&Relied| it.reliance != Reliance::Read || self.reading >> place & 1 == 1;
+            let counts =
+                move |it: &&CatalogDependency| it.reliance != CatalogUse::Read || self.reading >> place & 1 == 1;
             list.iter().filter(counts).map(move |relied| (self.first + place, relied))
         })
     }
 
-    fn all(&self) -> impl Iterator<Item = &Relied> {
+    fn all(&self) -> impl Iterator<Item = &CatalogDependency> {
         self.listed().map(|(_, relied)| relied).chain(self.merged.iter().flat_map(BTreeMap::keys))
     }
 }
@@ -139,18 +140,21 @@ impl Transaction {
     /// Records that the following statements were planned from these spans of the catalog: if they change, the transaction
     /// cannot commit.
     pub fn rely_on(&mut self, spans: &[Span]) {
-        self.catalog.add(&spans.iter().map(|span| Relied { span: span.clone(), reliance: Reliance::Whole }).collect());
+        self.catalog.add(
+            &spans.iter().map(|span| CatalogDependency { span: span.clone(), reliance: CatalogUse::Whole }).collect(),
+        );
     }
 
     /// As [`Transaction::rely_on`], where only those changes count that matter to a use.
-    pub fn uses(&mut self, list: &Arc<[Relied]>) {
+    pub fn uses(&mut self, list: &Arc<[CatalogDependency]>) {
         self.catalog.add(list);
     }
 
     /// A separate transaction that reads the catalog as this one must see it. Its reads do not enter this one's read
     /// set.
     pub fn reading_catalog(&self) -> Transaction {
-        let mut txn = self.client.begin_beside(Reading { read_id: self.catalog.seen, catalog_id: self.catalog.id });
+        let mut txn =
+            self.client.begin_beside(OracleReading { read_id: self.catalog.seen, catalog_id: self.catalog.id });
         txn.expect_many_reads();
         txn
     }
@@ -166,13 +170,13 @@ impl Transaction {
         let columns = |reliance| -> Option<&[u32]> {
             match reliance {
                 _ if !compares => None,
-                Reliance::Whole if self.changes_catalog => None,
-                Reliance::Lock if tells_uses => Some(&[DEFINITION, LOCKED]),
-                Reliance::Write if tells_uses => Some(&[DEFINITION, WRITTEN]),
+                CatalogUse::Whole if self.changes_catalog => None,
+                CatalogUse::Lock if tells_uses => Some(&[DEFINITION, LOCKED]),
+                CatalogUse::Write if tells_uses => Some(&[DEFINITION, WRITTEN]),
                 _ => Some(&[DEFINITION]),
             }
         };
-        let counted = self.catalog.all().filter(|it| reads || it.reliance != Reliance::Read);
+        let counted = self.catalog.all().filter(|it| reads || it.reliance != CatalogUse::Read);
         let counted = counted.filter(|_| !planted("catalog-unchecked"));
         let distinct: BTreeSet<(&Span, Option<&[u32]>)> = counted.map(|it| (&it.span, columns(it.reliance))).collect();
         let (mut all, since) = (Vec::<ReadSpan>::new(), Some(self.catalog.seen));
@@ -180,7 +184,7 @@ impl Transaction {
             // The strictest comparison of a span comes first.
             let is_stricter = |last: &ReadSpan| last.columns.as_ref().is_none_or(|columns| columns.len() == 1);
             if !all.last().is_some_and(|last| last.span == *span && is_stricter(last)) {
-                let columns: Columns = columns.map(Arc::from);
+                let columns: UsedColumns = columns.map(Arc::from);
                 all.push(ReadSpan { span: span.clone(), columns, since });
             }
         }
@@ -215,7 +219,7 @@ impl Transaction {
     }
 
     /// Checks the dependencies when S moves to `to`. At READ COMMITTED that happens between two statements.
-    pub(super) async fn move_catalog(&mut self, to: Reading) -> Result<()> {
+    pub(super) async fn move_catalog(&mut self, to: OracleReading) -> Result<()> {
         if self.options.isolation == Isolation::ReadCommitted {
             self.catalog.forget_reads();
         } else if self.changes_catalog {
@@ -230,14 +234,14 @@ impl Transaction {
     }
 
     /// Goes on with the catalog of `to`, in which the dependencies are unchanged.
-    pub(super) fn adopt_catalog(&mut self, to: Reading) {
+    pub(super) fn adopt_catalog(&mut self, to: OracleReading) {
         (self.catalog.id, self.catalog.seen) = (to.catalog_id, to.read_id);
         self.catalog_assumed = false;
     }
 
     /// Drops the dependencies that end with a statement at READ COMMITTED: all of them, if the commit has nothing to check.
     pub(super) fn end_statement(&mut self) {
-        if self.overlay.is_empty() && self.promised.is_empty() && self.promised_before.is_empty() {
+        if self.overlay.is_empty() && self.validated.is_empty() && self.validated_before.is_empty() {
             self.catalog.forget();
         }
         self.catalog.forget_reads();

@@ -1,28 +1,28 @@
 //! The entry point of the map: assembles everything that a node needs to run transactions.
 
-use super::detached::Recovery;
+use super::detached::AttemptRecovery;
 use super::handle::Transaction;
 use super::memory::WriteMemory;
-use super::named::Links;
-use super::observer::{Observer, Watch};
-use super::options::{First, Isolation, TxnOptions};
-use crate::admission::Admission;
-use crate::bulletin::Bulletin;
+use super::named::WaitingHolders;
+use super::observer::{Observations, TransactionObserver};
+use super::options::{FirstOperation, Isolation, TxnOptions};
+use crate::admission::AdmissionControl;
+use crate::bulletin::BroadcastReceiver;
 use crate::coordinator::Coordinator;
-use crate::deadlock::{Detector, watch};
+use crate::deadlock::{DeadlockDetector, watch};
 use crate::error::{Error, Result};
-use crate::inspect::{Commits, Contention, Inspection, Open};
+use crate::inspect::{CommitCounters, Contention, Inspection, OpenTransactions};
 use crate::jobs::JobStatus;
-use crate::oracle::{CommitIds, OracleClient, OracleService, Reading, TimeMarks};
-use crate::participant::{Alive, Ids, Participants, Resolver};
-use crate::router::{DirectoryService, Router, Server};
-use crate::service::{Caller, Peers, kind};
-use crate::tasks::Tasks;
+use crate::oracle::{CommitIds, OracleClient, OracleReading, OracleService, TimeMarks};
+use crate::participant::{AttemptResolver, GatewayHeartbeat, IdSource, Participants};
+use crate::router::{DirectoryService, Router, RpcServer};
+use crate::service::{PeerAccess, ServiceCaller, kind};
+use crate::tasks::TaskGroup;
 use crate::timing::GATEWAY_HEARTBEAT;
 use crate::{Attempt, CommitPath, CommitToken, StartId, TxnId, TxnStatus};
 use parking_lot::Mutex;
 use quorate_net::{Runtime, Transport};
-use quorate_storage::scratch::Scratch;
+use quorate_storage::scratch::ScratchDirectory;
 use quorate_storage::{ClusterVersion, Engine, Feature, NodeId, StoreHandle};
 use std::collections::BTreeSet;
 use std::sync::Arc;
@@ -36,10 +36,10 @@ pub const WRITE_MEMORY: u64 = 2 << 30;
 const RANGE_SIZE: u64 = 64 << 20;
 
 /// How much earlier than the retention says a node may collect because its clock is ahead.
-const MOST_SKEW: Duration = Duration::from_secs(5);
+const MAX_SKEW: Duration = Duration::from_secs(5);
 
 /// The components from which a [`Client`] is built.
-pub struct Setup {
+pub struct ClientSetup {
     /// This node.
     pub node: NodeId,
     /// This node's store.
@@ -53,48 +53,48 @@ pub struct Setup {
     /// Time and randomness.
     pub runtime: Runtime,
     /// The disk space to which large transactions spill. Without it they are refused when memory is full.
-    pub scratch: Option<Scratch>,
+    pub scratch: Option<ScratchDirectory>,
     /// An optional observer of this gateway's transactions.
-    pub observer: Option<Arc<dyn Observer>>,
+    pub observer: Option<Arc<dyn TransactionObserver>>,
 }
 
 /// The entry point of the map; one per node, cheap to clone.
 #[derive(Clone, Debug, quorate_derive::SendSync)]
 pub struct Client {
-    pub(super) shared: Arc<Shared>,
+    pub(super) shared: Arc<ClientShared>,
 }
 
-pub(super) struct Shared {
+pub(super) struct ClientShared {
     node: NodeId,
     incarnation: u64,
     attempts: AtomicU64,
     coordinator: Coordinator,
-    detector: Caller<Detector>,
-    server: Server,
+    detector: ServiceCaller<DeadlockDetector>,
+    server: RpcServer,
     pub(super) participants: Arc<Participants>,
     /// The recovery service of this node's participants, which hold it weakly.
-    resolver: Arc<dyn Resolver>,
-    ids: Arc<dyn Ids>,
-    commits: Arc<Commits>,
+    resolver: Arc<dyn AttemptResolver>,
+    ids: Arc<dyn IdSource>,
+    commits: Arc<CommitCounters>,
     /// Held for moments only.
     locking: Mutex<Locking>,
-    open: Arc<Open>,
-    pub(super) links: Links,
+    open: Arc<OpenTransactions>,
+    pub(super) links: WaitingHolders,
     /// Held for moments only.
-    pub(super) stale: Mutex<super::nearby::Stale>,
+    pub(super) stale: Mutex<super::nearby::StaleReads>,
     /// Held for one lookup or change.
-    pub(super) habits: Mutex<super::gaps::Habits>,
+    pub(super) habits: Mutex<super::gaps::UsefulGaps>,
     /// The number of sessions so far.
     pub(super) sessions: AtomicU64,
     write_memory: Arc<WriteMemory>,
-    admission: Arc<Admission>,
+    admission: Arc<AdmissionControl>,
     /// See [`Client::split_above`].
     pub(super) range_size: AtomicU64,
     /// See [`Client::keep_groups`]. Held for a copy.
     pub(super) groups: Mutex<Option<(super::large::GroupOf, usize)>>,
     pub(super) inline_row_size: AtomicU64,
-    scratch: Option<Arc<Scratch>>,
-    observer: Option<Arc<dyn Observer>>,
+    scratch: Option<Arc<ScratchDirectory>>,
+    observer: Option<Arc<dyn TransactionObserver>>,
 }
 
 /// The attempts of this gateway that may hold volatile locks, and those that write intents in chunks, which may take
@@ -112,7 +112,7 @@ struct Locking {
     news: bool,
 }
 
-impl std::fmt::Debug for Shared {
+impl std::fmt::Debug for ClientShared {
     fn fmt(&self, f: &mut std::fmt::Formatter<'_>) -> std::fmt::Result {
         f.debug_struct("Client")
             .field("node", &self.node)
@@ -123,22 +123,22 @@ impl std::fmt::Debug for Shared {
 
 impl Client {
     /// Builds a gateway with a random incarnation.
-    pub fn new(setup: Setup) -> Client {
-        let Setup { node, store, engine, participants, transport, runtime, scratch, observer } = setup;
+    pub fn new(setup: ClientSetup) -> Client {
+        let ClientSetup { node, store, engine, participants, transport, runtime, scratch, observer } = setup;
         let incarnation = runtime.random_u64();
         participants.run_beside(incarnation);
-        let tasks = Tasks::new(runtime.clone());
-        let admission = Arc::new(Admission::new(runtime.clone()));
-        let peers = Peers { store: store.clone(), transport, runtime, tasks };
+        let tasks = TaskGroup::new(runtime.clone());
+        let admission = Arc::new(AdmissionControl::new(runtime.clone()));
+        let peers = PeerAccess { store: store.clone(), transport, runtime, tasks };
         let oracle = OracleService::new(node, peers.clone(), Arc::clone(&engine));
         let oracle = OracleClient::new(node, oracle, peers.clone());
         let directory = DirectoryService::new(store.clone(), engine);
         let router = Arc::new(Router::new(node, peers.clone(), Arc::clone(&participants), directory));
         participants.route_by(Arc::<Router>::downgrade(&router));
-        let detector = Arc::new(Detector::new(store.clone(), peers.runtime.clone()));
-        let commits = Arc::new(Commits::default());
-        let open = Arc::new(Open::new(peers.runtime.clone()));
-        let server = Server {
+        let detector = Arc::new(DeadlockDetector::new(store.clone(), peers.runtime.clone()));
+        let commits = Arc::new(CommitCounters::default());
+        let open = Arc::new(OpenTransactions::new(peers.runtime.clone()));
+        let server = RpcServer {
             node,
             store,
             participants: Arc::clone(&participants),
@@ -147,24 +147,24 @@ impl Client {
             detector: Arc::clone(&detector),
             commits: Arc::clone(&commits),
             open: Arc::clone(&open),
-            bulletin: Arc::new(Bulletin::new(Arc::clone(&open))),
+            bulletin: Arc::new(BroadcastReceiver::new(Arc::clone(&open))),
         };
         let ids = Arc::new(oracle.clone());
         let coordinator = Coordinator::new(router, oracle);
-        let shared = Arc::new_cyclic(|client| Shared {
+        let shared = Arc::new_cyclic(|client| ClientShared {
             node,
             incarnation,
             attempts: AtomicU64::new(1),
-            resolver: Arc::new(Recovery { coordinator: coordinator.clone(), client: client.clone() }),
+            resolver: Arc::new(AttemptRecovery { coordinator: coordinator.clone(), client: client.clone() }),
             ids,
             coordinator,
-            detector: Caller::new(node, detector, peers),
+            detector: ServiceCaller::new(node, detector, peers),
             server,
             participants,
             commits,
             locking: Mutex::default(),
             open,
-            links: Links::default(),
+            links: WaitingHolders::default(),
             stale: Mutex::default(),
             habits: Mutex::default(),
             sessions: AtomicU64::new(0),
@@ -181,7 +181,7 @@ impl Client {
 
     /// Connects the node's participants to recovery and to the oracle. They serve nothing before this.
     pub fn connect_participants(&self) {
-        let Shared { participants, resolver, ids, .. } = &*self.shared;
+        let ClientShared { participants, resolver, ids, .. } = &*self.shared;
         participants.connect(Arc::downgrade(resolver), Arc::downgrade(ids));
     }
 
@@ -198,11 +198,11 @@ impl Client {
             self.router().measure();
             self.oracle().set_spread(self.is_spread());
             self.router().turn_window();
-            self.router().forget_promises();
+            self.router().forget_closed_timestamps();
             let (locking, active, news) = self.locking();
             let oldest = self.shared.open.oldest();
             if news || (oldest.is_some() && oldest == before) {
-                let alive = Alive {
+                let alive = GatewayHeartbeat {
                     gateway: self.shared.node,
                     incarnation: self.shared.incarnation,
                     locking,
@@ -219,7 +219,7 @@ impl Client {
     /// returns. The node runs it as a task.
     #[crate::boxed]
     pub async fn watch_locks(&self) {
-        let Shared { participants, detector, links, .. } = &*self.shared;
+        let ClientShared { participants, detector, links, .. } = &*self.shared;
         watch(Arc::clone(participants), links, detector, self.router().runtime()).await;
     }
 
@@ -278,18 +278,20 @@ impl Client {
     }
 
     /// A fresh S, and a commit ID if the transaction will need one at once.
-    pub(super) async fn first_ids(&self, first: First) -> Result<(Reading, Option<CommitIds>)> {
+    pub(super) async fn first_ids(&self, first: FirstOperation) -> Result<(OracleReading, Option<CommitIds>)> {
         let oracle = self.oracle();
         Ok(match first {
-            First::Read => (oracle.read_id().await?, None),
-            First::Write => (oracle.read_id_to_write().await?, None),
-            First::OnlyWrite => oracle.read_and_commit_id().await.map(|(reading, ids)| (reading, Some(ids)))?,
+            FirstOperation::Read => (oracle.read_id().await?, None),
+            FirstOperation::Write => (oracle.read_id_to_write().await?, None),
+            FirstOperation::OnlyWrite => {
+                oracle.read_and_commit_id().await.map(|(reading, ids)| (reading, Some(ids)))?
+            }
         })
     }
 
     /// The admission control of this gateway. Sessions ask it; the transactions of the node itself do not.
     #[inline]
-    pub fn admission(&self) -> &Arc<Admission> {
+    pub fn admission(&self) -> &Arc<AdmissionControl> {
         &self.shared.admission
     }
 
@@ -307,24 +309,24 @@ impl Client {
     pub async fn begin_as_of(&self, read_id: TxnId) -> Result<Transaction> {
         let options = TxnOptions { isolation: Isolation::Snapshot, read_only: true, ..TxnOptions::default() };
         let watch = self.watch(options, true);
-        // A promise above the IDs handed out would block every commit until the oracle reached it.
+        // A read timestamp above the IDs handed out would block every commit until the oracle reached it.
         let newest = self.oracle().read_id().await?;
         if read_id > newest.read_id {
             return Err(Error::NotYet { read_id, newest: newest.read_id });
         }
         // The last catalog change before an older `read_id` is unknown, so `read_id` itself identifies that catalog.
         let catalog_id = if newest.catalog_id <= read_id { newest.catalog_id } else { read_id };
-        Ok(self.begin_reading(options, Reading { read_id, catalog_id }, watch))
+        Ok(self.begin_reading(options, OracleReading { read_id, catalog_id }, watch))
     }
 
     /// A transaction for code that must be given one, but neither reads nor writes. It costs no request.
     pub fn begin_unused(&self) -> Transaction {
         let options = TxnOptions { isolation: Isolation::Snapshot, read_only: true, ..TxnOptions::default() };
-        self.begin_reading(options, Reading { read_id: TxnId(0), catalog_id: TxnId(0) }, None)
+        self.begin_reading(options, OracleReading { read_id: TxnId(0), catalog_id: TxnId(0) }, None)
     }
 
     /// Begins a transaction that reads at the S of another, which is open.
-    pub(super) fn begin_beside(&self, reading: Reading) -> Transaction {
+    pub(super) fn begin_beside(&self, reading: OracleReading) -> Transaction {
         let options = TxnOptions { isolation: Isolation::Snapshot, read_only: true, ..TxnOptions::default() };
         self.begin_reading(options, reading, self.watch(options, true))
     }
@@ -372,14 +374,14 @@ impl Client {
         self.oracle().read_id_at(self.router().runtime().wall().saturating_sub(age)).await
     }
 
-    /// Whether this node's clock is at most [`MOST_SKEW`] ahead of the oracle's; otherwise it would mistake new
+    /// Whether this node's clock is at most [`MAX_SKEW`] ahead of the oracle's; otherwise it would mistake new
     /// versions for old.
     pub(crate) async fn clock_agrees(&self) -> Result<bool> {
         if self.oracle().service().leads() {
             return Ok(true);
         }
         let fresh = self.oracle().fresh_commit_id().await?.commit_id;
-        Ok(self.newest_before(MOST_SKEW).await?.is_none_or(|earlier| earlier < fresh))
+        Ok(self.newest_before(MAX_SKEW).await?.is_none_or(|earlier| earlier < fresh))
     }
 
     /// Memory for the writes of all open transactions of this gateway, in bytes; [`WRITE_MEMORY`] by default.
@@ -407,19 +409,19 @@ impl Client {
     }
 
     /// The node's space for temporary files; `None` if it has no disk.
-    pub fn scratch(&self) -> Option<&Arc<Scratch>> {
+    pub fn scratch(&self) -> Option<&Arc<ScratchDirectory>> {
         self.shared.scratch.as_ref()
     }
 
-    pub(super) fn watch(&self, options: TxnOptions, in_past: bool) -> Option<Box<Watch>> {
-        self.shared.observer.clone().map(|observer| Watch::begin(observer, options.isolation, in_past))
+    pub(super) fn watch(&self, options: TxnOptions, in_past: bool) -> Option<Box<Observations>> {
+        self.shared.observer.clone().map(|observer| Observations::begin(observer, options.isolation, in_past))
     }
 
     pub(super) fn begin_reading(
         &self,
         options: TxnOptions,
-        reading: Reading,
-        watch: Option<Box<Watch>>,
+        reading: OracleReading,
+        watch: Option<Box<Observations>>,
     ) -> Transaction {
         self.begin_drawn(options, reading, None, watch)
     }
@@ -428,9 +430,9 @@ impl Client {
     pub(super) fn begin_drawn(
         &self,
         options: TxnOptions,
-        reading: Reading,
+        reading: OracleReading,
         drawn: Option<CommitIds>,
-        watch: Option<Box<Watch>>,
+        watch: Option<Box<Observations>>,
     ) -> Transaction {
         let attempt = self.next_attempt(reading.read_id);
         let start = options.start.unwrap_or(StartId { read_id: reading.read_id, first: attempt });
@@ -438,7 +440,7 @@ impl Client {
     }
 
     /// The open transactions of this gateway.
-    pub(super) fn open(&self) -> &Open {
+    pub(super) fn open(&self) -> &OpenTransactions {
         &self.shared.open
     }
 
@@ -462,7 +464,7 @@ impl Client {
 
     /// The locks and waits that this node knows of.
     pub fn contention(&self) -> Contention {
-        let Shared { participants, open, links, .. } = &*self.shared;
+        let ClientShared { participants, open, links, .. } = &*self.shared;
         let waits = participants.waits().into_iter().map(|wait| (wait.waiter.attempt, wait.holder)).collect();
         let mut all = Contention { locks: participants.inspect().locks, waits, ..Contention::default() };
         open.add_sessions(&mut all);
@@ -526,7 +528,7 @@ impl Client {
     }
 
     /// Answers calls of other nodes.
-    pub fn server(&self) -> &Server {
+    pub fn server(&self) -> &RpcServer {
         &self.shared.server
     }
 

@@ -14,18 +14,18 @@
 //!
 //! Invariant: the requests of one attempt differ in nothing but C.
 
-use super::cut::Part;
+use super::cut::RangePart;
 use super::handle::Transaction;
-use super::observer::End;
+use super::observer::TransactionEnd;
 use super::options::{CommitProtocol, Committed, Isolation};
-use super::path::{Load, Past, Way, choose};
-use crate::api::{Holding, Prepare, RecordKey, Reply, Request};
-use crate::coordinator::{Abort, Decision, Patience, Refused, unexpected};
+use super::path::{EarlierAttempts, PathChoice, WriteSize, choose};
+use crate::api::{HeldLocks, PrepareRequest, RecordKey, Reply, Request};
+use crate::coordinator::{AbortReason, CommitDecision, RefusedVotes, VoteTimeout, unexpected};
 use crate::error::{Error, Result, RetryReason};
 use crate::mvcc::piece;
 use crate::oracle::CommitIds;
-use crate::router::{Answer, Route};
-use crate::trace::{CommitPath, Event, Phase, Reason, Recorder};
+use crate::router::{Route, SendOutcome};
+use crate::trace::{CommitPath, FallbackReason, RequestPhase, StepRecorder, TraceEvent};
 use crate::{ReadSpan, TxnId};
 use bytes::Bytes;
 use futures::future::{Either, join, ready};
@@ -37,16 +37,16 @@ use std::sync::Arc;
 use std::time::Duration;
 
 /// Maximum attempts of one commit before the transaction must be run again.
-pub(super) const MOST_ATTEMPTS: usize = 8;
+pub(super) const MAX_ATTEMPTS: usize = 8;
 /// Maximum number of IDs that a commit in one range tries.
-pub(super) const MOST_IDS: usize = 8;
+pub(super) const MAX_IDS: usize = 8;
 /// Maximum number of IDs that an atomic commit tries. Then it falls back to votes, which block later readers.
 const ATOMIC_IDS: usize = 3;
 
 /// A transaction's reads and locks in ranges where it does not write.
 struct Outside {
     reads: Vec<ReadSpan>,
-    locks: Vec<(Span, Holding)>,
+    locks: Vec<(Span, HeldLocks)>,
 }
 
 impl Outside {
@@ -77,7 +77,7 @@ impl Transaction {
         if self.has_pieces() {
             self.seal_record().await?;
         }
-        let recorder = self.has_writes().then(|| Recorder::new(self.client.router().runtime()));
+        let recorder = self.has_writes().then(|| StepRecorder::new(self.client.router().runtime()));
         let locked = if self.has_postponed() { self.take_unwritten().await } else { Ok(()) };
         let locked = locked.and(self.check_owed_locks());
         let confirmed = if locked.is_ok() { self.confirm_unwritten().await } else { locked };
@@ -97,7 +97,7 @@ impl Transaction {
         result.map(|(commit_id, path)| Committed {
             commit_id,
             path,
-            trace: recorder.map(Recorder::finish).unwrap_or_default(),
+            trace: recorder.map(StepRecorder::finish).unwrap_or_default(),
         })
     }
 
@@ -110,75 +110,76 @@ impl Transaction {
         }
         if let Some(watch) = &mut self.watch {
             watch.ends(match result {
-                Ok((commit_id, _)) => End::Committed(*commit_id),
-                Err(Error::Ambiguous) => End::Unknown,
-                Err(_) => End::Aborted,
+                Ok((commit_id, _)) => TransactionEnd::Committed(*commit_id),
+                Err(Error::Ambiguous) => TransactionEnd::Unknown,
+                Err(_) => TransactionEnd::Aborted,
             });
         }
     }
 
-    async fn commit_writes(&mut self, recorder: &Recorder) -> Result<(Option<TxnId>, CommitPath)> {
+    async fn commit_writes(&mut self, recorder: &StepRecorder) -> Result<(Option<TxnId>, CommitPath)> {
         if self.options.read_only {
             return Err(Error::ReadOnly);
         }
         self.fix_start_to_end().await?;
         // The grant of a named lock tells nothing of its former holders, so the ID has to be drawn after it.
         self.drawn.take_if(|_| !self.named.holdings().is_empty());
-        let mut past = Past { above: self.read_id.max(self.former_holder), ..Past::default() };
-        let mut refused: Option<Refused> = None;
+        let mut past = EarlierAttempts { above: self.read_id.max(self.former_holder), ..EarlierAttempts::default() };
+        let mut refused: Option<RefusedVotes> = None;
         // A leader of an older release frees the lock on a key when it votes for a write of it.
         let relies_on_votes = !self.has_lock_rules() && self.keeps_out && self.relies_on_locks();
-        for _ in 0..MOST_ATTEMPTS {
+        for _ in 0..MAX_ATTEMPTS {
             self.observe_attempt()?;
             let (mut parts, outside) = self.cut().await?;
             parts.iter().for_each(|part| self.note_use(&part.route, true));
             let participants = parts.len();
             let way = self.way(&parts, past, relies_on_votes);
-            let is_useless =
-                |refused: &mut Refused| way == Way::One || !refused.is_of(parts.iter().map(Part::part_key));
+            let is_useless = |refused: &mut RefusedVotes| {
+                way == PathChoice::One || !refused.is_of(parts.iter().map(RangePart::part_key))
+            };
             if refused.take_if(is_useless).is_some() && relies_on_votes {
                 return Err(Error::Retry(RetryReason::LocksLost));
             }
             for part in &mut parts {
-                part.supersedes = refused.as_ref().map(Refused::attempt);
+                part.supersedes = refused.as_ref().map(RefusedVotes::attempt);
             }
             let path = match way {
-                Way::One => CommitPath::One,
-                Way::Fast => CommitPath::Fast { participants },
-                Way::ThreePhase(reason) => CommitPath::ThreePhase { participants, reason },
+                PathChoice::One => CommitPath::One,
+                PathChoice::Fast => CommitPath::Fast { participants },
+                PathChoice::ThreePhase(reason) => CommitPath::ThreePhase { participants, reason },
             };
-            recorder.note(recorder.now(), Event::Attempt { attempt: self.attempt, path });
+            recorder.note(recorder.now(), TraceEvent::Attempt { attempt: self.attempt, path });
             let (decision, left) = match way {
-                Way::One => (self.commit_one(parts, outside, past.above, recorder).await?, None),
-                Way::Fast => self.commit_fast(parts, outside, past.above, recorder).await?,
-                Way::ThreePhase(_) => (boxed(|| self.commit_many(parts, outside, recorder)).await?, None),
+                PathChoice::One => (self.commit_one(parts, outside, past.above, recorder).await?, None),
+                PathChoice::Fast => self.commit_fast(parts, outside, past.above, recorder).await?,
+                PathChoice::ThreePhase(_) => (boxed(|| self.commit_many(parts, outside, recorder)).await?, None),
             };
             match decision {
-                Decision::Committed(commit_id) => {
+                CommitDecision::Committed(commit_id) => {
                     if let Some(refused) = refused {
                         refused.superseded();
                     }
                     return Ok((Some(commit_id), path));
                 }
-                Decision::Aborted(Abort::Conflict(RetryReason::LocksLost)) if way == Way::One => {
+                CommitDecision::Aborted(AbortReason::Conflict(RetryReason::LocksLost)) if way == PathChoice::One => {
                     self.reclaim_locks().await?;
                 }
-                Decision::Aborted(Abort::Conflict(RetryReason::LocksLost))
+                CommitDecision::Aborted(AbortReason::Conflict(RetryReason::LocksLost))
                     if left.is_some() && self.taken.can_claim() =>
                 {
                     self.is_reclaiming = true;
                 }
-                Decision::Aborted(Abort::Conflict(reason)) => return Err(Error::Retry(reason)),
-                Decision::Aborted(Abort::TooOld { floor }) => {
+                CommitDecision::Aborted(AbortReason::Conflict(reason)) => return Err(Error::Retry(reason)),
+                CommitDecision::Aborted(AbortReason::TooOld { floor }) => {
                     return Err(Error::TooOld { read_id: self.read_id, floor });
                 }
-                Decision::Aborted(Abort::Moved) => past.moved = true,
-                Decision::Aborted(Abort::TooMuch) => past.large = true,
-                Decision::Aborted(Abort::Slow) => {}
-                Decision::Aborted(Abort::Pushed { above }) => past.pushed(way == Way::One, above),
+                CommitDecision::Aborted(AbortReason::Moved) => past.moved = true,
+                CommitDecision::Aborted(AbortReason::TooMuch) => past.large = true,
+                CommitDecision::Aborted(AbortReason::Slow) => {}
+                CommitDecision::Aborted(AbortReason::Pushed { above }) => past.pushed(way == PathChoice::One, above),
             }
             refused = left;
-            if relies_on_votes && way != Way::One && refused.is_none() {
+            if relies_on_votes && way != PathChoice::One && refused.is_none() {
                 return Err(Error::Retry(RetryReason::LocksLost));
             }
             self.become_attempt(self.client.next_attempt(self.attempt.birth));
@@ -202,36 +203,38 @@ impl Transaction {
         Ok(())
     }
 
-    fn way(&self, parts: &[Part], past: Past, relies_on_votes: bool) -> Way {
-        let load = |part: &Part| Load { range: part.route.descriptor.id, keys: part.keys, bytes: part.bytes };
-        let loads: Vec<Load> = parts.iter().map(load).collect();
+    fn way(&self, parts: &[RangePart], past: EarlierAttempts, relies_on_votes: bool) -> PathChoice {
+        let load = |part: &RangePart| WriteSize { range: part.route.descriptor.id, keys: part.keys, bytes: part.bytes };
+        let loads: Vec<WriteSize> = parts.iter().map(load).collect();
         let suspicion =
             |at: usize| self.client.router().suspicion(&parts[at].route, parts.iter().map(|part| &*part.route));
         match choose(&loads, past, self.protocol, self.changes_catalog, suspicion) {
             // On path FAST, participants would begin recovery before the extended time-out expires.
-            Way::Fast if self.patience(parts).is_extended() => Way::ThreePhase(Reason::Size),
+            PathChoice::Fast if self.timeout(parts).is_extended() => PathChoice::ThreePhase(FallbackReason::Size),
             // CanCommit checks that the first votes still stand, and cannot be pushed again.
-            Way::Fast if past.pushes > 0 && relies_on_votes || self.is_reclaiming => Way::ThreePhase(Reason::Pushed),
+            PathChoice::Fast if past.pushes > 0 && relies_on_votes || self.is_reclaiming => {
+                PathChoice::ThreePhase(FallbackReason::Pushed)
+            }
             way => way,
         }
     }
 
-    pub(super) fn patience(&self, parts: &[Part]) -> Patience {
-        self.client.coordinator().patience(parts.iter().map(|part| part.keys).sum())
+    pub(super) fn timeout(&self, parts: &[RangePart]) -> VoteTimeout {
+        self.client.coordinator().timeout(parts.iter().map(|part| part.keys).sum())
     }
 
     /// Commits on path ONE.
     async fn commit_one(
         &mut self,
-        mut parts: Vec<Part>,
+        mut parts: Vec<RangePart>,
         outside: Vec<ReadSpan>,
         above: TxnId,
-        recorder: &Recorder,
-    ) -> Result<Decision> {
+        recorder: &StepRecorder,
+    ) -> Result<CommitDecision> {
         let meta = self.meta();
         let locks = self.cut_locks(&mut parts);
         let Some(part) = parts.into_iter().next() else {
-            return Ok(Decision::Aborted(Abort::Moved));
+            return Ok(CommitDecision::Aborted(AbortReason::Moved));
         };
         let (range, holding) = (part.route.descriptor.id, part.holding);
         let outside = Outside { reads: outside, locks };
@@ -241,12 +244,12 @@ impl Transaction {
         prepare.commit_id = above;
         let mut in_doubt = false;
         let result = self.push_one(&route, holding, &mut prepare, &outside, &mut in_doubt, recorder).await;
-        if matches!(result, Ok(Decision::Committed(_))) {
+        if matches!(result, Ok(CommitDecision::Committed(_))) {
             self.unlocked_by_commit(&[range]);
         } else if in_doubt {
             let record = RecordKey { part_key: prepare.part_key, attempt: self.attempt };
             if let Some(commit_id) = self.client.coordinator().settle(record).await? {
-                return Ok(Decision::Committed(commit_id));
+                return Ok(CommitDecision::Committed(commit_id));
             }
         }
         result
@@ -257,15 +260,15 @@ impl Transaction {
     async fn push_one(
         &mut self,
         route: &Arc<Route>,
-        holding: Option<Holding>,
-        prepare: &mut Prepare,
+        holding: Option<HeldLocks>,
+        prepare: &mut PrepareRequest,
         outside: &Outside,
         in_doubt: &mut bool,
-        recorder: &Recorder,
-    ) -> Result<Decision> {
-        let conflict = |reason| Ok(Decision::Aborted(Abort::Conflict(reason)));
+        recorder: &StepRecorder,
+    ) -> Result<CommitDecision> {
+        let conflict = |reason| Ok(CommitDecision::Aborted(AbortReason::Conflict(reason)));
         let mut backoff = Backoff::new(Duration::from_micros(200), Duration::from_millis(5));
-        for pushes in 0..MOST_IDS {
+        for pushes in 0..MAX_IDS {
             if pushes > 2 {
                 backoff.wait(self.client.router().runtime()).await;
             }
@@ -291,54 +294,56 @@ impl Transaction {
             };
             let delivery = self.client.router().send(route, make).await;
             let part = (route.descriptor.id, prepare.part_key.as_slice());
-            recorder.answered(at, Phase::CommitOne, part, &delivery);
+            recorder.answered(at, RequestPhase::CommitOne, part, &delivery);
             *in_doubt |= delivery.in_doubt;
             match delivery.answer {
-                Answer::Reply(Reply::Committed { commit_id, .. }) => {
+                SendOutcome::Reply(Reply::Committed { commit_id, .. }) => {
                     recorder.round();
                     if is_left {
-                        recorder.note(recorder.now(), Event::CommitId(commit_id));
+                        recorder.note(recorder.now(), TraceEvent::CommitId(commit_id));
                     }
-                    return Ok(Decision::Committed(commit_id));
+                    return Ok(CommitDecision::Committed(commit_id));
                 }
-                Answer::Reply(Reply::NeedHigherId { above }) => {
+                SendOutcome::Reply(Reply::NeedHigherId { above }) => {
                     // The refusal is for this ID only: for a late copy the participant may draw another one.
                     *in_doubt |= prepare.catalog_id.is_some() && !planted("pushed-unasked");
                     prepare.commit_id = prepare.commit_id.max(above).max(least);
                 }
-                Answer::Reply(Reply::ReadInvalid { .. }) => return conflict(RetryReason::ReadConflict),
-                Answer::Reply(Reply::WriteConflict { newest, .. }) => {
+                SendOutcome::Reply(Reply::ReadInvalid { .. }) => return conflict(RetryReason::ReadConflict),
+                SendOutcome::Reply(Reply::WriteConflict { newest, .. }) => {
                     return conflict(RetryReason::WriteConflict { newest });
                 }
-                Answer::Reply(Reply::Aborted) => return conflict(RetryReason::Aborted),
-                Answer::Reply(Reply::LocksLost) => return conflict(RetryReason::LocksLost),
-                Answer::Reply(Reply::TooOld { floor }) => return Ok(Decision::Aborted(Abort::TooOld { floor })),
-                Answer::Reply(Reply::TooMuch) => {
-                    *in_doubt = true;
-                    return Ok(Decision::Aborted(Abort::TooMuch));
+                SendOutcome::Reply(Reply::Aborted) => return conflict(RetryReason::Aborted),
+                SendOutcome::Reply(Reply::LocksLost) => return conflict(RetryReason::LocksLost),
+                SendOutcome::Reply(Reply::TooOld { floor }) => {
+                    return Ok(CommitDecision::Aborted(AbortReason::TooOld { floor }));
                 }
-                Answer::Reply(Reply::Forgotten) => {
+                SendOutcome::Reply(Reply::TooMuch) => {
+                    *in_doubt = true;
+                    return Ok(CommitDecision::Aborted(AbortReason::TooMuch));
+                }
+                SendOutcome::Reply(Reply::Forgotten) => {
                     *in_doubt = true;
                     return conflict(RetryReason::Aborted);
                 }
-                Answer::Reply(other) => {
+                SendOutcome::Reply(other) => {
                     *in_doubt = true;
                     return Err(unexpected(&other));
                 }
                 // The outcome is unknown: an earlier copy of the request may have been accepted, or may still be if
                 // only the range's members have changed.
-                Answer::Moved => {
+                SendOutcome::Moved => {
                     *in_doubt |= !planted("moved-unasked");
-                    return Ok(Decision::Aborted(Abort::Moved));
+                    return Ok(CommitDecision::Aborted(AbortReason::Moved));
                 }
-                Answer::Unavailable => return Err(Error::Unavailable(Some(route.descriptor.id))),
+                SendOutcome::Unavailable => return Err(Error::Unavailable(Some(route.descriptor.id))),
             }
         }
-        Ok(Decision::Aborted(Abort::Pushed { above: prepare.commit_id }))
+        Ok(CommitDecision::Aborted(AbortReason::Pushed { above: prepare.commit_id }))
     }
 
     /// Whether the commit saves a round trip if the range's leader draws its ID, which needs only to be above S.
-    fn leaves_id_to_leader(&self, route: &Route, prepare: &Prepare) -> bool {
+    fn leaves_id_to_leader(&self, route: &Route, prepare: &PrepareRequest) -> bool {
         let leader = || self.client.router().led_elsewhere(route);
         prepare.catalog_id.is_some()
             && prepare.commit_id == self.read_id
@@ -351,14 +356,14 @@ impl Transaction {
     /// Commits on path FAST. If the attempt is pushed, also returns its remaining votes.
     async fn commit_fast(
         &mut self,
-        mut parts: Vec<Part>,
+        mut parts: Vec<RangePart>,
         outside: Vec<ReadSpan>,
         mut above: TxnId,
-        recorder: &Recorder,
-    ) -> Result<(Decision, Option<Refused>)> {
+        recorder: &StepRecorder,
+    ) -> Result<(CommitDecision, Option<RefusedVotes>)> {
         let (meta, outlasts_election) = (self.meta(), self.outlasts_election(&parts, true));
         let outside = Outside { locks: self.cut_locks(&mut parts), reads: outside };
-        let conflict = |reason| Ok((Decision::Aborted(Abort::Conflict(reason)), None));
+        let conflict = |reason| Ok((CommitDecision::Aborted(AbortReason::Conflict(reason)), None));
         let ranges: Vec<_> = parts.iter().map(|part| part.route.descriptor.id).collect();
         let holdings = parts.iter().filter_map(|part| Some((part.part_key(), part.holding?))).collect();
         let foreign_reads = !outside.reads.is_empty();
@@ -379,7 +384,9 @@ impl Transaction {
                 _ => coordinator.commit_atomic(attempt, &prepares, &holdings, commit_id, recorder).await?,
             };
             match atomic {
-                Some(Decision::Aborted(Abort::Pushed { above: id })) => (above, tries) = (id.max(commit_id), tries - 1),
+                Some(CommitDecision::Aborted(AbortReason::Pushed { above: id })) => {
+                    (above, tries) = (id.max(commit_id), tries - 1)
+                }
                 Some(decision) => break (decision, None),
                 None => {
                     let terms = (commit_id, outlasts_election);
@@ -387,14 +394,14 @@ impl Transaction {
                 }
             }
         };
-        if matches!(ended.0, Decision::Committed(_)) {
+        if matches!(ended.0, CommitDecision::Committed(_)) {
             self.unlocked_by_commit(&ranges);
         }
         Ok(ended)
     }
 
     /// A commit ID above `above`: the one drawn early if that is high enough, else a new one.
-    async fn commit_ids(&mut self, above: TxnId, recorder: &Recorder) -> Result<CommitIds> {
+    async fn commit_ids(&mut self, above: TxnId, recorder: &StepRecorder) -> Result<CommitIds> {
         let drawn = self.drawn.take().filter(|drawn| drawn.commit_id > above && !self.changes_catalog);
         let (oracle, at) = (self.client.oracle(), recorder.now());
         let ids = match drawn {
@@ -402,7 +409,7 @@ impl Transaction {
             None if self.changes_catalog => oracle.catalog_commit_id(above).await?,
             None => oracle.commit_id(above).await?,
         };
-        recorder.note(at, Event::CommitId(ids.commit_id));
+        recorder.note(at, TraceEvent::CommitId(ids.commit_id));
         Ok(ids)
     }
 
@@ -420,10 +427,10 @@ impl Transaction {
 
     /// Groups the locks by range, as [`Transaction::cut`] does reads. Locks in the range of a part are checked with its
     /// prepare; the others are returned.
-    fn cut_locks(&self, parts: &mut [Part]) -> Vec<(Span, Holding)> {
+    fn cut_locks(&self, parts: &mut [RangePart]) -> Vec<(Span, HeldLocks)> {
         let mut outside = self.named.holdings();
         for (span, holding) in self.holdings() {
-            let inside = |part: &&mut Part| part.holding.is_none() && part.route.descriptor.span.covers(span);
+            let inside = |part: &&mut RangePart| part.holding.is_none() && part.route.descriptor.span.covers(span);
             match parts.iter_mut().find(inside) {
                 Some(part) => part.holding = Some(holding),
                 None => outside.push((span.clone(), holding)),
@@ -436,7 +443,7 @@ impl Transaction {
         &self,
         Outside { reads, locks }: &Outside,
         to: TxnId,
-        recorder: &Recorder,
+        recorder: &StepRecorder,
     ) -> Result<bool> {
         let (coordinator, claimant) = (self.client.coordinator(), Some(self.claimant(to)));
         if reads.is_empty() {
@@ -455,20 +462,25 @@ impl Transaction {
             let (held, valid) = boxed(|| join(coordinator.ask_for_locks(locks, claimant), refreshing)).await;
             held.and(valid)?
         };
-        recorder.note(at, Event::Refreshed { spans: reads.len(), valid });
+        recorder.note(at, TraceEvent::Refreshed { spans: reads.len(), valid });
         Ok(valid)
     }
 
     /// Commits by three-phase commit.
-    async fn commit_many(&mut self, parts: Vec<Part>, outside: Vec<ReadSpan>, recorder: &Recorder) -> Result<Decision> {
+    async fn commit_many(
+        &mut self,
+        parts: Vec<RangePart>,
+        outside: Vec<ReadSpan>,
+        recorder: &StepRecorder,
+    ) -> Result<CommitDecision> {
         let ranges: Vec<_> = parts.iter().map(|part| part.route.descriptor.id).collect();
         let plan = match self.lay(parts, outside, None, recorder).await? {
             Ok(plan) => plan.drawn(self.drawn.take()),
-            Err(abort) => return Ok(Decision::Aborted(abort)),
+            Err(abort) => return Ok(CommitDecision::Aborted(abort)),
         };
         let decision = self.client.coordinator().commit(&plan, self, recorder).await?;
         self.taken = plan.into_taken();
-        if matches!(decision, Decision::Committed(_)) {
+        if matches!(decision, CommitDecision::Committed(_)) {
             self.unlocked_by_commit(&ranges);
         }
         Ok(decision)

@@ -7,16 +7,16 @@
 //!   any, with very many       takes no more, since a load would need memory for each row
 //! ```
 
-use super::get_many::Values;
+use super::get_many::FetchedValues;
 use super::handle::Transaction;
 use super::large_values::is_wide;
 use super::options::Isolation;
 use super::read::{check_key, misfit};
-use super::request::Lock;
-use crate::api::{Extent, KeepLocks, LockClass, LockMode, LockTerms, LockWait, ReadResult};
+use super::request::RequestedLock;
+use crate::api::{KeepLocks, LockClass, LockExtent, LockMode, LockTerms, LockWait, ReadResult};
 use crate::columns::FILTER;
 use crate::error::{Error, Result};
-use crate::{Columns, ImpliedLock};
+use crate::{ImpliedLock, UsedColumns};
 use bytes::Bytes;
 use quorate_storage::{Feature, Span};
 use std::ops::{Deref, DerefMut};
@@ -84,7 +84,7 @@ impl Transaction {
     /// As [`Transaction::get`].
     #[crate::boxed]
     pub async fn lock_newest(&mut self, keys: &[Vec<u8>], mode: LockMode, keep: KeepLocks) -> Result<NewestValues> {
-        self.lock_unwritten(keys, mode, LockTerms { keep, ..LockTerms::ORDINARY }, Values::PRESENCE).await
+        self.lock_unwritten(keys, mode, LockTerms { keep, ..LockTerms::ORDINARY }, FetchedValues::PRESENCE).await
     }
 
     /// Like [`Transaction::lock_newest`], but returns the values, and keeps no lock.
@@ -94,9 +94,9 @@ impl Transaction {
     #[crate::boxed]
     pub async fn read_newest(&mut self, keys: &[Vec<u8>]) -> Result<NewestValues> {
         let terms = LockTerms { keep: KeepLocks::Nothing, ..LockTerms::ORDINARY };
-        let mut newest = self.lock_unwritten(keys, LockMode::KeyShare, terms, Values::All).await?;
+        let mut newest = self.lock_unwritten(keys, LockMode::KeyShare, terms, FetchedValues::All).await?;
         if newest.values.iter().flatten().any(is_wide) {
-            self.attach_to_rows(keys, &mut newest.values, &None, Values::All).await?;
+            self.attach_to_rows(keys, &mut newest.values, &None, FetchedValues::All).await?;
         }
         Ok(newest)
     }
@@ -106,7 +106,7 @@ impl Transaction {
         keys: &[Vec<u8>],
         mode: LockMode,
         terms: LockTerms,
-        shown: Values,
+        shown: FetchedValues,
     ) -> Result<NewestValues> {
         let own = keys.iter().map(|key| Ok(self.overlay.get_before(key, self.sees)?.map(|value| shown.of(value))));
         let own = own.collect::<Result<Vec<_>>>()?;
@@ -123,8 +123,8 @@ impl Transaction {
         &mut self,
         keys: &[Vec<u8>],
         mut wanted: Vec<usize>,
-        lock: Lock,
-        shown: Values,
+        lock: RequestedLock,
+        shown: FetchedValues,
     ) -> Result<NewestValues> {
         self.check_open()?;
         keys.iter().try_for_each(|key| check_key(key))?;
@@ -150,27 +150,28 @@ impl Transaction {
     }
 
     /// Whether `lock` may be stronger than the one under which the transaction has written a row.
-    pub(super) fn needs_upgrade(&self, lock: Lock) -> bool {
+    pub(super) fn needs_upgrade(&self, lock: RequestedLock) -> bool {
         matches!(lock, Some((LockMode::Update, _))) && self.has_writes() && self.has_firm_locks()
     }
 
     /// Takes `lock` on those of the rows that the transaction has written, which no read asks their range for. Returns the indexes
     /// of those that it has skipped. An inserted row keeps the weaker lock of its key, which stops no check of a foreign key.
     #[crate::boxed]
-    pub(super) async fn upgrade_written(&mut self, keys: &[Vec<u8>], lock: Lock) -> Result<Vec<usize>> {
+    pub(super) async fn upgrade_written(&mut self, keys: &[Vec<u8>], lock: RequestedLock) -> Result<Vec<usize>> {
         let is_written = |at: &usize| self.overlay.has(&keys[*at]) && !self.is_private(&keys[*at]);
         let mut written = Vec::from_iter((0..keys.len()).filter(is_written));
         let terms = LockTerms { keep: KeepLocks::Present, ..self.terms };
-        let locked = self.with_terms(terms).lock_stored(keys, written.clone(), lock, Values::PRESENCE).await?.values;
+        let locked =
+            self.with_terms(terms).lock_stored(keys, written.clone(), lock, FetchedValues::PRESENCE).await?.values;
         // Both a skipped row and an inserted one show as absent.
         written.retain(|at| locked[*at].is_none() && matches!(lock, Some((_, LockWait::SkipLocked))));
-        let stored = self.lock_stored(keys, written.clone(), None, Values::PRESENCE).await?.values;
+        let stored = self.lock_stored(keys, written.clone(), None, FetchedValues::PRESENCE).await?.values;
         written.retain(|at| stored[*at].is_some());
         Ok(written)
     }
 
     /// The columns of a read of a key's existence, which implies `lock` unless the transaction takes that itself.
-    pub fn implying(&self, lock: ImpliedLock) -> Columns {
+    pub fn implying(&self, lock: ImpliedLock) -> UsedColumns {
         // A schema change keeps writers out by the gates of its tables.
         let implies =
             self.options.isolation != Isolation::ReadCommitted && !self.changes_catalog && self.has_lock_rules();
@@ -178,7 +179,7 @@ impl Transaction {
     }
 
     /// Makes the commit validate `key` as if these columns had been read, at every isolation level.
-    pub fn depend_on(&mut self, key: &[u8], columns: &Columns) {
+    pub fn depend_on(&mut self, key: &[u8], columns: &UsedColumns) {
         if self.notes_reads() {
             self.bound_reads();
             self.reads.add_point(key, columns);
@@ -195,7 +196,7 @@ impl Transaction {
     pub async fn lock_implied_parents(&mut self, rows: &[Vec<u8>]) -> Result<()> {
         if self.has_lock_rules() && !self.changes_catalog && self.has_room_for_locks() {
             let terms = LockTerms { class: LockClass::Implied, ..LockTerms::ORDINARY };
-            self.lock_unwritten(rows, LockMode::KeyShare, terms, Values::PRESENCE).await?;
+            self.lock_unwritten(rows, LockMode::KeyShare, terms, FetchedValues::PRESENCE).await?;
         }
         Ok(())
     }
@@ -205,10 +206,10 @@ impl Transaction {
     /// # Errors
     /// As [`Transaction::get`].
     #[crate::boxed]
-    pub async fn guard_entries(&mut self, guards: &[Vec<u8>], extent: Extent) -> Result<()> {
+    pub async fn guard_entries(&mut self, guards: &[Vec<u8>], extent: LockExtent) -> Result<()> {
         if (self.options.isolation == Isolation::ReadCommitted || self.is_again()) && self.has_room_for_locks() {
             let terms = LockTerms { extent, ..LockTerms::ORDINARY };
-            self.lock_unwritten(guards, LockMode::NoKeyUpdate, terms, Values::PRESENCE).await?;
+            self.lock_unwritten(guards, LockMode::NoKeyUpdate, terms, FetchedValues::PRESENCE).await?;
         } else if self.has_lock_rules() {
             let columns = self.implying(ImpliedLock::Guard(extent));
             guards.iter().for_each(|guard| self.depend_on(guard, &columns));
@@ -224,8 +225,8 @@ impl Transaction {
         if self.has_firm_locks() && self.former_holder > self.read_id { Err(Error::RestartStatement) } else { Ok(()) }
     }
 
-    /// The columns of a read that depends only on no further value passing `filter`; see [`crate::Compare::passes`].
-    pub fn filtering(&self, filter: &[u32]) -> Columns {
+    /// The columns of a read that depends only on no further value passing `filter`; see [`crate::ValueComparator::passes`].
+    pub fn filtering(&self, filter: &[u32]) -> UsedColumns {
         self.has_lock_rules().then(|| [FILTER].iter().chain(filter).copied().collect())
     }
 }

@@ -1,15 +1,15 @@
-//! Reads and refreshes that the gateway's own replica of a hardly written range answers (`router/copies.rs` gets the promises).
+//! Reads and refreshes that the gateway's own replica of a hardly written range answers (`router/copies.rs` gets the closed timestamps).
 //!
 //! ```text
-//!   read      under a promise at S or above    the replica has every version up to S, so it answers as the leader would
-//!   refresh   under a promise at C or above    likewise up to C, and no later write can commit at or below C
+//!   read      under a closed timestamp at S or above    the replica has every version up to S, so it answers as the leader would
+//!   refresh   under a closed timestamp at C or above    likewise up to C, and no later write can commit at or below C
 //! ```
-//! So a transaction needs two promises, however many rows it reads, and shares them with the others of its node. The leader still
+//! So a transaction needs two closed timestamps, however many rows it reads, and shares them with the others of its node. The leader still
 //! answers for keys that are being written. It also refreshes where locks matter, since only it knows them: in a range where the
 //! transaction holds a lock, or where a read [implies](crate::ImpliedLock) one.
 
 use super::handle::Transaction;
-use super::request::Rows;
+use super::request::ReadReply;
 use crate::api::{Read, TxnMeta};
 use crate::error::Result;
 use crate::router::Route;
@@ -23,32 +23,32 @@ use std::sync::Arc;
 use std::time::Duration;
 
 /// Maximum number of ranges that a transaction refreshes in their copies.
-const MOST_RANGES: usize = 16;
+const MAX_RANGES: usize = 16;
 
 impl Transaction {
     /// Counts a read without locks, and returns whether the own replica should answer it.
     pub(super) fn prefers_copy(&self, route: &Route) -> bool {
-        self.client.router().prefers_copy(route, self.read_id, || self.promise_for(self.read_id).read_id)
+        self.client.router().prefers_copy(route, self.read_id, || self.closing_meta(self.read_id).read_id)
     }
 
-    /// The terms of a promise that reaches `at`. At the node's newest S, it also serves the transactions that have begun since.
-    fn promise_for(&self, at: TxnId) -> TxnMeta {
+    /// The terms of a closed timestamp that reaches `at`. At the node's newest S, it also serves the transactions that have begun since.
+    fn closing_meta(&self, at: TxnId) -> TxnMeta {
         // That S may lie above a commit ID that this transaction has drawn already, and would push it.
         let latest = self.client.oracle().latest().filter(|_| self.drawn.is_none());
         TxnMeta { read_id: latest.map_or(at, |latest| at.max(latest.reading.read_id)), ..self.meta() }
     }
 
-    /// Reads at S from the own replica; `None` if the leader has to answer. Adds the time that a promise took to `waited`.
+    /// Reads at S from the own replica; `None` if the leader has to answer. Adds the time that a closed timestamp took to `waited`.
     #[crate::boxed]
     pub(super) async fn read_copy(
         &self,
         route: &Arc<Route>,
         make: &(dyn Fn() -> Vec<Read> + Sync),
         waited: &mut Duration,
-    ) -> Result<Option<Rows>> {
+    ) -> Result<Option<ReadReply>> {
         let (router, range, at) = (self.client.router(), route.descriptor.id, self.read_id);
-        if !router.is_promised(route, at) {
-            let Some(answer) = router.ask_promise(route, at, self.promise_for(at)) else { return Ok(None) };
+        if !router.is_closed(route, at) {
+            let Some(answer) = router.ask_to_close(route, at, self.closing_meta(at)) else { return Ok(None) };
             self.count_request(range);
             let began = router.runtime().now();
             self.awaiting(route, false, *waited, pin!(answer)).await?;
@@ -58,10 +58,10 @@ impl Transaction {
         router.note_copy_read(route, self.meta());
         self.note_use(route, false);
         let mut copies = self.copies.lock();
-        if copies.len() < MOST_RANGES && !copies.contains(&range) {
+        if copies.len() < MAX_RANGES && !copies.contains(&range) {
             copies.push(range);
         }
-        Ok(Some(Rows::unlocked(results)))
+        Ok(Some(ReadReply::unlocked(results)))
     }
 
     /// Moves the validity of reads from S to `to`, before the attempt has any intents. `false` if one was overwritten in between.
@@ -106,8 +106,8 @@ impl Transaction {
         if needs_locks || router.is_local(route.descriptor.id) {
             return None;
         }
-        if !router.is_promised(route, to) {
-            router.ask_promise(route, to, self.promise_for(to))?.await;
+        if !router.is_closed(route, to) {
+            router.ask_to_close(route, to, self.closing_meta(to))?.await;
         }
         router.refresh_nearby(route, reads, (self.read_id, to)).await
     }

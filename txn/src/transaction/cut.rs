@@ -13,8 +13,8 @@ use super::overlay::WriteRef;
 use super::path::PROPOSAL_BYTES;
 use super::read::check_key;
 use super::recording::PIECE_BYTES;
-use super::reserver::Reserver;
-use crate::api::{Base, Holding, Prepare, TxnMeta, Write};
+use super::reserver::KeyReserver;
+use crate::api::{BaseVersion, HeldLocks, PrepareRequest, TxnMeta, Write};
 use crate::error::{Error, Result};
 use crate::lock::{Reservation, is_of_table};
 use crate::mvcc::piece;
@@ -26,20 +26,20 @@ use std::sync::Arc;
 
 /// Maximum bytes of one key and its value. The rest of a proposal is left for the key's copies in guards, and for the
 /// plan.
-pub const MOST_WRITE_BYTES: usize = MAX_COMMAND_BYTES - (1 << 20);
+pub const MAX_WRITE_BYTES: usize = MAX_COMMAND_BYTES - (1 << 20);
 /// Bytes counted for every write in addition to key and value.
 pub(super) const WRITE_OVERHEAD: usize = 32;
 /// Maximum bytes of writes in all votes of a commit, which are sent at once. Parts beyond that count as large.
-const MOST_VOTED_BYTES: usize = 16 << 20;
+const MAX_VOTED_BYTES: usize = 16 << 20;
 /// Bytes of writes after which the grouping lets other tasks run.
 const TURN_BYTES: usize = 2 << 20;
 /// Maximum number of ranges that one transaction may write in, and maximum bytes of their part keys in an acceptor's
 /// record.
-const MOST_PARTS: usize = 10_000;
-const MOST_PART_KEY_BYTES: usize = 4 << 20;
+const MAX_PARTS: usize = 10_000;
+const MAX_PART_KEY_BYTES: usize = 4 << 20;
 
 /// A transaction's writes, reads and locks in one range.
-pub(super) struct Part {
+pub(super) struct RangePart {
     pub route: Arc<Route>,
     /// The least key written.
     pub part_key: Vec<u8>,
@@ -52,18 +52,18 @@ pub(super) struct Part {
     pub keys: usize,
     pub bytes: usize,
     reads: Vec<ReadSpan>,
-    /// See [`Prepare::token`].
+    /// See [`PrepareRequest::token`].
     token: Option<Attempt>,
-    /// See [`Prepare::supersedes`].
+    /// See [`PrepareRequest::supersedes`].
     pub supersedes: Option<Attempt>,
     /// Locks of the transaction in the range.
-    pub holding: Option<Holding>,
+    pub holding: Option<HeldLocks>,
 }
 
-impl Part {
-    fn new(route: Arc<Route>, part_key: Vec<u8>, token: Option<Attempt>) -> Part {
+impl RangePart {
+    fn new(route: Arc<Route>, part_key: Vec<u8>, token: Option<Attempt>) -> RangePart {
         let (writes, reserved, reads, supersedes, holding) = Default::default();
-        Part {
+        RangePart {
             route,
             part_key,
             writes,
@@ -83,8 +83,8 @@ impl Part {
         self.part_key.clone()
     }
 
-    pub fn prepare(self, meta: TxnMeta, commit_id: TxnId, foreign_reads: bool) -> (Arc<Route>, Prepare) {
-        let prepare = Prepare {
+    pub fn prepare(self, meta: TxnMeta, commit_id: TxnId, foreign_reads: bool) -> (Arc<Route>, PrepareRequest) {
+        let prepare = PrepareRequest {
             meta,
             participants: vec![self.part_key.clone()],
             acceptors: vec![self.part_key.clone()],
@@ -114,11 +114,11 @@ impl Transaction {
     }
 
     /// Groups writes and reads by range. Reads in ranges without writes are returned separately.
-    pub(super) async fn cut(&mut self) -> Result<(Vec<Part>, Vec<ReadSpan>)> {
+    pub(super) async fn cut(&mut self) -> Result<(Vec<RangePart>, Vec<ReadSpan>)> {
         invariant!(!self.is_deferred(), "a transaction commits before its S is chosen");
         self.bound_reads();
         // One lookup by hash for each key that is read and written saves sorting it, and searching for it.
-        self.reads.drop_guarded(|key| self.overlay.set_base(key, Base::NotAfter(self.read_id)));
+        self.reads.drop_guarded(|key| self.overlay.set_base(key, BaseVersion::NotAfter(self.read_id)));
         self.reads.settle();
         if !self.overlay.spilled.is_empty() {
             Box::pin(self.split_ahead()).await?;
@@ -127,7 +127,7 @@ impl Transaction {
         let mut reads = if self.options.isolation == Isolation::Serializable {
             self.unwritten_reads(&parts)
         } else {
-            self.promised_spans()
+            self.validated_spans()
         };
         if self.changes_catalog {
             reads = self.outside_private(reads);
@@ -145,7 +145,7 @@ impl Transaction {
     }
 
     /// The reads that no write of `parts` checks. The read set must be settled.
-    fn unwritten_reads(&self, parts: &[Part]) -> Vec<ReadSpan> {
+    fn unwritten_reads(&self, parts: &[RangePart]) -> Vec<ReadSpan> {
         if parts.iter().any(|part| part.is_large) {
             // If the disk cannot be read, the read stays in the set, which is safe.
             return self.reads.spans(|key| self.overlay.has(key));
@@ -166,25 +166,25 @@ impl Transaction {
     }
 
     /// Adds a part without writes for each further range in which a detached transaction keeps locks.
-    pub(super) async fn add_locked_parts(&self, parts: &mut Vec<Part>) -> Result<()> {
+    pub(super) async fn add_locked_parts(&self, parts: &mut Vec<RangePart>) -> Result<()> {
         for (route, locked) in self.client.router().cut(self.spans_to_keep()).await? {
             let at = parts.partition_point(|part| part.part_key < route.descriptor.span.start);
             if !parts.get(at).is_some_and(|part| route.descriptor.span.contains(&part.part_key)) {
-                parts.insert(at, Part::new(route, locked.span.start, None));
+                parts.insert(at, RangePart::new(route, locked.span.start, None));
             }
         }
         check_width(parts)
     }
 
-    async fn cut_writes(&self) -> Result<Vec<Part>> {
-        let (mut parts, mut room, mut reserver) = (Vec::new(), MOST_VOTED_BYTES, None);
+    async fn cut_writes(&self) -> Result<Vec<RangePart>> {
+        let (mut parts, mut room, mut reserver) = (Vec::new(), MAX_VOTED_BYTES, None);
         let mut writes = self.overlay.iter(&Span::all(), false);
         let mut next = writes.advance()?;
         while let Some(WriteRef { key: first, .. }) = next {
             check_key(first)?;
             // The first part is that of the anchor.
             let token = Some(self.first).filter(|first| parts.is_empty() && *first != self.attempt);
-            let mut part = Part::new(self.client.router().locate(first).await?, first.to_vec(), token);
+            let mut part = RangePart::new(self.client.router().locate(first).await?, first.to_vec(), token);
             while let Some(write) = next.filter(|write| *write.key < *part.route.descriptor.span.end) {
                 let turn = part.bytes / TURN_BYTES;
                 part.bytes += checked_size(write)? + WRITE_OVERHEAD + part.part_key.len();
@@ -220,9 +220,9 @@ impl Transaction {
         check_width(&parts).map(|()| parts)
     }
 
-    fn reserver(&self) -> Box<Reserver> {
+    fn reserver(&self) -> Box<KeyReserver> {
         let has_spans = self.client.version().has(Feature::ReservedSpans);
-        Box::new(Reserver::new(self.memory.room_beside_spans().filter(|_| has_spans)))
+        Box::new(KeyReserver::new(self.memory.room_beside_spans().filter(|_| has_spans)))
     }
 
     /// Converts a buffered write for its range. The read set must be settled.
@@ -230,12 +230,12 @@ impl Transaction {
         Write { key: write.key.to_vec(), base: self.base_of(write), value: write.value.map(<[u8]>::to_vec) }
     }
 
-    pub(super) fn base_of(&self, WriteRef { key, base, .. }: WriteRef<'_>) -> Base {
+    pub(super) fn base_of(&self, WriteRef { key, base, .. }: WriteRef<'_>) -> BaseVersion {
         match &self.speculated {
-            Some(speculated) if speculated.key == key => Base::Is(speculated.id),
+            Some(speculated) if speculated.key == key => BaseVersion::Is(speculated.id),
             _ if let Some(base) = self.base_for_lock(key) => base,
             _ if self.options.isolation == Isolation::Serializable && self.reads.was_read(key) => {
-                Base::NotAfter(self.read_id)
+                BaseVersion::NotAfter(self.read_id)
             }
             _ => base,
         }
@@ -245,16 +245,16 @@ impl Transaction {
 /// The size of a key with its value, or an error if a range cannot store them.
 fn checked_size(WriteRef { key, value, .. }: WriteRef<'_>) -> Result<usize> {
     check_key(key)?;
-    let (size, limit) = (key.len() + value.map_or(0, <[u8]>::len), MOST_WRITE_BYTES);
+    let (size, limit) = (key.len() + value.map_or(0, <[u8]>::len), MAX_WRITE_BYTES);
     // A piece may hold a value of that size.
     let fits = size <= limit || size <= limit + PIECE_BYTES && value.is_some_and(piece::is_piece);
     if fits { Ok(size) } else { Err(Error::TooLarge { what: "a key with its value", size, limit }) }
 }
 
-fn check_width(parts: &[Part]) -> Result<()> {
-    let (size, limit) = (parts.iter().map(|part| part.part_key.len()).sum(), MOST_PART_KEY_BYTES);
+fn check_width(parts: &[RangePart]) -> Result<()> {
+    let (size, limit) = (parts.iter().map(|part| part.part_key.len()).sum(), MAX_PART_KEY_BYTES);
     match parts.len() {
-        ranges if ranges > MOST_PARTS => Err(Error::TooManyRanges { ranges, limit: MOST_PARTS }),
+        ranges if ranges > MAX_PARTS => Err(Error::TooManyRanges { ranges, limit: MAX_PARTS }),
         _ if size > limit => Err(Error::TooLarge { what: "the list of a transaction's ranges", size, limit }),
         _ => Ok(()),
     }

@@ -10,30 +10,30 @@
 //!
 //! Invariant: the caller lets no row, error or side effect of the statement out before [`Transaction::fix_start`] has succeeded.
 
-use super::catalog::Catalog;
+use super::catalog::CatalogState;
 use super::client::Client;
 use super::handle::Transaction;
-use super::options::{First, Isolation, TxnOptions};
-use super::request::{Lock, Rows};
+use super::options::{FirstOperation, Isolation, TxnOptions};
+use super::request::{ReadReply, RequestedLock};
 use crate::TxnId;
 use crate::api::Read;
 use crate::error::{Error, Result, RetryReason};
-use crate::oracle::{Dated, Reading, Witness};
-use crate::router::{Route, Start};
+use crate::oracle::{DatedReading, OracleReading, TermWitness};
+use crate::router::{Route, StartConditions};
 use quorate_storage::mutation::planted;
 use quorate_storage::{Feature, ORACLE_RANGE};
 use std::sync::Arc;
 use std::time::Duration;
 
 /// The greatest age of the ID that names an attempt. It is far below any retention, after which ranges refuse the attempt.
-const RECENT: Duration = Duration::from_secs(3);
+const MAX_ID_AGE: Duration = Duration::from_secs(3);
 
 /// The state of a statement whose S is not chosen.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
-pub(super) enum Deferred {
+pub(super) enum DeferredStart {
     Pending,
     /// This S has another catalog than the statement.
-    Outdated(Reading),
+    Outdated(OracleReading),
     /// The oracle has not answered, and is not waited for a second time.
     Unavailable,
     /// The first request has exceeded the lock time-out. A leader waits only under the plan's catalog, so that error stands.
@@ -42,13 +42,13 @@ pub(super) enum Deferred {
 
 impl Client {
     /// A recent S, if a first request could bring a fresh one and the node knows of no catalog after `catalog_id`.
-    fn provisional(&self, catalog_id: TxnId) -> Option<Reading> {
+    fn provisional(&self, catalog_id: TxnId) -> Option<OracleReading> {
         self.oracle().led_elsewhere().filter(|_| self.version().has(Feature::Visits))?;
-        self.recent(RECENT).map(|dated| dated.reading).filter(|reading| reading.catalog_id == catalog_id)
+        self.recent(MAX_ID_AGE).map(|dated| dated.reading).filter(|reading| reading.catalog_id == catalog_id)
     }
 
     /// The node's latest S, if it was asked for within `age` and no newer catalog has been posted since.
-    pub fn recent(&self, age: Duration) -> Option<Dated> {
+    pub fn recent(&self, age: Duration) -> Option<DatedReading> {
         let latest = self.oracle().latest().filter(|latest| self.posted_catalog() <= latest.reading.catalog_id)?;
         (self.router().runtime().now().saturating_duration_since(latest.asked) < age).then_some(latest)
     }
@@ -57,7 +57,7 @@ impl Client {
     /// would save nothing, or the catalog is known to be out of date.
     pub fn begin_deferred(&self, options: TxnOptions, catalog_id: TxnId) -> Option<Transaction> {
         let mut txn = self.begin_reading(options, self.provisional(catalog_id)?, self.watch(options, false));
-        txn.deferred = Some(Deferred::Pending);
+        txn.deferred = Some(DeferredStart::Pending);
         Some(txn)
     }
 }
@@ -79,8 +79,8 @@ impl Transaction {
         if !may_defer || self.client.provisional(self.catalog.id).is_none() {
             return self.restart_statement().await;
         }
-        self.next_statement_at(Reading { read_id: self.read_id, catalog_id: self.catalog.id }).await?;
-        self.deferred = Some(Deferred::Pending);
+        self.next_statement_at(OracleReading { read_id: self.read_id, catalog_id: self.catalog.id }).await?;
+        self.deferred = Some(DeferredStart::Pending);
         Ok(())
     }
 
@@ -91,7 +91,7 @@ impl Transaction {
     #[crate::boxed]
     pub async fn repeat_statement(&mut self) -> Result<()> {
         match self.deferred {
-            Some(Deferred::Outdated(reading)) => self.next_statement_at(reading).await,
+            Some(DeferredStart::Outdated(reading)) => self.next_statement_at(reading).await,
             _ => self.restart_statement().await,
         }
     }
@@ -102,11 +102,11 @@ impl Transaction {
     }
 
     /// Begins a statement at `reading`: any at READ COMMITTED, or the first one, which has been undone.
-    pub(super) async fn next_statement_at(&mut self, reading: Reading) -> Result<()> {
+    pub(super) async fn next_statement_at(&mut self, reading: OracleReading) -> Result<()> {
         self.deferred = None;
         if self.options.isolation != Isolation::ReadCommitted {
             (self.read_id, self.catalog, self.newer_catalog) =
-                (reading.read_id, Catalog::of(reading), reading.catalog_id);
+                (reading.read_id, CatalogState::of(reading), reading.catalog_id);
             return Ok(());
         }
         self.end_statement();
@@ -134,24 +134,24 @@ impl Transaction {
     async fn ask_for_start(&mut self) -> Result<()> {
         match self.deferred {
             None => return Ok(()),
-            Some(Deferred::Outdated(_)) => return Err(Error::RestartStatement),
-            Some(Deferred::Unavailable) => return Err(Error::Unavailable(Some(ORACLE_RANGE))),
-            Some(Deferred::TimedOut) => return Err(Error::LockTimeout),
-            Some(Deferred::Pending) if planted("deferred-start-unfixed") => {
-                return self.start_at(Reading { read_id: self.read_id, catalog_id: self.catalog.id });
+            Some(DeferredStart::Outdated(_)) => return Err(Error::RestartStatement),
+            Some(DeferredStart::Unavailable) => return Err(Error::Unavailable(Some(ORACLE_RANGE))),
+            Some(DeferredStart::TimedOut) => return Err(Error::LockTimeout),
+            Some(DeferredStart::Pending) if planted("deferred-start-unfixed") => {
+                return self.start_at(OracleReading { read_id: self.read_id, catalog_id: self.catalog.id });
             }
-            Some(Deferred::Pending) => {}
+            Some(DeferredStart::Pending) => {}
         }
-        let first = if self.has_read { First::Read } else { self.options.first };
+        let first = if self.has_read { FirstOperation::Read } else { self.options.first };
         let asked = self.client.first_ids(first).await;
-        let (reading, drawn) = asked.inspect_err(|_| self.deferred = Some(Deferred::Unavailable))?;
+        let (reading, drawn) = asked.inspect_err(|_| self.deferred = Some(DeferredStart::Unavailable))?;
         self.drawn = drawn.or(self.drawn);
         self.start_at(reading)
     }
 
-    fn start_at(&mut self, reading: Reading) -> Result<()> {
+    fn start_at(&mut self, reading: OracleReading) -> Result<()> {
         if reading.catalog_id != self.catalog.id && !planted("plan-unconfirmed") {
-            self.deferred = Some(Deferred::Outdated(reading));
+            self.deferred = Some(DeferredStart::Outdated(reading));
             return Err(Error::RestartStatement);
         }
         (self.read_id, self.catalog.seen, self.fixed_at) = (reading.read_id, reading.read_id, reading.read_id);
@@ -165,9 +165,9 @@ impl Transaction {
         &mut self,
         route: &Arc<Route>,
         make: &(dyn Fn() -> Vec<Read> + Sync),
-        lock: Lock,
+        lock: RequestedLock,
         speculative: bool,
-    ) -> Result<Option<Rows>> {
+    ) -> Result<Option<ReadReply>> {
         let mut waited = Duration::ZERO;
         let answer = 'sent: {
             if self.is_deferred()
@@ -189,22 +189,25 @@ impl Transaction {
         &mut self,
         route: &Arc<Route>,
         make: &(dyn Fn() -> Vec<Read> + Sync),
-        lock: Lock,
+        lock: RequestedLock,
         speculative: bool,
         waited: &mut Duration,
-    ) -> Result<Option<Rows>> {
+    ) -> Result<Option<ReadReply>> {
         let (router, oracle) = (self.client.router(), self.client.oracle());
         let leader = router.led_elsewhere(route).filter(|leader| oracle.led_elsewhere() == Some(*leader));
-        let (Some(leader), Some(Deferred::Pending)) = (leader, self.deferred) else {
+        let (Some(leader), Some(DeferredStart::Pending)) = (leader, self.deferred) else {
             return self.ask_for_start().await.map(|()| None);
         };
         let asked = router.runtime().now();
-        let start = Start { witness: Witness::of(router.node(), router.store()), catalog_id: Some(self.catalog.id) };
+        let start = StartConditions {
+            witness: TermWitness::of(router.node(), router.store()),
+            catalog_id: Some(self.catalog.id),
+        };
         let request = self.request_of(route, make(), lock, speculative);
         let visited = self.visit(leader, route, request, Some(start), waited).await;
-        let visited = visited.inspect_err(|_| self.deferred = Some(Deferred::TimedOut))?;
+        let visited = visited.inspect_err(|_| self.deferred = Some(DeferredStart::TimedOut))?;
         let Some(reading) = visited.reading else { return self.ask_for_start().await.map(|()| None) };
-        oracle.learn(Dated { reading, asked });
+        oracle.learn(DatedReading { reading, asked });
         self.start_at(reading)?;
         visited.reply.map(|reply| self.rows_of(route, reply)).transpose()
     }

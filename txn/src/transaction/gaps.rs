@@ -4,7 +4,7 @@
 //!   insert   order 7, line 1        is read first, and is absent; the reply says so of all later lines of order 7
 //!   insert   order 7, lines 2..10   absent without a request
 //! ```
-//! A gap costs the leader two seeks, and its promise may push a writer. So a transaction asks for one only after it has written, and only
+//! A gap costs the leader two seeks, and its read timestamp may push a writer. So a transaction asks for one only after it has written, and only
 //! where it is likely to use it:
 //!
 //! ```text
@@ -18,10 +18,10 @@
 
 use super::batch::common_prefix;
 use super::handle::Transaction;
-use super::reads::Key;
-use super::request::Rows;
+use super::reads::InlineKey;
+use super::request::ReadReply;
 use crate::TxnId;
-use crate::api::{MOST_GAPS, Read, ReadResult};
+use crate::api::{MAX_GAPS, Read, ReadResult};
 use crate::lock::is_of_table;
 use crate::router::Route;
 use quorate_storage::mutation::planted;
@@ -31,19 +31,19 @@ use std::collections::BTreeMap;
 /// The first bytes of a key, which name its index.
 const INDEX_BYTES: usize = 9;
 /// The most last bytes in which the keys of a streak differ: those of an integer of 32 bits.
-const MOST_TAIL: usize = 5;
+const MAX_TAIL: usize = 5;
 /// The misses after which a gap pays at this node's own leader. A transaction with fewer writes is not tracked there.
 const LOCAL_STREAK: u64 = 16;
 /// Each unused gap doubles the misses that the next one waits for, up to this many times.
-const MOST_DOUBLINGS: u32 = 8;
+const MAX_DOUBLINGS: u32 = 8;
 /// The unused gaps in a row that end a habit.
 const CREDIT: u8 = 8;
 /// Maximum number of habits; one more clears them.
-const MOST_HABITS: usize = 4_096;
+const MAX_HABITS: usize = 4_096;
 
 /// The streaks of a transaction, one for each of a few indexes.
 #[derive(Debug, Default)]
-pub(super) struct Gaps {
+pub(super) struct MissStreaks {
     read_id: TxnId,
     streaks: Vec<Streak>,
 }
@@ -51,7 +51,7 @@ pub(super) struct Gaps {
 /// The latest misses of a transaction in one index.
 #[derive(Debug, Default)]
 struct Streak {
-    last: Key,
+    last: InlineKey,
     /// The misses in a row that have ascended, since the last gap.
     misses: u64,
     doublings: u32,
@@ -63,7 +63,7 @@ struct Streak {
 
 /// The indexes whose gaps at other nodes have lately saved requests.
 #[derive(Debug, Default)]
-pub(super) struct Habits(BTreeMap<Key, Habit>);
+pub(super) struct UsefulGaps(BTreeMap<InlineKey, Habit>);
 
 #[derive(Clone, Copy, Debug)]
 struct Habit {
@@ -82,7 +82,7 @@ impl Streak {
 
     /// The number of last bytes in which `key` differs from the last miss, if it continues the streak.
     fn tail_of(&self, key: &[u8]) -> Option<usize> {
-        Some(key.len() - common_prefix(&self.last, key)).filter(|tail| *self.last < *key && *tail <= MOST_TAIL)
+        Some(key.len() - common_prefix(&self.last, key)).filter(|tail| *self.last < *key && *tail <= MAX_TAIL)
     }
 
     fn is_due(&self, is_remote: bool) -> bool {
@@ -91,15 +91,15 @@ impl Streak {
 
     fn missed(&mut self, key: &[u8], gap: Option<Span>, is_remote: bool) {
         self.misses = if self.tail_of(key).is_some() && gap.is_none() { self.misses + 1 } else { 1 };
-        self.last = Key::from_slice(key);
+        self.last = InlineKey::from_slice(key);
         if gap.is_some() {
-            self.doublings = if self.used_tail > 0 { 1 } else { MOST_DOUBLINGS.min(self.doublings + 1) };
+            self.doublings = if self.used_tail > 0 { 1 } else { MAX_DOUBLINGS.min(self.doublings + 1) };
             (self.gap, self.used_tail, self.is_remote) = (gap, 0, is_remote);
         }
     }
 }
 
-impl Gaps {
+impl MissStreaks {
     fn streak(&self, key: &[u8], read_id: TxnId) -> Option<&Streak> {
         self.streaks.iter().find(|streak| self.read_id == read_id && streak.is_of(key))
     }
@@ -110,7 +110,7 @@ impl Gaps {
             self.streaks.clear();
         }
         let at = self.streaks.iter().position(|streak| streak.is_of(key)).unwrap_or_else(|| {
-            if self.streaks.len() == MOST_GAPS {
+            if self.streaks.len() == MAX_GAPS {
                 // Evict a single scattered key if there is one, and a real streak only otherwise.
                 let is_single = |streak: &Streak| streak.misses == 1 && streak.gap.is_none();
                 self.streaks.remove(self.streaks.iter().position(is_single).unwrap_or(0));
@@ -122,7 +122,7 @@ impl Gaps {
     }
 }
 
-impl Habits {
+impl UsefulGaps {
     fn tail(&self, key: &[u8]) -> Option<usize> {
         self.0.get(index_of(key)).map(|habit| habit.tail)
     }
@@ -136,10 +136,10 @@ impl Habits {
     }
 
     fn used_gap(&mut self, key: &[u8], tail: usize) {
-        if self.0.len() == MOST_HABITS {
+        if self.0.len() == MAX_HABITS {
             self.0.clear();
         }
-        self.0.insert(Key::from_slice(index_of(key)), Habit { tail, credit: CREDIT });
+        self.0.insert(InlineKey::from_slice(index_of(key)), Habit { tail, credit: CREDIT });
     }
 }
 
@@ -173,7 +173,7 @@ impl Transaction {
     /// The gaps to ask for with these reads without locks: at most one for each index, behind its last key.
     pub(super) fn wanted_gaps(&self, route: &Route, reads: &[Read]) -> Vec<Span> {
         let mut wanted: Vec<Span> = Vec::new();
-        let Some(is_remote) = self.tracks_misses(route).filter(|_| reads.len() <= MOST_GAPS) else { return wanted };
+        let Some(is_remote) = self.tracks_misses(route).filter(|_| reads.len() <= MAX_GAPS) else { return wanted };
         for read in reads {
             let Read::Get { key } = read else { continue };
             let Some(gap) = self.wanted_gap(route, key, is_remote) else { continue };
@@ -193,9 +193,14 @@ impl Transaction {
     }
 
     /// Notes the misses in a range's answer to reads of `keys` without locks, and takes the gaps that came with it.
-    pub(super) fn note_misses<'k>(&mut self, route: &Route, keys: impl Iterator<Item = &'k [u8]>, rows: &mut Rows) {
+    pub(super) fn note_misses<'k>(
+        &mut self,
+        route: &Route,
+        keys: impl Iterator<Item = &'k [u8]>,
+        rows: &mut ReadReply,
+    ) {
         let is_miss = |result: &ReadResult| matches!(result, ReadResult::Value(None));
-        if rows.results.len() > MOST_GAPS || !rows.results.iter().any(is_miss) {
+        if rows.results.len() > MAX_GAPS || !rows.results.iter().any(is_miss) {
             return;
         }
         let Some(is_remote) = self.tracks_misses(route) else { return };

@@ -6,15 +6,15 @@
 //!   a caller    takes a part and uses it before it asks again, or wants no values, or knows that they are small
 //! ```
 //! The sizes of values are unknown until they arrive. After a round of large ones, the next asks for as many keys as are likely
-//! to be answered. A range locks and promises all keys of a request; only those that it answers enter the read set.
+//! to be answered. A range locks and records all keys of a request; only those that it answers enter the read set.
 //!
 //! Invariant: a key that was not answered is asked for again, and never taken for absent.
 
 use super::handle::Transaction;
 use super::large_values::is_wide;
 use super::read::{check_key, misfit};
-use super::request::{Lock, Rows};
-use crate::Columns;
+use super::request::{ReadReply, RequestedLock};
+use crate::UsedColumns;
 use crate::api::{Read, ReadResult};
 use crate::error::{Error, Result, RetryReason};
 use crate::router::{Route, waves};
@@ -35,7 +35,7 @@ const SMALL_ROUND_BYTES: usize = 1 << 20;
 
 /// The values that a read of many keys returns.
 #[derive(Clone, Copy, PartialEq, Eq)]
-pub(super) enum Values {
+pub(super) enum FetchedValues {
     All,
     /// Those of the first keys, up to about [`PART_BYTES`].
     Part,
@@ -43,13 +43,13 @@ pub(super) enum Values {
     UpTo(usize),
 }
 
-impl Values {
+impl FetchedValues {
     /// Shows only which keys exist.
-    pub const PRESENCE: Values = Values::UpTo(0);
+    pub const PRESENCE: FetchedValues = FetchedValues::UpTo(0);
 
     pub fn of(self, value: Option<Bytes>) -> Option<Bytes> {
         match (self, &value) {
-            (Values::UpTo(longest), Some(whole)) if whole.len() > longest => Some(Bytes::new()),
+            (FetchedValues::UpTo(longest), Some(whole)) if whole.len() > longest => Some(Bytes::new()),
             _ => value,
         }
     }
@@ -57,16 +57,16 @@ impl Values {
 
 /// The outcome of a round, by the indexes of the keys.
 #[derive(Default)]
-pub(super) struct Round {
+pub(super) struct RoundOutcome {
     /// Each reply, with the keys of its results.
-    pub found: Vec<(Vec<usize>, Rows)>,
+    pub found: Vec<(Vec<usize>, ReadReply)>,
     /// The keys to ask for again, ascending: their range has moved, or there was no room for them.
     pub missing: Vec<usize>,
     bytes: usize,
 }
 
-impl Round {
-    fn add(&mut self, mut asked: Vec<usize>, rows: Option<Rows>) -> Result<()> {
+impl RoundOutcome {
+    fn add(&mut self, mut asked: Vec<usize>, rows: Option<ReadReply>) -> Result<()> {
         let Some(rows) = rows else {
             self.missing.append(&mut asked);
             return Ok(());
@@ -96,7 +96,7 @@ impl Transaction {
     ///
     /// # Errors
     /// As [`Transaction::get`].
-    pub async fn get_many(&mut self, keys: Vec<Vec<u8>>, lock: Lock) -> Result<Vec<Option<Bytes>>> {
+    pub async fn get_many(&mut self, keys: Vec<Vec<u8>>, lock: RequestedLock) -> Result<Vec<Option<Bytes>>> {
         self.get_many_columns(&keys, lock, &None).await
     }
 
@@ -108,10 +108,10 @@ impl Transaction {
     pub async fn get_many_columns(
         &mut self,
         keys: &[Vec<u8>],
-        lock: Lock,
-        columns: &Columns,
+        lock: RequestedLock,
+        columns: &UsedColumns,
     ) -> Result<Vec<Option<Bytes>>> {
-        self.read_many(keys, lock, columns, true, Values::All).await
+        self.read_many(keys, lock, columns, true, FetchedValues::All).await
     }
 
     /// Like [`Transaction::get_many_columns`], for as many of the first keys as have about [`PART_BYTES`], and at least one.
@@ -120,8 +120,13 @@ impl Transaction {
     /// # Errors
     /// As [`Transaction::get`].
     #[crate::boxed]
-    pub async fn get_part(&mut self, keys: &[Vec<u8>], lock: Lock, columns: &Columns) -> Result<Vec<Option<Bytes>>> {
-        self.read_many(keys, lock, columns, true, Values::Part).await
+    pub async fn get_part(
+        &mut self,
+        keys: &[Vec<u8>],
+        lock: RequestedLock,
+        columns: &UsedColumns,
+    ) -> Result<Vec<Option<Bytes>>> {
+        self.read_many(keys, lock, columns, true, FetchedValues::Part).await
     }
 
     /// [`Transaction::get_part`] without locks as a plain call, which copies no key. It declines with `None` unless one range of this
@@ -129,7 +134,7 @@ impl Transaction {
     ///
     /// # Errors
     /// As [`Transaction::get`].
-    pub fn get_part_now(&mut self, keys: &[&[u8]], columns: &Columns) -> Result<Option<Vec<Option<Bytes>>>> {
+    pub fn get_part_now(&mut self, keys: &[&[u8]], columns: &UsedColumns) -> Result<Option<Vec<Option<Bytes>>>> {
         self.check_open()?;
         let follows_wide_rows = self.get_width < usize::MAX || self.large_reads.next_keys.is_some();
         if follows_wide_rows || self.is_deferred() || self.needs_room() {
@@ -161,10 +166,10 @@ impl Transaction {
     pub async fn get_presence(
         &mut self,
         keys: &[Vec<u8>],
-        lock: Lock,
-        columns: &Columns,
+        lock: RequestedLock,
+        columns: &UsedColumns,
     ) -> Result<Vec<Option<Bytes>>> {
-        self.read_many(keys, lock, columns, true, Values::PRESENCE).await
+        self.read_many(keys, lock, columns, true, FetchedValues::PRESENCE).await
     }
 
     /// Like [`Transaction::get_many_columns`], but without locks and without validation at commit (see
@@ -173,8 +178,8 @@ impl Transaction {
     /// # Errors
     /// As [`Transaction::get`].
     #[crate::boxed]
-    pub async fn look_at_many(&mut self, keys: &[Vec<u8>], columns: &Columns) -> Result<Vec<Option<Bytes>>> {
-        self.read_many(keys, None, columns, false, Values::All).await
+    pub async fn look_at_many(&mut self, keys: &[Vec<u8>], columns: &UsedColumns) -> Result<Vec<Option<Bytes>>> {
+        self.read_many(keys, None, columns, false, FetchedValues::All).await
     }
 
     /// Like [`Transaction::look_at_many`], for the keys that [`Transaction::get_part`] would answer.
@@ -182,8 +187,8 @@ impl Transaction {
     /// # Errors
     /// As [`Transaction::get`].
     #[crate::boxed]
-    pub async fn look_at_part(&mut self, keys: &[Vec<u8>], columns: &Columns) -> Result<Vec<Option<Bytes>>> {
-        self.read_many(keys, None, columns, false, Values::Part).await
+    pub async fn look_at_part(&mut self, keys: &[Vec<u8>], columns: &UsedColumns) -> Result<Vec<Option<Bytes>>> {
+        self.read_many(keys, None, columns, false, FetchedValues::Part).await
     }
 
     /// Whether `key` can be read within `limit`. A prepared transaction that has written it keeps readers waiting until it ends.
@@ -205,19 +210,19 @@ impl Transaction {
     pub(super) async fn read_many(
         &mut self,
         keys: &[Vec<u8>],
-        lock: Lock,
-        columns: &Columns,
+        lock: RequestedLock,
+        columns: &UsedColumns,
         is_noted: bool,
-        wanted: Values,
+        wanted: FetchedValues,
     ) -> Result<Vec<Option<Bytes>>> {
-        let most = self.large_reads.next_keys.take_if(|_| wanted == Values::Part);
+        let most = self.large_reads.next_keys.take_if(|_| wanted == FetchedValues::Part);
         let keys = most.and_then(|most| keys.get(..most)).unwrap_or(keys);
         let noted = is_noted.then_some(columns);
         self.check_open()?;
         self.make_room().await?;
         self.bound_reads();
         let lock = if self.postponed.is_some() { self.postpone(keys, lock).await? } else { lock };
-        let mut room = if wanted == Values::Part { PART_BYTES } else { usize::MAX };
+        let mut room = if wanted == FetchedValues::Part { PART_BYTES } else { usize::MAX };
         let (mut values, mut missing) = (Vec::with_capacity(keys.len()), Vec::with_capacity(keys.len()));
         for (at, key) in keys.iter().enumerate() {
             let Some(value) = self.get_at_hand(key, lock, noted)? else {
@@ -242,7 +247,7 @@ impl Transaction {
                 values.truncate(first);
                 break;
             }
-            let Round { found, missing: later, bytes } = self.get_from_ranges(keys, &missing, lock).await?;
+            let RoundOutcome { found, missing: later, bytes } = self.get_from_ranges(keys, &missing, lock).await?;
             for (asked, rows) in &found {
                 self.granted(rows, lock, asked.iter().map(|at| keys[*at].as_slice()))?;
             }
@@ -274,7 +279,12 @@ impl Transaction {
     }
 
     /// The value of a key among the own writes or the cached rows; `None` if its range must be asked.
-    fn get_at_hand(&mut self, key: &[u8], lock: Lock, noted: Option<&Columns>) -> Result<Option<Option<Bytes>>> {
+    fn get_at_hand(
+        &mut self,
+        key: &[u8],
+        lock: RequestedLock,
+        noted: Option<&UsedColumns>,
+    ) -> Result<Option<Option<Bytes>>> {
         check_key(key)?;
         if let Some(value) = self.overlay.get_before(key, self.sees)? {
             return Ok(Some(value));
@@ -287,7 +297,12 @@ impl Transaction {
     }
 
     /// Runs one round for the keys at the ascending indexes `wanted`. The range of the first is always asked.
-    pub(super) async fn get_from_ranges(&mut self, keys: &[Vec<u8>], wanted: &[usize], lock: Lock) -> Result<Round> {
+    pub(super) async fn get_from_ranges(
+        &mut self,
+        keys: &[Vec<u8>],
+        wanted: &[usize],
+        lock: RequestedLock,
+    ) -> Result<RoundOutcome> {
         if self.get_width < usize::MAX {
             // A leaseholder on this node answers at once, so a long read could not be cancelled otherwise.
             tokio::task::yield_now().await;
@@ -308,8 +323,8 @@ impl Transaction {
             }
         }
         let gets = |asked: &[usize]| asked.iter().map(|&at| Read::Get { key: keys[at].clone() }).collect();
-        let mut round = Round::default();
-        let mut add = |txn: &mut Transaction, route: &Route, asked: Vec<usize>, mut rows: Option<Rows>| {
+        let mut round = RoundOutcome::default();
+        let mut add = |txn: &mut Transaction, route: &Route, asked: Vec<usize>, mut rows: Option<ReadReply>| {
             if let Some(rows) = rows.as_mut().filter(|_| lock.is_none()) {
                 txn.note_misses(route, asked.iter().map(|at| keys[*at].as_slice()), rows);
             }
@@ -330,13 +345,13 @@ impl Transaction {
                         return Ok((route, asked, None));
                     }
                     let rows = this.send_read(&route, &|| gets(&asked), lock, false).await?;
-                    received.fetch_add(rows.as_ref().map_or(0, Rows::bytes), Relaxed);
+                    received.fetch_add(rows.as_ref().map_or(0, ReadReply::bytes), Relaxed);
                     Ok::<_, Error>((route, asked, rows))
                 };
                 let answers = try_join_all(wave.into_iter().map(read)).await;
                 if matches!(answers, Err(Error::Retry(RetryReason::LocksLost))) {
                     self.reclaim_locks().await?;
-                    return Ok(Round { missing: [wanted, postponed].concat(), ..Round::default() });
+                    return Ok(RoundOutcome { missing: [wanted, postponed].concat(), ..RoundOutcome::default() });
                 }
                 for (route, asked, rows) in answers? {
                     add(self, &route, asked, rows)?;

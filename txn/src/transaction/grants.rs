@@ -1,27 +1,27 @@
 //! The volatile locks of a transaction as its gateway knows them: for each range, a span around their keys and their grant.
 
 use super::handle::Transaction;
-use super::known::Known;
-use super::options::Mark;
+use super::known::KnownRows;
+use super::options::WriteMark;
 use super::release::unlock;
-use super::request::{Lock, Rows};
-use crate::api::{Holding, Request};
+use super::request::{ReadReply, RequestedLock};
+use crate::api::{HeldLocks, Request};
 use crate::error::{Error, Result, RetryReason};
-use crate::lock::Grant;
+use crate::lock::GrantId;
 use crate::router::Route;
 use quorate_storage::{Feature, Span};
 use std::sync::Arc;
 
 /// A transaction's locks in one range.
 #[derive(Clone, Debug)]
-pub(super) struct Locked {
+pub(super) struct RangeLocks {
     /// Covers the keys for which it has requested locks.
     pub span: Span,
     /// The grant of these locks, once the range has granted any.
-    pub grant: Option<Grant>,
+    pub grant: Option<GrantId>,
 }
 
-impl Locked {
+impl RangeLocks {
     /// Widens its span to cover another.
     pub fn cover(&mut self, span: Span) {
         if span.start < self.span.start {
@@ -37,10 +37,10 @@ impl Transaction {
     /// Releases the locks taken since `mark`. Call it after [`Transaction::rollback_to`], if no running statement needs
     /// them.
     #[crate::boxed]
-    pub async fn unlock_since(&mut self, mark: Mark) {
+    pub async fn unlock_since(&mut self, mark: WriteMark) {
         let (after, up_to) = (mark.locks.max(self.kept_locks), self.lock_requests);
         let Some(attempt) = self.locker.filter(|_| after < up_to && self.keeps_track()) else { return };
-        self.known = Known::default();
+        self.known = KnownRows::default();
         self.memory.unlock_after(after);
         self.taken.release_after(after);
         self.follows_changes_since(after);
@@ -57,9 +57,9 @@ impl Transaction {
     }
 
     /// The locks that ranges have granted.
-    pub(super) fn holdings(&self) -> impl Iterator<Item = (&Span, Holding)> {
+    pub(super) fn holdings(&self) -> impl Iterator<Item = (&Span, HeldLocks)> {
         let owner = self.locker;
-        let holding = move |locked: &Locked| Some(Holding { owner: owner?, grant: locked.grant? });
+        let holding = move |locked: &RangeLocks| Some(HeldLocks { owner: owner?, grant: locked.grant? });
         self.locked.values().filter_map(move |locked| Some((&locked.span, holding(locked)?)))
     }
 
@@ -68,7 +68,12 @@ impl Transaction {
     ///
     /// # Errors
     /// [`RetryReason::LocksLost`] if the range returned a different grant before.
-    pub(super) fn granted<'k>(&mut self, rows: &Rows, lock: Lock, gets: impl Iterator<Item = &'k [u8]>) -> Result<()> {
+    pub(super) fn granted<'k>(
+        &mut self,
+        rows: &ReadReply,
+        lock: RequestedLock,
+        gets: impl Iterator<Item = &'k [u8]>,
+    ) -> Result<()> {
         if let Some(lock) = lock {
             self.note_taken(rows, lock, gets);
         }
@@ -77,12 +82,12 @@ impl Transaction {
     }
 
     /// The grant of the transaction's locks in a range, if it has got any.
-    pub(super) fn grant_in(&self, route: &Route) -> Option<Grant> {
+    pub(super) fn grant_in(&self, route: &Route) -> Option<GrantId> {
         self.locked.get(&route.descriptor.id)?.grant
     }
 
     /// The part of [`Transaction::granted`] that records the grant.
-    pub(super) fn note_grant(&mut self, route: &Route, grant: Grant) -> Result<()> {
+    pub(super) fn note_grant(&mut self, route: &Route, grant: GrantId) -> Result<()> {
         let Some(locked) = self.locked.get_mut(&route.descriptor.id) else { return Ok(()) };
         // An outdated route may have added keys that were split off before this grant. Their range does not know it.
         if locked.grant.is_none()

@@ -1,29 +1,29 @@
 //! A transaction as its session holds it: identity, buffered writes, savepoints, statements, its end.
 
-use super::catalog::Catalog;
+use super::catalog::CatalogState;
 use super::client::Client;
-use super::deferred::Deferred;
-use super::gaps::Gaps;
-use super::grants::Locked;
-use super::known::Known;
-use super::memory::Used;
-use super::named::Named;
-use super::observer::Watch;
-use super::options::{CommitProtocol, First, Isolation, Mark, TxnOptions};
-use super::overlay::{NEWEST, Overlay};
-use super::postponed::Postponed;
-use super::progress::Progress;
-use super::promised::Promised;
+use super::deferred::DeferredStart;
+use super::gaps::MissStreaks;
+use super::grants::RangeLocks;
+use super::known::KnownRows;
+use super::memory::MemoryUse;
+use super::named::NamedLockDependencies;
+use super::observer::Observations;
+use super::options::{CommitProtocol, FirstOperation, Isolation, TxnOptions, WriteMark};
+use super::overlay::{NEWEST, WriteOverlay};
+use super::postponed::PostponedLocks;
+use super::progress::CommitProgress;
 use super::reads::ReadSet;
-use super::speculation::Speculated;
-use crate::api::{Base, LockTerms, TxnMeta};
+use super::speculation::SpeculativeRow;
+use super::validated::ValidatedReads;
+use crate::api::{BaseVersion, LockTerms, TxnMeta};
 use crate::error::{Error, Result, RetryReason};
-use crate::inspect::Listed;
+use crate::inspect::OpenTransactionEntry;
 use crate::jobs::Job;
 use crate::lock::TakenLocks;
-use crate::oracle::{CommitIds, Reading};
-use crate::router::Wish;
-use crate::{Attempt, Columns, CommitToken, StartId, TxnId};
+use crate::oracle::{CommitIds, OracleReading};
+use crate::router::FollowerReadMode;
+use crate::{Attempt, CommitToken, StartId, TxnId, UsedColumns};
 use parking_lot::Mutex;
 use quorate_storage::mutation::planted;
 use quorate_storage::{Feature, RangeId, Span, invariant};
@@ -43,15 +43,15 @@ pub struct Transaction {
     /// The first attempt, which its commit token names.
     pub(super) first: Attempt,
     /// The entry of this transaction in the gateway's list of open ones.
-    pub(super) listed: Listed,
+    pub(super) listed: OpenTransactionEntry,
     pub(super) start: StartId,
     pub(super) read_id: TxnId,
     /// Set while the running statement has no S, and `read_id` is an older ID.
-    pub(super) deferred: Option<Deferred>,
+    pub(super) deferred: Option<DeferredStart>,
     /// The S that ended the last deferral.
     pub(super) fixed_at: TxnId,
     /// Set if reads may be answered by this node's replicas.
-    pub(super) wish: Option<Wish>,
+    pub(super) wish: Option<FollowerReadMode>,
     /// Whether it was begun by [`Client::begin_call`] for distant data.
     pub(super) is_call: bool,
     /// See [`Transaction::before_streaming`].
@@ -59,10 +59,10 @@ pub struct Transaction {
     /// The lock requests up to this number include postponed ones, which may stem from before any savepoint.
     pub(super) kept_locks: u32,
     /// Set while locks may be postponed.
-    pub(super) postponed: Option<Box<Postponed>>,
+    pub(super) postponed: Option<Box<PostponedLocks>>,
     /// Whether postponed locks were due, and could not be taken.
     pub(super) owes_locks: bool,
-    pub(super) catalog: Catalog,
+    pub(super) catalog: CatalogState,
     /// The newest change of the catalog as of an S that a statement inside another has moved to.
     pub(super) newer_catalog: TxnId,
     pub(super) changes_catalog: bool,
@@ -72,30 +72,30 @@ pub struct Transaction {
     pub(super) catalog_assumed: bool,
     pub(super) lock_timeout: Option<Duration>,
     pub(super) protocol: CommitProtocol,
-    pub(super) overlay: Overlay,
+    pub(super) overlay: WriteOverlay,
     /// Reads see the writes before this position.
     pub(super) sees: u64,
     /// Memory that the overlay takes.
-    pub(super) memory: Used,
+    pub(super) memory: MemoryUse,
     /// A cache of the rows read from their ranges.
-    pub(super) known: Known,
-    pub(super) gaps: Gaps,
+    pub(super) known: KnownRows,
+    pub(super) gaps: MissStreaks,
     /// The ranges whose local copies it has read. Held for one lookup or addition.
     pub(super) copies: Mutex<Vec<RangeId>>,
     pub(super) large_reads: super::large_values::LargeReads,
     pub(super) requests: super::scan_many::RequestCounter,
     /// A row that was read before it was applied.
-    pub(super) speculated: Option<Speculated>,
+    pub(super) speculated: Option<SpeculativeRow>,
     /// Everything read (SERIALIZABLE only).
     pub(super) reads: ReadSet,
     /// The reads at S that must stay valid below SERIALIZABLE.
-    pub(super) promised: ReadSet,
+    pub(super) validated: ReadSet,
     /// The reads of earlier statements that must stay valid (READ COMMITTED only).
-    pub(super) promised_before: Vec<Promised>,
+    pub(super) validated_before: Vec<ValidatedReads>,
     /// Whether anything was read at S, at any level.
     pub(super) has_read: bool,
     /// Ranges that may hold volatile locks of the transaction.
-    pub(super) locked: BTreeMap<RangeId, Locked>,
+    pub(super) locked: BTreeMap<RangeId, RangeLocks>,
     pub(super) taken: TakenLocks,
     /// Whether a vote was refused for lost locks, which the next attempt is to reclaim.
     pub(super) is_reclaiming: bool,
@@ -105,7 +105,7 @@ pub struct Transaction {
     pub(super) subjects: Vec<u32>,
     /// Whether the cluster had [`Feature::LargeWrites`] when it began: all steps of a commit must agree on that.
     pub(super) large_writes: bool,
-    progress: OnceLock<Arc<Progress>>,
+    progress: OnceLock<Arc<CommitProgress>>,
     /// The number of lock requests so far.
     pub(super) lock_requests: u32,
     /// How often the running scan has moved S and begun its page again.
@@ -129,10 +129,10 @@ pub struct Transaction {
     pub(super) locker: Option<Attempt>,
     /// Whether the heartbeats list the running attempt as well, because it takes long to write its intents.
     pub(super) is_laying: bool,
-    pub(super) named: Named,
+    pub(super) named: NamedLockDependencies,
     pub(super) finished: bool,
     /// The record that an observer receives at the end.
-    pub(super) watch: Option<Box<Watch>>,
+    pub(super) watch: Option<Box<Observations>>,
 }
 
 impl Transaction {
@@ -141,12 +141,12 @@ impl Transaction {
         options: TxnOptions,
         attempt: Attempt,
         start: StartId,
-        reading: Reading,
+        reading: OracleReading,
         drawn: Option<CommitIds>,
-        watch: Option<Box<Watch>>,
+        watch: Option<Box<Observations>>,
     ) -> Transaction {
         Transaction {
-            memory: Used::of(client.write_memory()),
+            memory: MemoryUse::of(client.write_memory()),
             large_writes: client.version().has(Feature::LargeWrites),
             listed: client.open().begins(attempt, options.isolation),
             client,
@@ -163,24 +163,24 @@ impl Transaction {
             kept_locks: 0,
             postponed: None,
             owes_locks: false,
-            catalog: Catalog::of(reading),
+            catalog: CatalogState::of(reading),
             newer_catalog: reading.catalog_id,
             changes_catalog: false,
             drawn,
             catalog_assumed: false,
             lock_timeout: None,
             protocol: CommitProtocol::Auto,
-            overlay: Overlay::default(),
+            overlay: WriteOverlay::default(),
             sees: NEWEST,
-            known: Known::default(),
-            gaps: Gaps::default(),
+            known: KnownRows::default(),
+            gaps: MissStreaks::default(),
             copies: Mutex::default(),
             large_reads: Default::default(),
             requests: Default::default(),
             speculated: None,
             reads: ReadSet::default(),
-            promised: ReadSet::default(),
-            promised_before: Vec::new(),
+            validated: ReadSet::default(),
+            validated_before: Vec::new(),
             has_read: false,
             locked: BTreeMap::new(),
             taken: TakenLocks::default(),
@@ -199,7 +199,7 @@ impl Transaction {
             terms: LockTerms::ORDINARY,
             locker: None,
             is_laying: false,
-            named: Named::default(),
+            named: NamedLockDependencies::default(),
             finished: false,
             watch,
         }
@@ -242,14 +242,15 @@ impl Transaction {
     }
 
     /// The progress of its commit.
-    pub fn progress(&self) -> Arc<Progress> {
+    pub fn progress(&self) -> Arc<CommitProgress> {
         Arc::clone(self.progress.get_or_init(Arc::default))
     }
 
     /// Whether rows should be locked before they are changed. A lock costs more than the write, so a large statement that is a
     /// transaction of its own relies on the validation at its commit. If that fails it is run again, and locks every row.
     pub fn locks_to_write(&self) -> bool {
-        let is_validated = self.options.isolation == Isolation::Serializable && self.options.first == First::OnlyWrite;
+        let is_validated =
+            self.options.isolation == Isolation::Serializable && self.options.first == FirstOperation::OnlyWrite;
         self.memory.locked_rows() < MANY_LOCKS || !is_validated || self.is_again()
     }
 
@@ -292,7 +293,7 @@ impl Transaction {
 
     /// A blind [`Transaction::put`]: it does not conflict with other writes of the key since S.
     pub fn put_any(&mut self, key: Vec<u8>, value: Vec<u8>) {
-        self.write_over(Base::Any, &key, Some(&value));
+        self.write_over(BaseVersion::Any, &key, Some(&value));
     }
 
     /// Buffers a deletion.
@@ -302,7 +303,7 @@ impl Transaction {
 
     /// A blind [`Transaction::delete`]: it does not conflict with other writes of the key since S.
     pub fn delete_any(&mut self, key: Vec<u8>) {
-        self.write_over(Base::Any, &key, None);
+        self.write_over(BaseVersion::Any, &key, None);
     }
 
     /// As [`Transaction::put`] with a value, and [`Transaction::delete`] without one.
@@ -310,26 +311,26 @@ impl Transaction {
         self.write_over(self.base(), key, value);
     }
 
-    fn write_over(&mut self, base: Base, key: &[u8], value: Option<&[u8]>) {
+    fn write_over(&mut self, base: BaseVersion, key: &[u8], value: Option<&[u8]>) {
         self.memory.write(key.len(), value.map_or(0, <[u8]>::len));
         self.overlay.write(key, value, base);
     }
 
     /// The base of a new write. At SERIALIZABLE the read set determines it at commit.
-    pub(super) fn base(&self) -> Base {
+    pub(super) fn base(&self) -> BaseVersion {
         match self.options.isolation {
-            Isolation::Serializable => Base::Any,
-            Isolation::Snapshot | Isolation::ReadCommitted => Base::NotAfter(self.read_id),
+            Isolation::Serializable => BaseVersion::Any,
+            Isolation::Snapshot | Isolation::ReadCommitted => BaseVersion::NotAfter(self.read_id),
         }
     }
 
     /// Requires the reads of `span` at S to be still valid at the commit ID, even below SERIALIZABLE. Used for foreign
     /// keys, and for rows locked `FOR UPDATE` or `FOR SHARE`, whose locks may be lost. A key that the same statement
     /// writes does not need this.
-    pub fn must_stay_valid(&mut self, span: Span, columns: &Columns) {
+    pub fn must_stay_valid(&mut self, span: Span, columns: &UsedColumns) {
         if self.options.isolation != Isolation::Serializable {
-            self.promised.add_span(span, columns);
-            self.promised.bound(|_| false, 0);
+            self.validated.add_span(span, columns);
+            self.validated.bound(|_| false, 0);
         }
     }
 
@@ -350,7 +351,7 @@ impl Transaction {
     }
 
     /// Like [`Transaction::must_stay_valid`], for a row that is locked explicitly (`FOR UPDATE` and the like).
-    pub fn must_be_held(&mut self, key: &[u8], columns: &Columns) {
+    pub fn must_be_held(&mut self, key: &[u8], columns: &UsedColumns) {
         self.keeps_out = true;
         self.must_stay_valid(Span::point(key), columns);
     }
@@ -366,14 +367,14 @@ impl Transaction {
     }
 
     /// A position in the buffered writes: of a statement or savepoint.
-    pub fn mark(&self) -> Mark {
-        let promises = self.promised_before.len() + usize::from(!self.promised.is_empty());
-        Mark { writes: self.overlay.mark(), promises, locks: self.lock_requests, relied: self.catalog.mark() }
+    pub fn mark(&self) -> WriteMark {
+        let validated = self.validated_before.len() + usize::from(!self.validated.is_empty());
+        WriteMark { writes: self.overlay.mark(), validated, locks: self.lock_requests, relied: self.catalog.mark() }
     }
 
     /// Undoes the writes since `mark`, and drops the reads that had to stay valid for them. Locks and the read set
     /// stay.
-    pub fn rollback_to(&mut self, mark: Mark) {
+    pub fn rollback_to(&mut self, mark: WriteMark) {
         let before = self.overlay.writes();
         self.overlay.undo(mark.writes);
         self.reads.undo(mark.writes);
@@ -382,9 +383,9 @@ impl Transaction {
         }
         self.memory.undo(before, self.overlay.writes(), self.overlay.spilled.resident());
         // Otherwise the statement that took the mark is still running.
-        if self.promised_before.len() >= mark.promises {
-            self.promised_before.truncate(mark.promises);
-            self.promised = ReadSet::default();
+        if self.validated_before.len() >= mark.validated {
+            self.validated_before.truncate(mark.validated);
+            self.validated = ReadSet::default();
         }
     }
 
@@ -445,7 +446,7 @@ impl Transaction {
             }
             Isolation::Snapshot | Isolation::Serializable => {}
         }
-        // The range has promised nothing at the ID of a former holder.
+        // The range has recorded no read at the ID of a former holder.
         if alone && newest > self.former_holder && (!self.has_read || planted("lock-unrefreshed")) {
             self.read_id = newest;
             self.catalog_assumed = true;

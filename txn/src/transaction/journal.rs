@@ -12,7 +12,7 @@
 
 use super::batch::WriteBatch;
 use super::overlay::WriteRef;
-use crate::api::Base;
+use crate::api::BaseVersion;
 use ahash::AHasher;
 use hashbrown::HashTable;
 use hashbrown::hash_table::Entry;
@@ -27,7 +27,7 @@ const FIRST_BYTES: usize = 512;
 
 /// Writes that can be found by key and undone.
 #[derive(Debug, Default)]
-pub(super) struct Journal {
+pub(super) struct WriteJournal {
     writes: WriteBatch,
     /// One for each write.
     links: Vec<Link>,
@@ -49,7 +49,7 @@ struct Slot {
     hash: u64,
     newest: u32,
     /// The base of the key's first write.
-    base: Base,
+    base: BaseVersion,
 }
 
 fn hash(key: &[u8]) -> u64 {
@@ -58,7 +58,7 @@ fn hash(key: &[u8]) -> u64 {
     hasher.finish()
 }
 
-impl Journal {
+impl WriteJournal {
     pub fn is_empty(&self) -> bool {
         self.links.is_empty()
     }
@@ -74,7 +74,7 @@ impl Journal {
     }
 
     /// The base of the write at an index.
-    pub fn base(&self, place: usize) -> Base {
+    pub fn base(&self, place: usize) -> BaseVersion {
         self.slots[self.links[place].slot as usize].base
     }
 
@@ -98,8 +98,8 @@ impl Journal {
     }
 
     /// Adds a write; the base of an earlier write of the same key stays.
-    pub fn write(&mut self, key: &[u8], value: Option<&[u8]>, base: Base) {
-        let Journal { writes, links, slots, by_key, .. } = self;
+    pub fn write(&mut self, key: &[u8], value: Option<&[u8]>, base: BaseVersion) {
+        let WriteJournal { writes, links, slots, by_key, .. } = self;
         if links.is_empty() {
             writes.reserve(FIRST_BYTES);
         }
@@ -121,7 +121,7 @@ impl Journal {
     }
 
     /// Replaces the base of `key`; false if that is not written.
-    pub fn set_base(&mut self, key: &[u8], base: Base) -> bool {
+    pub fn set_base(&mut self, key: &[u8], base: BaseVersion) -> bool {
         let Some(slot) = self.slot(key) else { return false };
         self.slots[slot as usize].base = base;
         true
@@ -146,11 +146,11 @@ impl Journal {
     }
 
     /// The newest writes of the keys in `span` among the first `count`, ascending.
-    pub fn range(&self, span: &Span, count: u64) -> Ordered<'_> {
+    pub fn range(&self, span: &Span, count: u64) -> JournalIter<'_> {
         let order = (count > 0 && !self.is_empty()).then(|| self.order());
         let slots = order.as_deref().map_or(&[][..], Vec::as_slice);
         let [start, end] = [&span.start, &span.end].map(|key| self.place_in(slots, key));
-        Ordered { journal: self, order, places: start..end, count }
+        JournalIter { journal: self, order, places: start..end, count }
     }
 
     /// Sorts the slots that are new since the last call, and merges them in from the back.
@@ -191,28 +191,28 @@ impl Journal {
     }
 }
 
-/// See [`Journal::range`].
-pub(super) struct Ordered<'a> {
-    journal: &'a Journal,
+/// See [`WriteJournal::range`].
+pub(super) struct JournalIter<'a> {
+    journal: &'a WriteJournal,
     order: Option<Arc<Vec<u32>>>,
     places: Range<usize>,
     count: u64,
 }
 
-impl<'a> Ordered<'a> {
+impl<'a> JournalIter<'a> {
     fn at(&self, place: usize) -> Option<WriteRef<'a>> {
         self.journal.newest(self.order.as_ref()?[place], self.count)
     }
 
     /// Limits the iteration to this many keys at one end, counting also keys whose writes it does not show.
-    pub fn near(mut self, keys: usize, reverse: bool) -> Ordered<'a> {
+    pub fn near(mut self, keys: usize, reverse: bool) -> JournalIter<'a> {
         let (Range { start, end }, keys) = (self.places.clone(), keys.min(self.places.len()));
         self.places = if reverse { end - keys..end } else { start..start + keys };
         self
     }
 }
 
-impl<'a> Iterator for Ordered<'a> {
+impl<'a> Iterator for JournalIter<'a> {
     type Item = WriteRef<'a>;
 
     fn next(&mut self) -> Option<WriteRef<'a>> {
@@ -225,7 +225,7 @@ impl<'a> Iterator for Ordered<'a> {
     }
 }
 
-impl DoubleEndedIterator for Ordered<'_> {
+impl DoubleEndedIterator for JournalIter<'_> {
     fn next_back(&mut self) -> Option<Self::Item> {
         loop {
             let place = self.places.next_back()?;

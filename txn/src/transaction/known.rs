@@ -7,7 +7,7 @@
 //! Invariant: a cached row is the row at S. A row read at another S is dropped, because others may have changed columns
 //! that the transaction had not used then.
 
-use super::reads::Key;
+use super::reads::InlineKey;
 use crate::TxnId;
 use crate::api::LockMode;
 use ahash::AHasher;
@@ -16,20 +16,20 @@ use std::collections::HashMap;
 use std::hash::BuildHasherDefault;
 
 /// Maximum number of cached rows; one more clears the cache. With the longest rows that is 4 MiB per open transaction.
-const MOST_ROWS: usize = 256;
+const MAX_ROWS: usize = 256;
 /// The rows that the map has room for at first, so that it need not grow in a typical transaction.
 const FIRST_ROWS: usize = 28;
 /// The longest row kept, in bytes.
-pub(super) const LONGEST: usize = 16 << 10;
+pub(super) const MAX_ROW_BYTES: usize = 16 << 10;
 
 /// Rows as of one S.
 #[derive(Debug, Default)]
-pub(super) struct Known {
+pub(super) struct KnownRows {
     read_id: TxnId,
     /// The row that was read last: a transaction of one row needs no map.
-    last: Option<(Key, Row)>,
-    rows: HashMap<Key, Row, BuildHasherDefault<AHasher>>,
-    /// The number of rows allowed beyond [`MOST_ROWS`], until the cache is next cleared.
+    last: Option<(InlineKey, Row)>,
+    rows: HashMap<InlineKey, Row, BuildHasherDefault<AHasher>>,
+    /// The number of rows allowed beyond [`MAX_ROWS`], until the cache is next cleared.
     extra: usize,
 }
 
@@ -39,7 +39,7 @@ struct Row {
     lock: Option<LockMode>,
 }
 
-impl Known {
+impl KnownRows {
     /// The row of `key` at `read_id` (an inner `None`: there is none), if it is cached and locked at least as strongly
     /// as `lock`.
     pub fn get(&self, key: &[u8], read_id: TxnId, lock: Option<LockMode>) -> Option<Option<Bytes>> {
@@ -59,20 +59,21 @@ impl Known {
 
     /// Reserves space for this many more rows, if they will be cached.
     pub fn reserve(&mut self, rows: usize) {
-        self.rows.reserve(rows.min(MOST_ROWS).saturating_sub(1));
+        self.rows.reserve(rows.min(MAX_ROWS).saturating_sub(1));
     }
 
     /// Caches a row that a range returned.
     pub fn add(&mut self, key: &[u8], value: Option<&Bytes>, read_id: TxnId, lock: Option<LockMode>) {
-        if self.rows.len() + 1 >= MOST_ROWS + self.extra {
+        if self.rows.len() + 1 >= MAX_ROWS + self.extra {
             self.start_anew(0);
         }
         if self.read_id != read_id {
             self.start_anew(self.extra);
             self.read_id = read_id;
         }
-        if value.is_none_or(|value| value.len() <= LONGEST)
-            && let Some((key, row)) = self.last.replace((Key::from_slice(key), Row { value: value.cloned(), lock }))
+        if value.is_none_or(|value| value.len() <= MAX_ROW_BYTES)
+            && let Some((key, row)) =
+                self.last.replace((InlineKey::from_slice(key), Row { value: value.cloned(), lock }))
         {
             if self.rows.is_empty() {
                 self.rows.reserve(FIRST_ROWS);

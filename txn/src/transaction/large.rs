@@ -10,18 +10,18 @@
 //! are written first, under an ID of their own. Its other rows go as intents, as do all in a cluster with older nodes.
 
 use super::client::Client;
-use super::cut::{Part, WRITE_OVERHEAD};
+use super::cut::{RangePart, WRITE_OVERHEAD};
 use super::handle::Transaction;
 use super::overlay::WriteRef;
-use super::window::{LARGEST_BLOCK, Window};
-use crate::api::{Prepare, RecordKey, RegisterState, Reply, Request, ReservedSpan, Write};
+use super::window::{CommitWindow, LARGEST_BLOCK};
+use crate::api::{PrepareRequest, RecordKey, RegisterState, Reply, Request, ReservedSpan, Write};
 use crate::commit::is_wide;
-use crate::coordinator::{Abort, Filler, Plan, Shape, unexpected};
+use crate::coordinator::{AbortReason, AttemptShape, CommitPlan, ReservedRowWriter, unexpected};
 use crate::error::{Error, Result, RetryReason};
 use crate::lock::Reservation;
 use crate::mvcc::piece;
-use crate::router::{Answer, Route};
-use crate::trace::{Phase, Recorder};
+use crate::router::{Route, SendOutcome};
+use crate::trace::{RequestPhase, StepRecorder};
 use crate::{ReadSpan, TxnId, mvcc};
 use async_trait::async_trait;
 use futures::future::{TryFutureExt, join, try_join_all};
@@ -29,7 +29,7 @@ use futures::stream::{FuturesUnordered, StreamExt};
 use quorate_storage::Span;
 use quorate_storage::keys::{END_PREFIX, MAX_KEY_BYTES};
 use quorate_storage::range::NewVersions;
-use quorate_storage::sorted::{Block, BlockBuilder, KeyBounds};
+use quorate_storage::sorted::{BlockBuilder, KeyBounds, SortedBlock};
 use std::collections::BTreeSet;
 use std::sync::Arc;
 use std::sync::atomic::Ordering;
@@ -40,10 +40,10 @@ const CHUNK_BYTES: usize = LARGEST_BLOCK;
 const BLOCK_ROWS: usize = 8192;
 /// Maximum parts that a range is split into, however small the range size: a commit has a limited number of
 /// participants.
-const MOST_PIECES: usize = 2048;
+const MAX_PIECES: usize = 2048;
 /// Row locks travel in the entry of a split. With more than these, splitting is left until after the commit.
-const MOST_MOVED_LOCKS: usize = 16 << 10;
-const MOST_MOVED_KEY_BYTES: u64 = 700 << 10;
+const MAX_MOVED_LOCKS: usize = 16 << 10;
+const MAX_MOVED_KEY_BYTES: u64 = 700 << 10;
 
 /// Maximum keys of other transactions that are left out of one reserved span. Each costs an entry.
 const MAX_HOLES: usize = 256;
@@ -116,7 +116,7 @@ impl Transaction {
     pub(super) async fn split_ahead(&self) -> Result<()> {
         let (router, sizes, mut keys) = (self.client.router(), self.overlay.spilled.sizes(), Vec::new());
         let has_many_locks =
-            self.memory.locked_rows() > MOST_MOVED_LOCKS || self.memory.locked_bytes() > MOST_MOVED_KEY_BYTES;
+            self.memory.locked_rows() > MAX_MOVED_LOCKS || self.memory.locked_bytes() > MAX_MOVED_KEY_BYTES;
         let groups = self.client.shared.groups.lock().unwrap_or((|_| None, usize::MAX));
         // The entries of the record lie beyond all ranges.
         let in_ranges = sizes.partition_point(|(key, _)| key.first() < Some(&END_PREFIX));
@@ -143,16 +143,16 @@ impl Transaction {
     /// that the record `detached` decides needs no arbiter.
     pub(super) async fn lay(
         &mut self,
-        parts: Vec<Part>,
+        parts: Vec<RangePart>,
         outside: Vec<ReadSpan>,
         detached: Option<&[u8]>,
-        recorder: &Recorder,
-    ) -> Result<Result<Plan, Abort>> {
-        let part_keys: Vec<_> = parts.iter().map(Part::part_key).collect();
-        let shape = Shape {
+        recorder: &StepRecorder,
+    ) -> Result<Result<CommitPlan, AbortReason>> {
+        let part_keys: Vec<_> = parts.iter().map(RangePart::part_key).collect();
+        let shape = AttemptShape {
             changes_catalog: self.changes_catalog,
             wide: is_wide(parts.len()) && detached.is_none() && self.large_writes,
-            patience: self.patience(&parts).with_election(self.outlasts_election(&parts, false)),
+            timeout: self.timeout(&parts).with_election(self.outlasts_election(&parts, false)),
             reserved: parts
                 .iter()
                 .filter(|part| part.keys_in_place > 0)
@@ -181,7 +181,7 @@ impl Transaction {
             self.holdings().map(|(span, holding)| (span.clone(), holding)).chain(self.named.holdings()).collect();
         let catalog = (self.catalog.id, if self.changes_catalog { Vec::new() } else { self.relied() });
         let relies = self.is_reclaiming || self.relies_on_locks();
-        let plan = Plan::new(self.meta(), (prepares, arbiter), outside, catalog, shape)
+        let plan = CommitPlan::new(self.meta(), (prepares, arbiter), outside, catalog, shape)
             .holding(locks, self.former_holder)
             .reclaiming(self.taken.take(), relies);
         Ok(Ok(match detached {
@@ -191,7 +191,11 @@ impl Transaction {
     }
 
     /// Sends the reservations and chunks that precede a part's vote; returns the vote.
-    async fn lay_part(&self, mut part: Part, recorder: &Recorder) -> Result<(Arc<Route>, Prepare), Refusal> {
+    async fn lay_part(
+        &self,
+        mut part: RangePart,
+        recorder: &StepRecorder,
+    ) -> Result<(Arc<Route>, PrepareRequest), Refusal> {
         let reserved = std::mem::take(&mut part.reserved);
         let has_chunks = part.is_large && part.keys_in_place < part.keys;
         let (route, mut prepare) = part.prepare(self.meta(), TxnId(0), false);
@@ -202,7 +206,7 @@ impl Transaction {
                     let reserve = || Request::Reserve(prepare.clone(), keys.clone());
                     pending(
                         &route,
-                        self.send_ahead(&route, &prepare.part_key, Phase::Reserve, reserve, recorder).await,
+                        self.send_ahead(&route, &prepare.part_key, RequestPhase::Reserve, reserve, recorder).await,
                     )?;
                 }
                 Reservation::Span(span) => self.reserve_span(&route, &prepare, span, recorder).await?,
@@ -211,25 +215,27 @@ impl Transaction {
         if has_chunks {
             prepare.writes = self.spill(&route, &prepare, recorder).await?;
         }
-        Ok((route, Prepare { reads, ..prepare }))
+        Ok((route, PrepareRequest { reads, ..prepare }))
     }
 
     /// Reserves a span, without the keys that other transactions hold and this one does not write.
     async fn reserve_span(
         &self,
         route: &Arc<Route>,
-        prepare: &Prepare,
+        prepare: &PrepareRequest,
         span: ReservedSpan,
-        recorder: &Recorder,
+        recorder: &StepRecorder,
     ) -> Result<(), Refusal> {
         let (mut spans, mut holes) = (vec![span], 0);
         while let Some(span) = spans.pop() {
             let reserve = || Request::ReserveSpan(prepare.clone(), span.clone());
-            match self.send_ahead(route, &prepare.part_key, Phase::Reserve, reserve, recorder).await {
-                Answer::Reply(Reply::LockNotAvailable { key }) => {
+            match self.send_ahead(route, &prepare.part_key, RequestPhase::Reserve, reserve, recorder).await {
+                SendOutcome::Reply(Reply::LockNotAvailable { key }) => {
                     holes += 1;
                     let parts = self.around(span, &key).map_err(Err)?.filter(|_| holes <= MAX_HOLES);
-                    spans.extend(parts.ok_or(Ok(Abort::Conflict(RetryReason::WriteConflict { newest: TxnId(0) })))?);
+                    spans.extend(
+                        parts.ok_or(Ok(AbortReason::Conflict(RetryReason::WriteConflict { newest: TxnId(0) })))?,
+                    );
                 }
                 answer => pending(route, answer)?,
             }
@@ -253,7 +259,12 @@ impl Transaction {
     }
 
     /// Writes intents in chunks; returns the last chunk, which is sent with the vote.
-    async fn spill(&self, route: &Arc<Route>, prepare: &Prepare, recorder: &Recorder) -> Result<Vec<Write>, Refusal> {
+    async fn spill(
+        &self,
+        route: &Arc<Route>,
+        prepare: &PrepareRequest,
+        recorder: &StepRecorder,
+    ) -> Result<Vec<Write>, Refusal> {
         let mut written = self.overlay.iter(&route.descriptor.span, false);
         let intent = |write: WriteRef<'_>| (!self.goes_in_place(write.key)).then(|| self.to_write(write));
         let writes =
@@ -262,11 +273,12 @@ impl Transaction {
         let mut next = move || chunks.next().transpose().map_err(Err);
         let (mut writes, mut following) = (next()?.unwrap_or_default(), next()?);
         while let Some(after) = following {
-            let chunk = Prepare { writes: std::mem::replace(&mut writes, after), ..prepare.clone() };
+            let chunk = PrepareRequest { writes: std::mem::replace(&mut writes, after), ..prepare.clone() };
             let spill = || Request::Spill(chunk.clone());
             // Build the next chunk while this one is in flight.
             let (sent, made) =
-                join(self.send_ahead(route, &prepare.part_key, Phase::Spill, spill, recorder), async { next() }).await;
+                join(self.send_ahead(route, &prepare.part_key, RequestPhase::Spill, spill, recorder), async { next() })
+                    .await;
             following = pending(route, sent).and(made)?;
             self.progress().advance(chunk.writes.len());
         }
@@ -278,10 +290,10 @@ impl Transaction {
         &self,
         route: &Arc<Route>,
         part_key: &[u8],
-        phase: Phase,
+        phase: RequestPhase,
         make: impl Fn() -> Request,
-        recorder: &Recorder,
-    ) -> Answer {
+        recorder: &StepRecorder,
+    ) -> SendOutcome {
         let at = recorder.now();
         let delivery = self.client.router().send(route, make).await;
         recorder.answered(at, phase, (route.descriptor.id, part_key), &delivery);
@@ -290,29 +302,29 @@ impl Transaction {
     }
 
     /// Sends one block of rows; in halves, if it replaces more than an entry may.
-    async fn send_rows(&self, part_key: &[u8], id: TxnId, rows: Block, recorder: &Recorder) -> Result<()> {
+    async fn send_rows(&self, part_key: &[u8], id: TxnId, rows: SortedBlock, recorder: &StepRecorder) -> Result<()> {
         let record = RecordKey { part_key: part_key.to_vec(), attempt: self.attempt };
         let mut blocks = vec![rows];
         while let Some(rows) = blocks.pop() {
             let (at, count) = (recorder.now(), rows.count());
             let fill = || Request::Fill(record.clone(), NewVersions { id: id.0, rows: rows.clone() });
             let (range, delivery) = self.client.router().deliver_to_key(part_key, fill).await?;
-            recorder.answered(at, Phase::Fill, (range, part_key), &delivery);
+            recorder.answered(at, RequestPhase::Fill, (range, part_key), &delivery);
             recorder.round();
             match delivery.answer {
-                Answer::Reply(Reply::Ok) => self.progress().advance(count),
-                Answer::Reply(Reply::TooMuch) if count > 1 => {
+                SendOutcome::Reply(Reply::Ok) => self.progress().advance(count),
+                SendOutcome::Reply(Reply::TooMuch) if count > 1 => {
                     blocks.extend([count / 2..count, 0..count / 2].into_iter().filter_map(|half| rows.part(half)));
                 }
-                Answer::Reply(reply) => return Err(Error::Retry(conflict(&reply)?)),
-                Answer::Moved | Answer::Unavailable => return Err(Error::Unavailable(Some(range))),
+                SendOutcome::Reply(reply) => return Err(Error::Retry(conflict(&reply)?)),
+                SendOutcome::Moved | SendOutcome::Unavailable => return Err(Error::Unavailable(Some(range))),
             }
         }
         Ok(())
     }
 
     /// A source of the rows of `span` that are written in place: each call gives a block of about that many bytes.
-    fn blocks_of(&self, span: &Span) -> impl FnMut(usize) -> Option<Result<Block>> {
+    fn blocks_of(&self, span: &Span) -> impl FnMut(usize) -> Option<Result<SortedBlock>> {
         let (mut writes, mut block) = (self.overlay.iter(span, false), BlockBuilder::default());
         move |bytes| {
             while block.size() < bytes && block.count() < BLOCK_ROWS {
@@ -331,11 +343,11 @@ impl Transaction {
 }
 
 #[async_trait]
-impl Filler for Transaction {
-    async fn fill(&self, reserved: &[(Vec<u8>, Span)], id: TxnId, recorder: &Recorder) -> Result<()> {
+impl ReservedRowWriter for Transaction {
+    async fn fill(&self, reserved: &[(Vec<u8>, Span)], id: TxnId, recorder: &StepRecorder) -> Result<()> {
         let router = self.client.router();
         let (mut sending, mut in_flight) = (FuturesUnordered::new(), 0);
-        let mut window = Window::new(self.client.is_networked());
+        let mut window = CommitWindow::new(self.client.is_networked());
         for (part_key, span) in reserved {
             let mut next_block = self.blocks_of(span);
             while let Some(rows) = next_block(window.block()).transpose()? {
@@ -357,16 +369,16 @@ impl Filler for Transaction {
 }
 
 /// The reason why a part could not be sent: either the attempt is aborted, or the commit fails.
-type Refusal = Result<Abort>;
+type Refusal = Result<AbortReason>;
 
 /// Checks that a request has left the register PENDING.
-fn pending(route: &Route, answer: Answer) -> Result<(), Refusal> {
+fn pending(route: &Route, answer: SendOutcome) -> Result<(), Refusal> {
     match answer {
-        Answer::Reply(Reply::Register(register)) if register.state == RegisterState::Pending => Ok(()),
-        Answer::Reply(Reply::TooOld { floor }) => Err(Ok(Abort::TooOld { floor })),
-        Answer::Reply(reply) => Err(conflict(&reply).map(Abort::Conflict)),
-        Answer::Moved => Err(Ok(Abort::Moved)),
-        Answer::Unavailable => Err(Err(Error::Unavailable(Some(route.descriptor.id)))),
+        SendOutcome::Reply(Reply::Register(register)) if register.state == RegisterState::Pending => Ok(()),
+        SendOutcome::Reply(Reply::TooOld { floor }) => Err(Ok(AbortReason::TooOld { floor })),
+        SendOutcome::Reply(reply) => Err(conflict(&reply).map(AbortReason::Conflict)),
+        SendOutcome::Moved => Err(Ok(AbortReason::Moved)),
+        SendOutcome::Unavailable => Err(Err(Error::Unavailable(Some(route.descriptor.id)))),
     }
 }
 
@@ -390,7 +402,7 @@ fn split_keys<'a>(blocks: &[(&'a [u8], usize)], range_size: usize) -> Vec<&'a [u
     if total <= range_size {
         return Vec::new();
     }
-    let pieces = total.div_ceil((range_size / 4 * 3).max(1)).min(MOST_PIECES);
+    let pieces = total.div_ceil((range_size / 4 * 3).max(1)).min(MAX_PIECES);
     let (part, mut before, mut keys) = (total.div_ceil(pieces), 0, Vec::new());
     for (key, bytes) in blocks {
         if before >= part * (keys.len() + 1) {
@@ -440,7 +452,7 @@ fn chunks(writes: impl Iterator<Item = Result<Write>>, record: usize) -> impl It
 #[cfg(test)]
 mod tests {
     use super::*;
-    use crate::api::Base;
+    use crate::api::BaseVersion;
 
     #[test]
     fn a_range_that_gets_too_much_is_split_evenly() {
@@ -463,7 +475,7 @@ mod tests {
 
     #[test]
     fn chunks_are_full_but_not_overfull_and_keep_the_order() {
-        let write = |key: u8, size: usize| Write { key: vec![key], value: Some(vec![0; size]), base: Base::Any };
+        let write = |key: u8, size: usize| Write { key: vec![key], value: Some(vec![0; size]), base: BaseVersion::Any };
         let third = CHUNK_BYTES / 3;
         let sizes = [third, third, third, 2 * CHUNK_BYTES, 1, 1];
         let writes = sizes.iter().enumerate().map(|(key, size)| Ok(write(key as u8, *size)));

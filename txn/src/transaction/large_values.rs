@@ -9,18 +9,18 @@
 //! Invariant: a value that cannot be found stays unattached, which the decoder of the row reports as damage.
 
 use super::client::Client;
-use super::get_many::{PART_BYTES, Values};
+use super::get_many::{FetchedValues, PART_BYTES};
 use super::handle::Transaction;
 use super::options::{Page, Scan};
 use super::read::{after_last, misfit};
 use crate::api::{ReadResult, Reply, Request};
 use crate::coordinator::unexpected;
 use crate::error::{Error, Result};
-use crate::router::{Answer, waves};
-use crate::{Columns, TxnId, needs_column};
+use crate::router::{SendOutcome, waves};
+use crate::{TxnId, UsedColumns, needs_column};
 use bytes::Bytes;
 use futures::future::join_all;
-use quorate_storage::large_value::{Envelope, Reference};
+use quorate_storage::large_value::{LargeRow, LargeValueRef};
 use quorate_storage::{Feature, Span};
 use std::collections::BTreeMap;
 use std::ops::{Deref, DerefMut};
@@ -33,13 +33,13 @@ pub const INLINE_ROW_SIZE: u64 = 8 << 10;
 const MAX_REQUESTED: usize = 1_024;
 
 /// Selects the values to attach.
-type Filter<'a> = &'a (dyn Fn(Reference) -> bool + Sync);
+type Filter<'a> = &'a (dyn Fn(LargeValueRef) -> bool + Sync);
 
 /// The state of a transaction's reads of large values.
 #[derive(Debug, Default)]
 pub(super) struct LargeReads {
     /// See [`Transaction::loading`] and [`Transaction::loading_up_to`].
-    columns: Columns,
+    columns: UsedColumns,
     max_length: Option<usize>,
     /// After a cut, the number of rows to read next, so that few are read only to be cut off again. For a scan, with its rest.
     pub next_keys: Option<usize>,
@@ -55,7 +55,7 @@ impl LargeReads {
         }
     }
 
-    fn filter<'c>(&self, used: &'c Columns) -> impl Fn(Reference) -> bool + Sync + use<'c> {
+    fn filter<'c>(&self, used: &'c UsedColumns) -> impl Fn(LargeValueRef) -> bool + Sync + use<'c> {
         let (loaded, max_length) = (self.columns.clone(), self.max_length.unwrap_or(usize::MAX));
         move |it| needs_column(used, it.column) && needs_column(&loaded, it.column) && it.length as usize <= max_length
     }
@@ -88,11 +88,11 @@ impl Drop for Loading<'_> {
 /// Whether a row has large values.
 #[inline]
 pub(super) fn is_wide(row: &Bytes) -> bool {
-    Envelope::parse(row).is_some()
+    LargeRow::parse(row).is_some()
 }
 
-fn lacking(row: &[u8], filter: Filter<'_>) -> impl Iterator<Item = Reference> {
-    Envelope::parse(row).into_iter().flat_map(Envelope::unattached).filter(move |reference| filter(*reference))
+fn lacking(row: &[u8], filter: Filter<'_>) -> impl Iterator<Item = LargeValueRef> {
+    LargeRow::parse(row).into_iter().flat_map(LargeRow::unattached).filter(move |reference| filter(*reference))
 }
 
 /// The bytes by which a row grows when its values are attached.
@@ -107,7 +107,7 @@ pub(crate) fn fitting(sizes: impl Iterator<Item = usize>, room: &mut usize) -> u
 
 impl Transaction {
     /// The transaction, for reads that need the large values of no other columns than these. They are validated as usual.
-    pub fn loading(&mut self, columns: &Columns) -> impl DerefMut<Target = Transaction> + Send + use<'_> {
+    pub fn loading(&mut self, columns: &UsedColumns) -> impl DerefMut<Target = Transaction> + Send + use<'_> {
         self.large_reads.columns.clone_from(columns);
         Loading(self)
     }
@@ -127,7 +127,7 @@ impl Transaction {
     ///
     /// # Errors
     /// As a read.
-    pub async fn load_page(&mut self, page: &mut Page, reverse: bool, columns: &Columns) -> Result<()> {
+    pub async fn load_page(&mut self, page: &mut Page, reverse: bool, columns: &UsedColumns) -> Result<()> {
         let (Some((first, _)), Some((last, _))) = (page.pairs.first(), page.pairs.last()) else { return Ok(()) };
         let (near, far) = (Span::point(first), page.resume.clone().unwrap_or_else(|| Span::point(last)));
         let span = if reverse { Span::new(far.start, near.end) } else { Span::new(near.start, far.end) };
@@ -142,18 +142,18 @@ impl Transaction {
         &mut self,
         keys: &[Vec<u8>],
         rows: &mut Vec<Option<Bytes>>,
-        columns: &Columns,
+        columns: &UsedColumns,
     ) -> Result<()> {
-        self.attach_to_rows(keys, rows, columns, Values::Part).await
+        self.attach_to_rows(keys, rows, columns, FetchedValues::Part).await
     }
 
     /// Whether a read of these columns needs large values that are not attached to `row`.
-    pub(super) fn lacks_values(&self, row: &Bytes, columns: &Columns) -> bool {
+    pub(super) fn lacks_values(&self, row: &Bytes, columns: &UsedColumns) -> bool {
         is_wide(row) && lacking(row, &self.large_reads.filter(columns)).next().is_some()
     }
 
     #[crate::boxed]
-    pub(super) async fn attach_to_row(&mut self, key: &[u8], row: &mut Bytes, columns: &Columns) -> Result<()> {
+    pub(super) async fn attach_to_row(&mut self, key: &[u8], row: &mut Bytes, columns: &UsedColumns) -> Result<()> {
         self.attach(vec![(key, row)], columns).await
     }
 
@@ -163,13 +163,13 @@ impl Transaction {
         &mut self,
         keys: &[Vec<u8>],
         rows: &mut Vec<Option<Bytes>>,
-        columns: &Columns,
-        wanted: Values,
+        columns: &UsedColumns,
+        wanted: FetchedValues,
     ) -> Result<()> {
         let mut room = match wanted {
-            Values::All => usize::MAX,
-            Values::Part => PART_BYTES,
-            Values::UpTo(_) => return Ok(()),
+            FetchedValues::All => usize::MAX,
+            FetchedValues::Part => PART_BYTES,
+            FetchedValues::UpTo(_) => return Ok(()),
         };
         let filter = self.large_reads.filter(columns);
         let count =
@@ -186,7 +186,7 @@ impl Transaction {
         &mut self,
         scans: &[Scan],
         pages: &mut [Page],
-        columns: &Columns,
+        columns: &UsedColumns,
     ) -> Result<()> {
         let filter = self.large_reads.filter(columns);
         let mut room = PART_BYTES;
@@ -205,7 +205,7 @@ impl Transaction {
         self.attach(rows, columns).await
     }
 
-    async fn attach(&mut self, rows: Vec<(&[u8], &mut Bytes)>, columns: &Columns) -> Result<()> {
+    async fn attach(&mut self, rows: Vec<(&[u8], &mut Bytes)>, columns: &UsedColumns) -> Result<()> {
         let filter = self.large_reads.filter(columns);
         // The values of a version that is only proposed may be in no engine yet.
         if let Some(speculated) = &self.speculated
@@ -249,14 +249,14 @@ impl Client {
         }
         let mut values = self.fetch_values(&wanted, read_id).await?.into_iter();
         for (_, row) in rows {
-            if let Some(envelope) = Envelope::parse(row).filter(|envelope| envelope.unattached().any(filter)) {
+            if let Some(envelope) = LargeRow::parse(row).filter(|envelope| envelope.unattached().any(filter)) {
                 *row = envelope.with_values(|reference| if filter(reference) { values.next()? } else { None }).into();
             }
         }
         Ok(())
     }
 
-    async fn fetch_values(&self, wanted: &[(&[u8], Reference)], read_id: TxnId) -> Result<Vec<Option<Bytes>>> {
+    async fn fetch_values(&self, wanted: &[(&[u8], LargeValueRef)], read_id: TxnId) -> Result<Vec<Option<Bytes>>> {
         let mut values = Vec::from_iter(wanted.iter().map(|(key, it)| self.shared.participants.local_value(key, *it)));
         if values.iter().flatten().map(Bytes::len).sum::<usize>() >= PART_BYTES {
             // Nothing waits for the own engine, so a long read could not be cancelled otherwise.
@@ -277,11 +277,11 @@ impl Client {
             for wave in waves(by_range.into_values().collect()) {
                 for (route, asked, answer) in join_all(wave.into_iter().map(ask)).await {
                     let results = match answer {
-                        Answer::Reply(Reply::Rows { results, .. }) if !results.is_empty() => results,
-                        Answer::Reply(Reply::TooOld { floor }) => return Err(Error::TooOld { read_id, floor }),
-                        Answer::Reply(other) => return Err(unexpected(&other)),
-                        Answer::Moved => Vec::new(),
-                        Answer::Unavailable => return Err(Error::Unavailable(Some(route.descriptor.id))),
+                        SendOutcome::Reply(Reply::Rows { results, .. }) if !results.is_empty() => results,
+                        SendOutcome::Reply(Reply::TooOld { floor }) => return Err(Error::TooOld { read_id, floor }),
+                        SendOutcome::Reply(other) => return Err(unexpected(&other)),
+                        SendOutcome::Moved => Vec::new(),
+                        SendOutcome::Unavailable => return Err(Error::Unavailable(Some(route.descriptor.id))),
                     };
                     missing.extend(asked.iter().skip(results.len()));
                     for (at, result) in asked.into_iter().zip(results) {

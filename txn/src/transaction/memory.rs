@@ -10,8 +10,8 @@
 //! It is refused if the rest does not fit. Small transactions keep running even beside one that uses up the limit.
 
 use super::handle::Transaction;
-use super::reads::MOST_SPANS;
-use super::spilled::Resident;
+use super::reads::MAX_SPANS;
+use super::spilled::ResidentBytes;
 use crate::error::{Error, Result};
 use ahash::AHasher;
 use quorate_storage::Feature;
@@ -21,14 +21,14 @@ use std::sync::Arc;
 use std::sync::atomic::{AtomicU64, Ordering};
 
 /// The memory of one write at its gateway beside key and value, in bytes: the tables of the journal, which grow by doubling.
-const BUFFERED: u64 = 160;
+const WRITE_OVERHEAD: u64 = 160;
 /// The bytes that a range's leader keeps beside the key, for one write and for one locked row.
-const INTENT: u64 = 32;
+const INTENT_OVERHEAD: u64 = 32;
 const LOCK: u64 = 200;
 /// Single writes beyond this many bytes become sorted blocks.
-const MOST_BUFFERED: u64 = 8 << 20;
+const MAX_BUFFERED: u64 = 8 << 20;
 /// Blocks of one transaction beyond this many bytes go to disk.
-const MOST_SORTED: u64 = 128 << 20;
+const MAX_SORTED: u64 = 128 << 20;
 /// Maximum bytes of the filter of one transaction's keys.
 const MAX_FILTER: u64 = 32 << 20;
 /// The default of the bytes of keys beyond which a commit reserves spans, however much memory its gateway has.
@@ -37,7 +37,7 @@ const MAX_EXACT_KEYS: u64 = 2 << 30;
 const LOCK_SHARE: u64 = 10;
 
 /// The bytes that every transaction may write, however much the others use.
-const SPARE: u64 = 1 << 20;
+const GUARANTEED_BYTES: u64 = 1 << 20;
 
 /// The account of a node.
 #[derive(Debug)]
@@ -80,11 +80,11 @@ impl WriteMemory {
 
 /// The bytes that one transaction uses; returned to the account when this is dropped.
 #[derive(Debug)]
-pub(super) struct Used {
+pub(super) struct MemoryUse {
     memory: Arc<WriteMemory>,
     /// Bytes of single writes.
     buffered: u64,
-    sorted: Resident,
+    sorted: ResidentBytes,
     /// Bytes that the ranges need for the keys of single writes, and of sorted blocks.
     intents: [u64; 2],
     /// Whether the keys have outgrown the account, and no longer count.
@@ -99,13 +99,13 @@ pub(super) struct Used {
     broke: Option<u64>,
 }
 
-impl Used {
+impl MemoryUse {
     /// No usage yet, on the account `memory`.
-    pub fn of(memory: Arc<WriteMemory>) -> Used {
-        Used {
+    pub fn of(memory: Arc<WriteMemory>) -> MemoryUse {
+        MemoryUse {
             memory,
             buffered: 0,
-            sorted: Resident::default(),
+            sorted: ResidentBytes::default(),
             intents: [0; 2],
             reserves_spans: false,
             locked_bytes: 0,
@@ -118,20 +118,21 @@ impl Used {
     /// Counts a single write of so many bytes of key and value.
     pub fn write(&mut self, key: usize, value: usize) {
         self.change(|used| {
-            used.buffered += (key + value) as u64 + BUFFERED;
-            used.intents[0] += key as u64 + INTENT;
+            used.buffered += (key + value) as u64 + WRITE_OVERHEAD;
+            used.intents[0] += key as u64 + INTENT_OVERHEAD;
         });
     }
 
     /// Counts the keys of a batch.
     pub fn keys(&mut self, count: usize, bytes: usize) {
-        self.change(|used| used.intents[1] += bytes as u64 + count as u64 * INTENT);
+        self.change(|used| used.intents[1] += bytes as u64 + count as u64 * INTENT_OVERHEAD);
     }
 
     /// If the commit should reserve spans: the bytes of keys that it may still name one by one.
     pub fn room_beside_spans(&self) -> Option<usize> {
         let limit = self.memory.exact_keys.load(Ordering::Relaxed);
-        (self.reserves_spans || self.intents[0] + self.intents[1] > limit).then_some(limit.min(SPARE) as usize)
+        (self.reserves_spans || self.intents[0] + self.intents[1] > limit)
+            .then_some(limit.min(GUARANTEED_BYTES) as usize)
     }
 
     /// Counts the keys that a request has locked.
@@ -168,7 +169,7 @@ impl Used {
     }
 
     /// Notes that all writes are in sorted blocks now.
-    pub fn sorted(&mut self, resident: Resident) {
+    pub fn sorted(&mut self, resident: ResidentBytes) {
         self.change(|used| {
             used.buffered = 0;
             used.intents = [0, used.intents.iter().sum()];
@@ -176,7 +177,7 @@ impl Used {
         });
     }
 
-    fn set_sorted(&mut self, after: Resident) {
+    fn set_sorted(&mut self, after: ResidentBytes) {
         let before = std::mem::replace(&mut self.sorted, after);
         let elastic = (after.blocks + after.filter).wrapping_sub(before.blocks + before.filter);
         let filters = u64::from(after.filter > 0).wrapping_sub(u64::from(before.filter > 0));
@@ -185,7 +186,7 @@ impl Used {
     }
 
     /// Notes an undo, given the numbers of single and sorted writes `before` it and `left` after it.
-    pub fn undo(&mut self, before: [u64; 2], left: [u64; 2], resident: Resident) {
+    pub fn undo(&mut self, before: [u64; 2], left: [u64; 2], resident: ResidentBytes) {
         let part = |bytes: u64, place: usize| {
             let all = u128::from(bytes) * u128::from(left[place]);
             all.checked_div(u128::from(before[place])).unwrap_or_default() as u64
@@ -194,7 +195,7 @@ impl Used {
             used.buffered = part(used.buffered, 0);
             used.set_sorted(resident);
             used.intents = [part(used.intents[0], 0), part(used.intents[1], 1)];
-            used.reserves_spans &= used.intents[0] + used.intents[1] > SPARE;
+            used.reserves_spans &= used.intents[0] + used.intents[1] > GUARANTEED_BYTES;
         });
         self.broke = None;
     }
@@ -212,7 +213,7 @@ impl Used {
     /// Whether the account would hold more than `bytes` after all flushes, with a fair part of it from this transaction.
     fn pins_beyond(&self, bytes: u64) -> bool {
         let elastic = self.memory.elastic.load(Ordering::Relaxed) + self.buffered;
-        self.pinned() > SPARE && self.memory.used().saturating_sub(elastic) > bytes
+        self.pinned() > GUARANTEED_BYTES && self.memory.used().saturating_sub(elastic) > bytes
     }
 
     /// The transaction's share of the memory for filters.
@@ -221,18 +222,18 @@ impl Used {
         (self.memory.capacity() / 2 / filters).min(MAX_FILTER) as usize
     }
 
-    fn change(&mut self, change: impl FnOnce(&mut Used)) {
+    fn change(&mut self, change: impl FnOnce(&mut MemoryUse)) {
         let before = self.total();
         change(self);
         let growth = self.total().wrapping_sub(before);
         let used = self.memory.used.fetch_add(growth, Ordering::Relaxed).wrapping_add(growth);
         let limit = self.memory.limit.load(Ordering::Relaxed);
-        self.broke = (used > limit && self.total() > SPARE).then_some(limit);
+        self.broke = (used > limit && self.total() > GUARANTEED_BYTES).then_some(limit);
     }
 
     /// Whether the writes in memory should go to disk.
     fn is_much(&self) -> bool {
-        self.sorted.blocks > MOST_SORTED || self.broke.is_some() && self.buffered + self.sorted.blocks > SPARE
+        self.sorted.blocks > MAX_SORTED || self.broke.is_some() && self.buffered + self.sorted.blocks > GUARANTEED_BYTES
     }
 }
 
@@ -248,7 +249,7 @@ impl Transaction {
 
     /// Whether [`Transaction::make_room`] has work to do. A caller that does not want to wait asks this first.
     pub fn needs_room(&self) -> bool {
-        self.memory.buffered > MOST_BUFFERED
+        self.memory.buffered > MAX_BUFFERED
             || self.memory.sorted.blocks > 0 && self.has_due_runs()
             || self.memory.broke.is_some()
     }
@@ -276,7 +277,7 @@ impl Transaction {
     /// Whether the constraints of further rows should lock. Otherwise only the commit checks them against other writers.
     pub fn has_room_for_locks(&self) -> bool {
         let bytes = self.memory.locked.len() as u64 * LOCK + 2 * self.memory.locked_bytes;
-        bytes < SPARE / 2 || bytes < self.memory.memory.capacity() / LOCK_SHARE
+        bytes < GUARANTEED_BYTES / 2 || bytes < self.memory.memory.capacity() / LOCK_SHARE
     }
 
     fn has_due_runs(&self) -> bool {
@@ -284,7 +285,9 @@ impl Transaction {
     }
 
     fn can_flush_ahead(&self) -> bool {
-        self.overlay.spilled.can_flush_ahead((self.memory.memory.capacity() / 4).clamp(SPARE, MOST_SORTED / 2))
+        self.overlay
+            .spilled
+            .can_flush_ahead((self.memory.memory.capacity() / 4).clamp(GUARANTEED_BYTES, MAX_SORTED / 2))
     }
 
     async fn give_way(&mut self) -> Result<()> {
@@ -294,8 +297,7 @@ impl Transaction {
         if has_many_keys && self.large_writes && self.client.version().has(Feature::ReservedSpans) {
             self.memory.change(|used| used.reserves_spans = true);
         }
-        if self.memory.buffered > MOST_BUFFERED || self.overlay.spilled.is_crowded() || has_disk && self.has_due_runs()
-        {
+        if self.memory.buffered > MAX_BUFFERED || self.overlay.spilled.is_crowded() || has_disk && self.has_due_runs() {
             self.spill_writes().await?;
         }
         match self.memory.broke {
@@ -306,7 +308,7 @@ impl Transaction {
 
     async fn spill_writes(&mut self) -> Result<()> {
         let runtime = self.client.router().runtime().clone();
-        if self.overlay.mark() > MOST_SPANS as u64 && self.memory.buffered > 0 {
+        if self.overlay.mark() > MAX_SPANS as u64 && self.memory.buffered > 0 {
             self.reads.written_all(|key| self.overlay.has_in_journal(key), self.overlay.mark());
         }
         self.overlay.spill();
@@ -337,14 +339,14 @@ impl Transaction {
     }
 }
 
-impl Drop for Used {
+impl Drop for MemoryUse {
     fn drop(&mut self) {
         // Readers leave the counter alone, which all cores share.
         if self.total() > 0 {
             self.memory.used.fetch_sub(self.total(), Ordering::Relaxed);
         }
         if self.sorted.blocks + self.sorted.filter > 0 {
-            self.set_sorted(Resident::default());
+            self.set_sorted(ResidentBytes::default());
         }
     }
 }
@@ -355,7 +357,7 @@ mod tests {
 
     #[test]
     fn a_row_counts_once_while_it_is_locked() {
-        let mut used = Used::of(Arc::new(WriteMemory::new(SPARE)));
+        let mut used = MemoryUse::of(Arc::new(WriteMemory::new(GUARANTEED_BYTES)));
         used.lock(1, ["a", "b"].map(str::as_bytes).into_iter());
         used.lock(2, ["b", "c"].map(str::as_bytes).into_iter());
         assert_eq!(used.total(), 3 * LOCK);
@@ -365,10 +367,10 @@ mod tests {
 
     #[test]
     fn whoever_breaks_the_limit_is_told_and_others_go_on_once_it_is_gone() {
-        let limit = 3 * SPARE;
+        let limit = 3 * GUARANTEED_BYTES;
         let memory = Arc::new(WriteMemory::new(limit));
-        let (mut one, mut two) = (Used::of(memory.clone()), Used::of(memory.clone()));
-        let much = 3 * SPARE as usize / 2;
+        let (mut one, mut two) = (MemoryUse::of(memory.clone()), MemoryUse::of(memory.clone()));
+        let much = 3 * GUARANTEED_BYTES as usize / 2;
         two.write(0, much);
         assert_eq!(two.broke, None);
         two.write(0, much);
@@ -376,15 +378,15 @@ mod tests {
         assert_eq!((one.broke, two.broke), (None, Some(limit)), "small ones go on");
         one.write(0, much);
         assert_eq!(one.broke, Some(limit));
-        two.undo([2, 0], [1, 0], Resident::default());
-        one.undo([2, 0], [1, 0], Resident::default());
+        two.undo([2, 0], [1, 0], ResidentBytes::default());
+        one.undo([2, 0], [1, 0], ResidentBytes::default());
         one.write(0, much / 4);
         assert_eq!((one.broke, two.broke), (None, None));
-        one.sorted(Resident::default());
+        one.sorted(ResidentBytes::default());
         let intents = one.total();
-        assert_eq!((one.buffered, intents), (0, 2 * INTENT));
-        one.undo([0, 2], [0, 1], Resident::default());
-        assert_eq!(one.total(), INTENT);
+        assert_eq!((one.buffered, intents), (0, 2 * INTENT_OVERHEAD));
+        one.undo([0, 2], [0, 1], ResidentBytes::default());
+        assert_eq!(one.total(), INTENT_OVERHEAD);
         drop((one, two));
         assert_eq!(memory.used.load(Ordering::Relaxed), 0);
     }

@@ -23,7 +23,7 @@
 //!
 //! A begin, a read or the end of a reader that needs no waiting is a plain call, and makes no future (`plain`).
 //!
-//! A statement reads the state in which it began (`statement`). Some of its reads must stay valid after S has moved on (`promised`).
+//! A statement reads the state in which it began (`statement`). Some of its reads must stay valid after S has moved on (`validated`).
 //!
 //! A long scan may be filtered and aggregated by the leaseholders (`reduce`). Many short ones share their requests (`scan_many`).
 //! The values of many keys come in parts of a bounded size (`get_many`). Large values are attached last (`large_values`).
@@ -74,7 +74,6 @@ mod path;
 mod plain;
 mod postponed;
 mod progress;
-mod promised;
 mod read;
 mod reads;
 mod recheck;
@@ -90,30 +89,31 @@ mod snapshot;
 mod speculation;
 mod spilled;
 mod statement;
+mod validated;
 mod window;
 
 pub use batch::WriteBatch;
-pub use catalog::{Reliance, Relied};
-pub use client::{Client, Setup, WRITE_MEMORY};
+pub use catalog::{CatalogDependency, CatalogUse};
+pub use client::{Client, ClientSetup, WRITE_MEMORY};
 pub use constraint_locks::NewestValues;
-pub use cut::MOST_WRITE_BYTES;
-pub use detached::{Detach, Finish};
+pub use cut::MAX_WRITE_BYTES;
+pub use detached::{DetachOutcome, FinishOutcome};
 pub use get_many::PART_BYTES;
 pub use handle::Transaction;
 pub use large_values::INLINE_ROW_SIZE;
 pub(crate) use large_values::{fitting, lacking_bytes};
-pub use named::{Barrier, Claim, Gate, Keeper, Scope, Sharing};
-pub(crate) use named::{Gates, Links, Passed};
+pub use named::{Barrier, Gate, LockScope, LockSharing, NamedLockRequest, SessionLocks};
+pub(crate) use named::{ClosedGates, PassedGates, WaitingHolders};
 pub use nearby::CATALOG_TRUSTED;
-pub use observer::{End, Observed, ObservedRead, Observer};
-pub use options::{CommitProtocol, Committed, First, Isolation, Mark, Page, Scan, TxnOptions};
-pub use progress::Progress;
+pub use observer::{ObservedRead, ObservedTransaction, TransactionEnd, TransactionObserver};
+pub use options::{CommitProtocol, Committed, FirstOperation, Isolation, Page, Scan, TxnOptions, WriteMark};
+pub use progress::CommitProgress;
 pub use recheck::SavedReads;
 pub use recording::RecordEntry;
-pub use reduce::{Reduced, ReducedScan};
-pub use scan_many::Requests;
-pub use snapshot::Unvalidated;
-pub use statement::{Reader, Snapshot};
+pub use reduce::{ReducedScan, ReducedStep};
+pub use scan_many::ReadRequestCount;
+pub use snapshot::UnvalidatedGuard;
+pub use statement::{SnapshotReader, StatementSnapshot};
 
 #[cfg(test)]
 mod tests;

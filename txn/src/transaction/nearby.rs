@@ -1,8 +1,8 @@
 //! Reads from the gateway's own replicas, where their leaders are far away (`participant/follower.rs` has the ranges' side).
 //!
 //! ```text
-//!   fresh   the first read of a range brings a promise at S; later ones are local, and as strict as any
-//!   stale   a task fetches an S twice a second, and promises at it for the ranges in use; transactions begin at that S
+//!   fresh   the first read of a range brings a closed timestamp at S; later ones are local, and as strict as any
+//!   stale   a task fetches an S twice a second, and has it closed for the ranges in use; transactions begin at that S
 //! ```
 //! The age of a stale S counts from the moment at which it was asked for, on this node's monotonic clock.
 //!
@@ -10,13 +10,13 @@
 
 use super::client::Client;
 use super::handle::Transaction;
-use super::named::Keeper;
+use super::named::SessionLocks;
 use super::options::TxnOptions;
-use super::request::Rows;
+use super::request::ReadReply;
 use crate::api::{RangeRequest, Read, Request, TxnMeta};
 use crate::error::{Error, Result, RetryReason};
-use crate::oracle::{Dated, Reading, Witness};
-use crate::router::{Route, Start, Visit, Visited, Wish};
+use crate::oracle::{DatedReading, OracleReading, TermWitness};
+use crate::router::{FollowerReadMode, PiggybackedRead, PiggybackedReply, Route, StartConditions};
 use crate::{StartId, TxnId};
 use futures::future::join_all;
 use quorate_net::runtime::Instant;
@@ -27,20 +27,20 @@ use std::pin::pin;
 use std::sync::Arc;
 use std::time::Duration;
 
-/// How often the S of stale reads is renewed, and how long its promises are waited for.
-const RENEWAL: Duration = Duration::from_millis(500);
+/// How often the S of stale reads is renewed, and how long its closed timestamps are waited for.
+const RENEWAL_TIMES: Duration = Duration::from_millis(500);
 /// How long a node relies on its last news of the catalog, and so of rights.
 pub const CATALOG_TRUSTED: Duration = Duration::from_secs(1);
-/// How long after their last use promises are renewed.
+/// How long after their last use closed timestamps are renewed.
 const IN_USE: Duration = Duration::from_secs(30);
-/// Maximum number of ranges whose promises are renewed.
-const MOST_RANGES: usize = 1_024;
+/// Maximum number of ranges whose closed timestamps are renewed.
+const MAX_RANGES: usize = 1_024;
 
 /// A node's state for stale reads.
 #[derive(Debug, Default)]
-pub(super) struct Stale {
-    /// The newest S for which promises were asked.
-    promised: Option<Dated>,
+pub(super) struct StaleReads {
+    /// The newest S that leaders were asked to close.
+    closed: Option<DatedReading>,
     /// The ranges that stale reads use, each with its first key and its last use.
     ranges: BTreeMap<RangeId, (Vec<u8>, Instant)>,
     /// When the last stale transaction began; `None` while no task renews S.
@@ -63,14 +63,14 @@ impl Client {
     }
 
     /// Begins a transaction that [expects many reads](Transaction::expect_many_reads), the first of them in the range of `key`. Its S
-    /// comes with that range's promise, if the two have one leader.
+    /// comes with that range's closed timestamp, if the two have one leader.
     ///
     /// # Errors
     /// As [`Client::begin`].
     #[crate::boxed]
     pub async fn begin_near(&self, options: TxnOptions, key: Option<&[u8]>) -> Result<Transaction> {
         let watch = self.watch(options, false);
-        let (reading, drawn) = match self.promised_start(key).await {
+        let (reading, drawn) = match self.closed_start(key).await {
             Some(reading) => (reading, None),
             None => self.first_ids(options.first).await?,
         };
@@ -79,14 +79,17 @@ impl Client {
         Ok(txn)
     }
 
-    async fn promised_start(&self, key: Option<&[u8]>) -> Option<Reading> {
+    async fn closed_start(&self, key: Option<&[u8]>) -> Option<OracleReading> {
         let (router, oracle) = (self.router(), self.oracle());
         let route = router.locate(key.filter(|_| self.reads_nearby())?).await.ok()?;
         let leader = router.distant_leader(&route).filter(|leader| oracle.led_elsewhere() == Some(*leader))?;
         let (request, asked) = (self.empty_read(&route, oracle.latest()?.reading.read_id), router.runtime().now());
-        let start = Some(Start { witness: Witness::of(router.node(), router.store()), catalog_id: None });
-        let reading = router.visit(leader, &Visit { request, start, promise: Some(Wish::Modest) }).await.reading?;
-        oracle.learn(Dated { reading, asked });
+        let start = Some(StartConditions { witness: TermWitness::of(router.node(), router.store()), catalog_id: None });
+        let reading = router
+            .visit(leader, &PiggybackedRead { request, start, closed: Some(FollowerReadMode::Modest) })
+            .await
+            .reading?;
+        oracle.learn(DatedReading { reading, asked });
         Some(reading)
     }
 
@@ -103,46 +106,51 @@ impl Client {
     /// # Errors
     /// As [`Client::begin`].
     #[crate::boxed]
-    pub async fn begin_stale(&self, session: &Keeper, options: TxnOptions, staleness: Duration) -> Result<Transaction> {
+    pub async fn begin_stale(
+        &self,
+        session: &SessionLocks,
+        options: TxnOptions,
+        staleness: Duration,
+    ) -> Result<Transaction> {
         if !self.reads_nearby() {
             return self.begin(options).await;
         }
         let now = self.router().runtime().now();
-        let (promised, is_first) = {
+        let (closed, is_first) = {
             let mut stale = self.shared.stale.lock();
-            (stale.promised, stale.used.replace(now).is_none())
+            (stale.closed, stale.used.replace(now).is_none())
         };
         if is_first {
-            self.spawn(self.clone().renew_promises());
+            self.spawn(self.clone().renew_closed_timestamps());
         }
         // Rights are never stale: the catalog must be the newest that the node has heard of, and that lately.
         let catalog_id = self.recent(CATALOG_TRUSTED).map(|latest| latest.reading.catalog_id);
         let (floor, previous) = session.seen();
-        let serves = |dated: &Dated| {
+        let serves = |dated: &DatedReading| {
             now.saturating_duration_since(dated.asked) <= staleness
                 && (dated.reading.read_id >= floor || planted("stale-below-session"))
                 && Some(dated.reading.catalog_id) == catalog_id
         };
         // A session that is ahead stays at its own S. A fresh one each time would keep it ahead for ever.
-        let dated = match promised.filter(serves).or(previous.filter(serves)) {
+        let dated = match closed.filter(serves).or(previous.filter(serves)) {
             Some(dated) => dated,
-            None => Dated { reading: self.oracle().read_id().await?, asked: now },
+            None => DatedReading { reading: self.oracle().read_id().await?, asked: now },
         };
         session.reads_stale(dated);
         let mut txn = self.begin_reading(options, dated.reading, self.watch(options, true));
-        txn.wish = Some(Wish::Insistent);
+        txn.wish = Some(FollowerReadMode::Insistent);
         Ok(txn)
     }
 
-    /// Keeps a promised S at hand for as long as stale reads go on.
-    async fn renew_promises(self) {
+    /// Keeps a closed S at hand for as long as stale reads go on.
+    async fn renew_closed_timestamps(self) {
         let runtime = self.router().runtime();
         loop {
             let asked = runtime.now();
             let keys: Vec<Vec<u8>> = {
                 let mut stale = self.shared.stale.lock();
                 if stale.used.is_none_or(|used| used + IN_USE < asked) {
-                    *stale = Stale::default();
+                    *stale = StaleReads::default();
                     return;
                 }
                 stale.ranges.retain(|_, (_, used)| *used + IN_USE >= asked);
@@ -150,23 +158,27 @@ impl Client {
             };
             if let Ok(reading) = self.oracle().read_id().await {
                 runtime
-                    .timeout(RENEWAL, join_all(keys.iter().map(|key| self.ask_for_promise(key, reading.read_id))))
+                    .timeout(RENEWAL_TIMES, join_all(keys.iter().map(|key| self.ask_to_close(key, reading.read_id))))
                     .await;
-                self.shared.stale.lock().promised = Some(Dated { reading, asked });
+                self.shared.stale.lock().closed = Some(DatedReading { reading, asked });
             }
-            runtime.sleep((asked + RENEWAL).saturating_duration_since(runtime.now())).await;
+            runtime.sleep((asked + RENEWAL_TIMES).saturating_duration_since(runtime.now())).await;
         }
     }
 
-    async fn ask_for_promise(&self, key: &[u8], read_id: TxnId) -> Option<Visited> {
+    async fn ask_to_close(&self, key: &[u8], read_id: TxnId) -> Option<PiggybackedReply> {
         let route = self.router().locate(key).await.ok()?;
         let (leader, request) = (self.router().distant_leader(&route)?, self.empty_read(&route, read_id));
-        Some(self.router().visit(leader, &Visit { request, start: None, promise: Some(Wish::Insistent) }).await)
+        Some(
+            self.router()
+                .visit(leader, &PiggybackedRead { request, start: None, closed: Some(FollowerReadMode::Insistent) })
+                .await,
+        )
     }
 
     fn note_stale_use(&self, route: &Route) {
         let (now, ranges) = (self.router().runtime().now(), &mut self.shared.stale.lock().ranges);
-        if ranges.len() < MOST_RANGES || ranges.contains_key(&route.descriptor.id) {
+        if ranges.len() < MAX_RANGES || ranges.contains_key(&route.descriptor.id) {
             ranges.entry(route.descriptor.id).or_insert_with(|| (route.descriptor.span.start.clone(), now)).1 = now;
         }
     }
@@ -175,7 +187,7 @@ impl Client {
 impl Transaction {
     /// Whether it may miss commits that were acknowledged before it began.
     fn is_stale(&self) -> bool {
-        self.wish == Some(Wish::Insistent)
+        self.wish == Some(FollowerReadMode::Insistent)
     }
 
     /// Prepares for showing rows before the end, after which the transaction cannot be run again.
@@ -199,18 +211,18 @@ impl Transaction {
     /// Says that several reads at one S are likely. The first one of each distant range then prepares the own replica for the others.
     pub fn expect_many_reads(&mut self) {
         if self.client.reads_nearby() {
-            self.wish.get_or_insert(Wish::Modest);
+            self.wish.get_or_insert(FollowerReadMode::Modest);
         }
     }
 
-    /// Reads without locks from the own replica, or else from a distant leader, with a request for its promise. `None` if neither answers.
+    /// Reads without locks from the own replica, or else from a distant leader, with a request for its closed timestamp. `None` if neither answers.
     #[crate::boxed]
     pub(super) async fn read_nearby(
         &self,
         route: &Arc<Route>,
         reads: Vec<Read>,
         waited: &mut Duration,
-    ) -> Result<Option<Rows>> {
+    ) -> Result<Option<ReadReply>> {
         let (router, range) = (self.client.router(), route.descriptor.id);
         if router.is_local(range) {
             return Ok(None);
@@ -224,29 +236,29 @@ impl Transaction {
             if !self.is_stale() {
                 self.note_use(route, false);
             }
-            return Ok(Some(Rows::unlocked(results)));
+            return Ok(Some(ReadReply::unlocked(results)));
         }
         let Some(leader) = router.distant_leader(route) else { return Ok(None) };
         let visited = self.visit(leader, route, self.request_of(route, reads, None, false), None, waited).await?;
         visited.reply.map(|reply| self.rows_of(route, reply)).transpose()
     }
 
-    /// Sends a read or a lock to `leader`, and asks for a promise if that is of use. Adds the time to `waited` if nothing comes back.
+    /// Sends a read or a lock to `leader`, and asks for a closed timestamp if that is of use. Adds the time to `waited` if nothing comes back.
     pub(super) async fn visit(
         &self,
         leader: NodeId,
         route: &Route,
         request: Request,
-        start: Option<Start>,
+        start: Option<StartConditions>,
         waited: &mut Duration,
-    ) -> Result<Visited> {
+    ) -> Result<PiggybackedReply> {
         let (router, locks) =
             (self.client.router(), !matches!(request, Request::Read { lock: None, .. } | Request::ReadWithGaps { .. }));
-        let promise = self.wish.filter(|_| !locks && router.distant_leader(route).is_some());
-        let visit = Visit { request: addressed(route, request), start, promise };
+        let closed = self.wish.filter(|_| !locks && router.distant_leader(route).is_some());
+        let visit = PiggybackedRead { request: addressed(route, request), start, closed };
         let began = router.runtime().now();
         let visited = self.awaiting(route, locks, *waited, pin!(router.visit(leader, &visit))).await?;
-        if visited == Visited::default() {
+        if visited == PiggybackedReply::default() {
             *waited += router.runtime().now() - began;
         }
         Ok(visited)

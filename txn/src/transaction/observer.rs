@@ -6,25 +6,25 @@
 //! Invariant: every transaction that began is reported once, also one whose task was dropped.
 
 use super::options::Isolation;
-use crate::{Attempt, Columns, TxnId};
+use crate::{Attempt, TxnId, UsedColumns};
 use bytes::Bytes;
 use quorate_storage::Span;
 use std::sync::Arc;
 
 /// Receives a report of every transaction of a node.
-pub trait Observer: Send + Sync {
+pub trait TransactionObserver: Send + Sync {
     /// Called before a transaction asks for its S. Returns its position in the observer's real-time order, which comes
-    /// back in [`Observed::began`]. A begin that has to wait for the oracle calls it twice, and uses the second position.
+    /// back in [`ObservedTransaction::began`]. A begin that has to wait for the oracle calls it twice, and uses the second position.
     fn begins(&self) -> u64;
 
     /// Called when a transaction has ended.
-    fn ended(&self, transaction: Observed);
+    fn ended(&self, transaction: ObservedTransaction);
 }
 
 /// A transaction that has ended.
 #[derive(Clone, Debug)]
-pub struct Observed {
-    /// The value that [`Observer::begins`] returned.
+pub struct ObservedTransaction {
+    /// The value that [`TransactionObserver::begins`] returned.
     pub began: u64,
     /// Its isolation level.
     pub isolation: Isolation,
@@ -37,7 +37,7 @@ pub struct Observed {
     /// Its buffered writes, by key; `None` deletes.
     pub writes: Vec<(Vec<u8>, Option<Bytes>)>,
     /// The outcome reported to its client.
-    pub end: End,
+    pub end: TransactionEnd,
 }
 
 /// One answer of a range.
@@ -52,12 +52,12 @@ pub struct ObservedRead {
     /// Instead of the pairs: the program that the leaseholder reduced them by, and its output.
     pub reduced: Option<(Bytes, Bytes)>,
     /// The columns of the values that were used.
-    pub columns: Columns,
+    pub columns: UsedColumns,
 }
 
 /// How a transaction ended.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
-pub enum End {
+pub enum TransactionEnd {
     /// Committed; at this ID, if it wrote.
     Committed(Option<TxnId>),
     /// Not committed, and never will be.
@@ -67,30 +67,34 @@ pub enum End {
 }
 
 /// The observations of a transaction so far.
-pub(super) struct Watch {
+pub(super) struct Observations {
     /// `None` once the record is discarded.
-    observer: Option<Arc<dyn Observer>>,
-    pub(super) seen: Observed,
+    observer: Option<Arc<dyn TransactionObserver>>,
+    pub(super) seen: ObservedTransaction,
 }
 
-impl std::fmt::Debug for Watch {
+impl std::fmt::Debug for Observations {
     fn fmt(&self, f: &mut std::fmt::Formatter<'_>) -> std::fmt::Result {
         self.seen.fmt(f)
     }
 }
 
-impl Watch {
-    pub(super) fn begin(observer: Arc<dyn Observer>, isolation: Isolation, in_past: bool) -> Box<Watch> {
-        let seen = Observed {
+impl Observations {
+    pub(super) fn begin(
+        observer: Arc<dyn TransactionObserver>,
+        isolation: Isolation,
+        in_past: bool,
+    ) -> Box<Observations> {
+        let seen = ObservedTransaction {
             began: observer.begins(),
             isolation,
             in_past,
             attempts: Vec::new(),
             reads: Vec::new(),
             writes: Vec::new(),
-            end: End::Aborted,
+            end: TransactionEnd::Aborted,
         };
-        Box::new(Watch { observer: Some(observer), seen })
+        Box::new(Observations { observer: Some(observer), seen })
     }
 
     /// Reports nothing, since no transaction has begun.
@@ -98,11 +102,11 @@ impl Watch {
         self.observer = None;
     }
 
-    pub(super) fn read(&mut self, read_id: TxnId, span: Span, pairs: Vec<(Vec<u8>, Bytes)>, columns: Columns) {
+    pub(super) fn read(&mut self, read_id: TxnId, span: Span, pairs: Vec<(Vec<u8>, Bytes)>, columns: UsedColumns) {
         self.seen.reads.push(ObservedRead { read_id, span, pairs, reduced: None, columns });
     }
 
-    pub(super) fn reduced(&mut self, read_id: TxnId, span: Span, reduced: (Bytes, Bytes), columns: Columns) {
+    pub(super) fn reduced(&mut self, read_id: TxnId, span: Span, reduced: (Bytes, Bytes), columns: UsedColumns) {
         self.seen.reads.push(ObservedRead { read_id, span, pairs: Vec::new(), reduced: Some(reduced), columns });
     }
 
@@ -110,18 +114,18 @@ impl Watch {
     pub(super) fn commits(&mut self, attempt: Attempt, writes: Vec<(Vec<u8>, Option<Bytes>)>) {
         self.seen.attempts.push(attempt);
         self.seen.writes = writes;
-        self.seen.end = End::Unknown;
+        self.seen.end = TransactionEnd::Unknown;
     }
 
-    pub(super) fn ends(&mut self, end: End) {
+    pub(super) fn ends(&mut self, end: TransactionEnd) {
         self.seen.end = end;
     }
 }
 
-impl Drop for Watch {
+impl Drop for Observations {
     fn drop(&mut self) {
         let Some(observer) = &self.observer else { return };
-        let seen = Observed {
+        let seen = ObservedTransaction {
             attempts: std::mem::take(&mut self.seen.attempts),
             reads: std::mem::take(&mut self.seen.reads),
             writes: std::mem::take(&mut self.seen.writes),

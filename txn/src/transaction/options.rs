@@ -34,7 +34,7 @@ pub enum CommitProtocol {
 
 /// A transaction's first operation, which determines how its S is requested.
 #[derive(Clone, Copy, Debug, Default, PartialEq, Eq)]
-pub enum First {
+pub enum FirstOperation {
     /// It reads, or its first operation is unknown.
     #[default]
     Read,
@@ -53,7 +53,7 @@ pub struct TxnOptions {
     /// Refuses writes, and skips the book-keeping that only writers need.
     pub read_only: bool,
     /// The transaction's first operation, if known.
-    pub first: First,
+    pub first: FirstOperation,
     /// The caller reveals nothing that the transaction reads, nor any resulting error, before it has committed or
     /// [confirmed](super::Transaction::confirm) its reads. So a locked row may be read before it is applied.
     pub speculative: bool,
@@ -94,10 +94,10 @@ pub struct Page {
 
 /// A position in a transaction's buffered writes, for statements and savepoints.
 #[derive(Clone, Copy, Debug, PartialEq, Eq, PartialOrd, Ord)]
-pub struct Mark {
+pub struct WriteMark {
     pub(super) writes: u64,
     /// The number of statements that had recorded reads that must stay valid.
-    pub(super) promises: usize,
+    pub(super) validated: usize,
     /// The number of lock requests made so far.
     pub(super) locks: u32,
     /// The number of lists of definitions relied on so far.

@@ -13,9 +13,9 @@
 //! mark sees exactly these.
 
 use super::batch::WriteBatch;
-use super::journal::{Journal, Ordered};
-use super::spilled::{Spilled, SpilledCursor};
-use crate::api::{Base, Blob};
+use super::journal::{JournalIter, WriteJournal};
+use super::spilled::{SpilledCursor, SpilledWrites};
+use crate::api::{BaseVersion, Blob};
 use crate::error::Result;
 use bytes::Bytes;
 use quorate_storage::Span;
@@ -31,11 +31,11 @@ pub const NEWEST: u64 = u64::MAX;
 
 /// The write of one key.
 #[derive(Clone, Debug, PartialEq, Eq)]
-pub struct Buffered {
+pub struct BufferedWrite {
     /// The new value, `None` to delete.
     pub value: Option<Bytes>,
     /// The condition that the key's newest version must still meet at commit.
-    pub base: Base,
+    pub base: BaseVersion,
 }
 
 /// A borrowed write, with its key.
@@ -43,32 +43,32 @@ pub struct Buffered {
 pub struct WriteRef<'a> {
     pub key: &'a [u8],
     pub value: Option<&'a [u8]>,
-    pub base: Base,
+    pub base: BaseVersion,
 }
 
 /// Buffered writes by key, with an undo journal.
 #[derive(Debug, Default)]
-pub struct Overlay {
-    journal: Journal,
-    pub(super) spilled: Spilled,
+pub struct WriteOverlay {
+    journal: WriteJournal,
+    pub(super) spilled: SpilledWrites,
 }
 
-impl Overlay {
+impl WriteOverlay {
     /// Whether nothing is written.
     pub fn is_empty(&self) -> bool {
         self.journal.is_empty() && self.spilled.is_empty()
     }
 
     /// The writes in `span`, ascending by key or descending.
-    pub fn iter(&self, span: &Span, reverse: bool) -> Written<'_> {
+    pub fn iter(&self, span: &Span, reverse: bool) -> OverlayIter<'_> {
         self.iter_before(span, reverse, NEWEST)
     }
 
-    /// Like [`Overlay::iter`], for the writes before a position.
-    pub fn iter_before(&self, span: &Span, reverse: bool, before: u64) -> Written<'_> {
+    /// Like [`WriteOverlay::iter`], for the writes before a position.
+    pub fn iter_before(&self, span: &Span, reverse: bool, before: u64) -> OverlayIter<'_> {
         let older = (!self.spilled.is_empty()).then(|| Box::new(self.spilled.cursor(span, reverse, before)));
         let rest = self.journal.range(span, self.in_journal(before));
-        Written { rest, newer: None, older, order: Ordering::Equal, reverse }
+        OverlayIter { rest, newer: None, older, order: Ordering::Equal, reverse }
     }
 
     /// The last write of `key`: a value, or that it is deleted.
@@ -79,7 +79,7 @@ impl Overlay {
         self.get_before(key, NEWEST)
     }
 
-    /// Like [`Overlay::get`], for the writes before a position.
+    /// Like [`WriteOverlay::get`], for the writes before a position.
     pub fn get_before(&self, key: &[u8], before: u64) -> Result<Option<Option<Bytes>>> {
         match self.journal.get(key, self.in_journal(before)) {
             Some(write) => Ok(Some(write.value.map(Bytes::copy_from_slice))),
@@ -117,12 +117,12 @@ impl Overlay {
     }
 
     /// Buffers a write; the base of an earlier write of the same key stays.
-    pub fn write(&mut self, key: &[u8], value: Option<&[u8]>, base: Base) {
+    pub fn write(&mut self, key: &[u8], value: Option<&[u8]>, base: BaseVersion) {
         self.journal.write(key, value, base);
     }
 
     /// Replaces the base of a written key. Returns false if the key is not written, or if blocks may hold its first write.
-    pub fn set_base(&mut self, key: &[u8], base: Base) -> bool {
+    pub fn set_base(&mut self, key: &[u8], base: BaseVersion) -> bool {
         self.spilled.is_empty() && self.journal.set_base(key, base)
     }
 
@@ -152,7 +152,7 @@ impl Overlay {
     }
 
     /// Buffers many writes.
-    pub fn write_all(&mut self, batch: &WriteBatch, base: Base) {
+    pub fn write_all(&mut self, batch: &WriteBatch, base: BaseVersion) {
         self.spill();
         self.spilled.add(batch, |_| base);
     }
@@ -171,7 +171,7 @@ impl Overlay {
     /// exceed the limit.
     ///
     /// # Errors
-    /// As [`Overlay::get`].
+    /// As [`WriteOverlay::get`].
     pub fn merge(
         &self,
         span: Span,
@@ -213,10 +213,10 @@ impl Overlay {
     }
 }
 
-/// See [`Overlay::iter`]. As a cursor it lends the writes that the iterator has to copy.
-pub struct Written<'a> {
+/// See [`WriteOverlay::iter`]. As a cursor it lends the writes that the iterator has to copy.
+pub struct OverlayIter<'a> {
     newer: Option<WriteRef<'a>>,
-    rest: Ordered<'a>,
+    rest: JournalIter<'a>,
     /// The writes in blocks, while any remain.
     older: Option<Box<SpilledCursor<'a>>>,
     /// The source of the current key: `older` if less, `newer` if greater, both if equal.
@@ -224,11 +224,11 @@ pub struct Written<'a> {
     reverse: bool,
 }
 
-impl Written<'_> {
+impl OverlayIter<'_> {
     /// Advances to the first or the next write.
     ///
     /// # Errors
-    /// As [`Overlay::get`].
+    /// As [`WriteOverlay::get`].
     #[inline]
     pub fn advance(&mut self) -> Result<Option<WriteRef<'_>>> {
         if self.order.is_ge() {
@@ -251,12 +251,12 @@ impl Written<'_> {
     }
 }
 
-impl Iterator for Written<'_> {
-    type Item = Result<(Bytes, Buffered)>;
+impl Iterator for OverlayIter<'_> {
+    type Item = Result<(Bytes, BufferedWrite)>;
 
     fn next(&mut self) -> Option<Self::Item> {
         let copy = |WriteRef { key, value, base }: WriteRef<'_>| {
-            (Bytes::copy_from_slice(key), Buffered { value: value.map(Bytes::copy_from_slice), base })
+            (Bytes::copy_from_slice(key), BufferedWrite { value: value.map(Bytes::copy_from_slice), base })
         };
         self.advance().map(|write| write.map(copy)).transpose()
     }
@@ -267,7 +267,7 @@ mod tests {
     use super::*;
     use crate::TxnId;
     use proptest::prelude::*;
-    use quorate_storage::scratch::Scratch;
+    use quorate_storage::scratch::ScratchDirectory;
     use std::collections::BTreeMap;
     use std::sync::{Arc, LazyLock};
 
@@ -304,9 +304,9 @@ mod tests {
     }
 
     /// Lives as long as the process, in the system's directory for temporary files.
-    static SCRATCH: LazyLock<(tempfile::TempDir, Arc<Scratch>)> = LazyLock::new(|| {
+    static SCRATCH: LazyLock<(tempfile::TempDir, Arc<ScratchDirectory>)> = LazyLock::new(|| {
         let place = tempfile::tempdir().unwrap();
-        let scratch = Scratch::open(place.path().join("scratch")).unwrap();
+        let scratch = ScratchDirectory::open(place.path().join("scratch")).unwrap();
         (place, Arc::new(scratch))
     });
 
@@ -315,16 +315,20 @@ mod tests {
 
     /// The overlay after these steps, and what it must show before each mark that is left and at the end.
     #[tokio::main(flavor = "current_thread", start_paused = true)]
-    async fn run(steps: Vec<Step>) -> (Overlay, Vec<(u64, Model)>, Log) {
+    async fn run(steps: Vec<Step>) -> (WriteOverlay, Vec<(u64, Model)>, Log) {
         let runtime = quorate_net::runtime::Runtime::seeded(1);
         let mut log = Log::new();
-        let (mut overlay, mut model, mut marks) = (Overlay::default(), Model::new(), Vec::new());
+        let (mut overlay, mut model, mut marks) = (WriteOverlay::default(), Model::new(), Vec::new());
         for (at, step) in steps.into_iter().enumerate() {
             match step {
                 Step::Write(key, value) => {
                     log.push((overlay.mark(), key.clone()));
                     let base = model.get(&key).map_or(at as u64, |(_, base)| *base);
-                    overlay.write(&key, value.as_ref().map(std::slice::from_ref), Base::NotAfter(TxnId(at as u64)));
+                    overlay.write(
+                        &key,
+                        value.as_ref().map(std::slice::from_ref),
+                        BaseVersion::NotAfter(TxnId(at as u64)),
+                    );
                     model.insert(key, (value, base));
                 }
                 Step::Scan => {
@@ -355,7 +359,7 @@ mod tests {
                         batch.push(&key, value.as_ref().map(std::slice::from_ref));
                         model.entry(key).or_insert((value, at as u64)).0 = value;
                     }
-                    overlay.write_all(&batch, Base::NotAfter(TxnId(at as u64)));
+                    overlay.write_all(&batch, BaseVersion::NotAfter(TxnId(at as u64)));
                 }
             }
         }
@@ -391,7 +395,7 @@ mod tests {
                 .filter(|(key, _)| span.contains(key))
                 .map(|(key, (value, base))| {
                     let value = value.map(|value| Bytes::from(vec![value]));
-                    (Bytes::from(key.clone()), Buffered { value, base: Base::NotAfter(TxnId(*base)) })
+                    (Bytes::from(key.clone()), BufferedWrite { value, base: BaseVersion::NotAfter(TxnId(*base)) })
                 })
                 .collect();
             let mut pairs: Vec<_> = stored
@@ -427,10 +431,10 @@ mod tests {
 
     #[test]
     fn own_writes_come_in_pages() {
-        let mut overlay = Overlay::default();
+        let mut overlay = WriteOverlay::default();
         let key = |number: u8| vec![number];
         for number in [1, 3, 5, 7] {
-            overlay.write(&key(number), Some(&vec![number; PAGE_BYTES / 2]), Base::Any);
+            overlay.write(&key(number), Some(&vec![number; PAGE_BYTES / 2]), BaseVersion::Any);
         }
         let stored = |numbers: [u8; 4]| numbers.map(|number| (Blob::from(key(number)), Blob::from(vec![]))).to_vec();
         let keys = |(pairs, covered): (Vec<(Bytes, Bytes)>, Span)| -> (Vec<u8>, Span) {

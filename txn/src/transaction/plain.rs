@@ -15,14 +15,14 @@
 use super::client::Client;
 use super::handle::Transaction;
 use super::large_values::is_wide;
-use super::options::{Committed, First, Isolation, Page, Scan, TxnOptions};
+use super::options::{Committed, FirstOperation, Isolation, Page, Scan, TxnOptions};
 use super::read::{before, check_key};
-use super::request::{Lock, Rows};
-use crate::Columns;
+use super::request::{ReadReply, RequestedLock};
+use crate::UsedColumns;
 use crate::api::{LockMode, LockWait, RangeRequest, Read};
 use crate::error::Result;
 use crate::lock::LockSpec;
-use crate::mvcc::Scanned;
+use crate::mvcc::ScanResult;
 use crate::participant::{LockRequest, Participant};
 use crate::router::Route;
 use crate::trace::{CommitPath, CommitTrace};
@@ -36,8 +36,10 @@ impl Client {
     pub fn begin_now(&self, options: TxnOptions) -> Option<Transaction> {
         let mut watch = self.watch(options, false);
         let ids = match options.first {
-            First::Read | First::Write => self.oracle().read_id_now().map(|reading| (reading, None)),
-            First::OnlyWrite => self.oracle().read_and_commit_id_now().map(|(reading, ids)| (reading, Some(ids))),
+            FirstOperation::Read | FirstOperation::Write => self.oracle().read_id_now().map(|reading| (reading, None)),
+            FirstOperation::OnlyWrite => {
+                self.oracle().read_and_commit_id_now().map(|(reading, ids)| (reading, Some(ids)))
+            }
         };
         let Some((reading, drawn)) = ids else {
             if let Some(watch) = &mut watch {
@@ -58,7 +60,7 @@ impl Transaction {
         if self.options.isolation != Isolation::ReadCommitted {
             return true;
         }
-        if self.has_too_many_promised() {
+        if self.has_too_many_validated() {
             return false;
         }
         let Some(reading) = self.client.oracle().read_id_now() else { return false };
@@ -76,7 +78,7 @@ impl Transaction {
     ///
     /// # Errors
     /// As [`Transaction::get`].
-    pub fn get_now(&mut self, key: &[u8], lock: Lock, columns: &Columns) -> Result<Option<Option<Bytes>>> {
+    pub fn get_now(&mut self, key: &[u8], lock: RequestedLock, columns: &UsedColumns) -> Result<Option<Option<Bytes>>> {
         let found = self.get_stored_now(key, lock, columns)?;
         Ok(found.filter(|value| value.as_ref().is_none_or(|row| !self.lacks_values(row, columns))))
     }
@@ -85,8 +87,8 @@ impl Transaction {
     pub(super) fn get_stored_now(
         &mut self,
         key: &[u8],
-        lock: Lock,
-        columns: &Columns,
+        lock: RequestedLock,
+        columns: &UsedColumns,
     ) -> Result<Option<Option<Bytes>>> {
         self.check_open()?;
         check_key(key)?;
@@ -119,7 +121,7 @@ impl Transaction {
     }
 
     /// Asks the leaseholder of `key`, if that is on this node. It counts as a request once it is answered.
-    fn get_from_own_node(&mut self, key: &[u8], lock: Lock) -> Result<Option<Option<Bytes>>> {
+    fn get_from_own_node(&mut self, key: &[u8], lock: RequestedLock) -> Result<Option<Option<Bytes>>> {
         let router = self.client.router();
         let Some(route) = router.cached(key).filter(|_| !self.is_deferred()) else { return Ok(None) };
         let Some(leader) = router.participants.get(route.descriptor.id) else { return Ok(None) };
@@ -176,7 +178,7 @@ impl Transaction {
     ///
     /// # Errors
     /// As [`Transaction::get`].
-    pub fn scan_now(&mut self, scan: &Scan, columns: &Columns) -> Result<Option<Page>> {
+    pub fn scan_now(&mut self, scan: &Scan, columns: &UsedColumns) -> Result<Option<Page>> {
         self.check_open()?;
         let span = &scan.span;
         let Some(limit) = scan.limit.filter(|limit| *limit > 0 && scan.lock.is_none()) else { return Ok(None) };
@@ -191,7 +193,7 @@ impl Transaction {
         let Some(route) = router.cached(&span.start) else { return Ok(None) };
         let Some(leader) = router.participants.get(route.descriptor.id) else { return Ok(None) };
         let scanned = leader.scan_now(route.descriptor.generation, &self.meta(), span, limit, scan.reverse);
-        let Some(Scanned { pairs, resume, .. }) = scanned else { return Ok(None) };
+        let Some(ScanResult { pairs, resume, .. }) = scanned else { return Ok(None) };
         if pairs.iter().any(|(_, value)| is_wide(value)) {
             return Ok(None);
         }
@@ -203,13 +205,13 @@ impl Transaction {
     }
 
     /// Answers reads without locks by a plain call, if the leaseholder is on this node and need not wait.
-    pub(super) fn read_now(&self, route: &Route, make: &dyn Fn() -> Vec<Read>) -> Option<Rows> {
+    pub(super) fn read_now(&self, route: &Route, make: &dyn Fn() -> Vec<Read>) -> Option<ReadReply> {
         let (range, generation) = (route.descriptor.id, route.descriptor.generation);
         let leader = self.client.router().participants.get(range)?;
         let request = self.request_of(route, make(), None, false);
         let results = leader.read_now(&RangeRequest { range, generation, request })?;
         self.count_read(route);
-        Some(Rows::unlocked(results))
+        Some(ReadReply::unlocked(results))
     }
 
     /// [`Transaction::commit`] as a plain call, for a transaction that has only read; `None` if it must wait.

@@ -14,12 +14,12 @@
 //! Invariant: S does not move while a lock is postponed, since a statement may be about to write the row that it has read.
 
 use super::client::Client;
-use super::get_many::Values;
+use super::get_many::FetchedValues;
 use super::handle::Transaction;
-use super::named::Keeper;
+use super::named::SessionLocks;
 use super::options::{Isolation, TxnOptions};
-use super::request::Lock;
-use crate::api::{Base, LockMode, LockWait};
+use super::request::RequestedLock;
+use crate::api::{BaseVersion, LockMode, LockWait};
 use crate::error::{Error, Result, RetryReason};
 use crate::router::Route;
 use quorate_storage::RangeId;
@@ -29,13 +29,13 @@ use std::collections::{BTreeMap, BTreeSet};
 use std::sync::Arc;
 
 /// Maximum number of postponed locks.
-const MOST_LOCKS: usize = 1_024;
+const MAX_LOCKS: usize = 1_024;
 /// The transactions of a session that lock as usual after one with postponed locks has failed.
 const ABSTAINING: u8 = 2;
 
 /// The locks that a transaction has not taken yet.
 #[derive(Debug, Default)]
-pub(super) struct Postponed {
+pub(super) struct PostponedLocks {
     locks: BTreeMap<Vec<u8>, LockMode>,
     /// The ranges of those locks.
     ranges: BTreeSet<RangeId>,
@@ -43,7 +43,7 @@ pub(super) struct Postponed {
 
 /// A session's experience with its last calls.
 #[derive(Debug, Default)]
-pub(super) struct Habit {
+pub(super) struct CallHistory {
     /// A key of the distant range that the last one has read first.
     key: Option<Vec<u8>>,
     /// The number of transactions that shall not postpone.
@@ -57,7 +57,7 @@ impl Client {
     /// # Errors
     /// As [`Client::begin`].
     #[crate::boxed]
-    pub async fn begin_call(&self, session: &Keeper, options: TxnOptions) -> Result<Transaction> {
+    pub async fn begin_call(&self, session: &SessionLocks, options: TxnOptions) -> Result<Transaction> {
         if !self.reads_nearby() || options.isolation == Isolation::ReadCommitted {
             return self.begin(options).await;
         }
@@ -71,7 +71,7 @@ impl Client {
 
 impl Transaction {
     /// Lets a new transaction postpone its locks, unless it is a retry or the session has just failed that way.
-    pub fn postpone_locks(&mut self, session: &Keeper) {
+    pub fn postpone_locks(&mut self, session: &SessionLocks) {
         let TxnOptions { isolation, read_only, start, .. } = self.options;
         if isolation == Isolation::Serializable && !read_only && start.is_none() && self.client.reads_nearby() {
             let abstains = &mut session.habit().abstains;
@@ -95,10 +95,10 @@ impl Transaction {
 
     /// The lock that a read of `keys` has to request now: none if `lock` is postponed.
     #[crate::boxed]
-    pub(super) async fn postpone(&mut self, keys: &[Vec<u8>], lock: Lock) -> Result<Lock> {
+    pub(super) async fn postpone(&mut self, keys: &[Vec<u8>], lock: RequestedLock) -> Result<RequestedLock> {
         let (Some(postponed), Some((mode, wait))) = (&mut self.postponed, lock) else { return Ok(lock) };
         let (router, mut ranges) = (self.client.router(), BTreeSet::new());
-        let mut pays = wait == LockWait::Wait && postponed.locks.len() + keys.len() <= MOST_LOCKS;
+        let mut pays = wait == LockWait::Wait && postponed.locks.len() + keys.len() <= MAX_LOCKS;
         for key in keys {
             // The holders of locks on the catalog rely on having waited.
             pays &= key.first() >= Some(&USER_PREFIX);
@@ -108,8 +108,8 @@ impl Transaction {
             let route = router.locate(key).await?;
             let range = route.descriptor.id;
             pays = match router.distant_leader(&route) {
-                // The first read there brings the promise, unless the leader declines.
-                Some(_) => !postponed.ranges.contains(&range) || router.is_promised(&route, self.read_id),
+                // The first read there brings the closed timestamp, unless the leader declines.
+                Some(_) => !postponed.ranges.contains(&range) || router.is_closed(&route, self.read_id),
                 None => router.is_local(range) && !postponed.locks.is_empty(),
             };
             ranges.insert(range);
@@ -177,7 +177,7 @@ impl Transaction {
             if taken.is_ok() {
                 let no_columns = Some(Arc::from([]));
                 let lock = Some((mode, LockWait::NoWait));
-                taken = reader.read_many(&keys, lock, &no_columns, false, Values::PRESENCE).await.map(drop);
+                taken = reader.read_many(&keys, lock, &no_columns, false, FetchedValues::PRESENCE).await.map(drop);
             }
         }
         drop(reader);
@@ -195,9 +195,9 @@ impl Transaction {
     }
 
     /// The base of a write that stands in for a postponed lock, if that is stronger than the check of any write.
-    pub(super) fn base_for_lock(&self, key: &[u8]) -> Option<Base> {
+    pub(super) fn base_for_lock(&self, key: &[u8]) -> Option<BaseVersion> {
         let mode = *self.postponed.as_ref()?.locks.get(key)?;
-        (mode == LockMode::Update && !planted("postponed-lock-weakened")).then_some(Base::Unshared(self.read_id))
+        (mode == LockMode::Update && !planted("postponed-lock-weakened")).then_some(BaseVersion::Unshared(self.read_id))
     }
 
     /// Notes that the transaction has committed.

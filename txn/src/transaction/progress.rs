@@ -4,12 +4,12 @@ use std::sync::atomic::{AtomicU64, Ordering};
 
 /// Shared between a transaction and the views that show it.
 #[derive(Debug, Default)]
-pub struct Progress {
+pub struct CommitProgress {
     done: AtomicU64,
     total: AtomicU64,
 }
 
-impl Progress {
+impl CommitProgress {
     /// The number of writes that the ranges have accepted, and the total; `None` before a large commit begins.
     pub fn committed(&self) -> Option<(u64, u64)> {
         let total = self.total.load(Ordering::Relaxed);

@@ -1,13 +1,13 @@
 //! Reads of a transaction: from the overlay, from its cache of rows, or from the leaseholders at S.
 
 use super::get_many::PART_BYTES;
-use super::grants::Locked;
+use super::grants::RangeLocks;
 use super::handle::Transaction;
 use super::large_values::is_wide;
 use super::options::{Isolation, Page, Scan};
-use super::reads::MOST_SPANS;
-use super::request::Lock;
-use crate::Columns;
+use super::reads::MAX_SPANS;
+use super::request::RequestedLock;
+use crate::UsedColumns;
 use crate::api::{Blob, KeepLocks, LockWait, Read, ReadResult};
 use crate::error::{Error, Result};
 use crate::mvcc::piece;
@@ -21,7 +21,7 @@ impl Transaction {
     ///
     /// # Errors
     /// See [`Error`]; after [`Error::Retry`] the transaction must be rolled back.
-    pub async fn get(&mut self, key: &[u8], lock: Lock) -> Result<Option<Bytes>> {
+    pub async fn get(&mut self, key: &[u8], lock: RequestedLock) -> Result<Option<Bytes>> {
         self.get_columns(key, lock, &None).await
     }
 
@@ -29,7 +29,12 @@ impl Transaction {
     ///
     /// # Errors
     /// As [`Transaction::get`].
-    pub async fn get_columns(&mut self, key: &[u8], lock: Lock, columns: &Columns) -> Result<Option<Bytes>> {
+    pub async fn get_columns(
+        &mut self,
+        key: &[u8],
+        lock: RequestedLock,
+        columns: &UsedColumns,
+    ) -> Result<Option<Bytes>> {
         let found = if self.owes_yield { None } else { self.get_stored_now(key, lock, columns)? };
         let mut value = match found {
             Some(value) => value,
@@ -45,7 +50,7 @@ impl Transaction {
 
     /// The waiting way of a read by key.
     #[crate::boxed]
-    async fn get_stored(&mut self, key: &[u8], lock: Lock, columns: &Columns) -> Result<Option<Bytes>> {
+    async fn get_stored(&mut self, key: &[u8], lock: RequestedLock, columns: &UsedColumns) -> Result<Option<Bytes>> {
         if std::mem::take(&mut self.owes_yield) {
             tokio::task::yield_now().await;
         }
@@ -115,7 +120,7 @@ impl Transaction {
             }
         }
         let (is_there, mark) = (Some([].into()), self.overlay.mark());
-        if mark + keys.len() as u64 <= MOST_SPANS as u64 {
+        if mark + keys.len() as u64 <= MAX_SPANS as u64 {
             keys.iter().for_each(|key| self.note_point(key, None, None, &is_there));
             return Ok(true);
         }
@@ -140,7 +145,7 @@ impl Transaction {
     /// # Errors
     /// As [`Transaction::get`].
     #[crate::boxed]
-    pub async fn scan_columns(&mut self, mut scan: Scan, columns: &Columns) -> Result<Page> {
+    pub async fn scan_columns(&mut self, mut scan: Scan, columns: &UsedColumns) -> Result<Page> {
         self.large_reads.limit_page(&mut scan);
         self.check_open()?;
         for bound in [&scan.span.start, &scan.span.end] {
@@ -212,7 +217,7 @@ impl Transaction {
         rest: &Span,
         left: Option<(usize, usize)>,
         scan: &Scan,
-        columns: &Columns,
+        columns: &UsedColumns,
     ) -> Result<Option<(Span, Vec<(Blob, Blob)>)>> {
         if scan.lock.is_some() {
             self.take_postponed().await?;
@@ -252,7 +257,7 @@ impl Transaction {
     }
 
     /// The row of `key`, if it was read at this S and is locked as wanted.
-    pub(super) fn known(&mut self, key: &[u8], lock: Lock) -> Option<Option<Bytes>> {
+    pub(super) fn known(&mut self, key: &[u8], lock: RequestedLock) -> Option<Option<Bytes>> {
         if self.is_deferred() {
             return None;
         }
@@ -262,7 +267,7 @@ impl Transaction {
         self.known.get(key, self.read_id, lock.map(|(mode, _)| mode))
     }
 
-    pub(super) fn keep(&mut self, key: &[u8], value: Option<&Bytes>, lock: Lock) {
+    pub(super) fn keep(&mut self, key: &[u8], value: Option<&Bytes>, lock: RequestedLock) {
         if shows_all(lock) {
             // A write must tell the range of itself, even under a lock that is strong enough.
             let is_kept = !self.terms.is_lock_only && (value.is_none() || self.terms.keep == KeepLocks::All);
@@ -270,14 +275,14 @@ impl Transaction {
         }
     }
 
-    pub(super) fn count_locks<'k>(&mut self, keys: impl Iterator<Item = &'k [u8]>, lock: Lock) {
+    pub(super) fn count_locks<'k>(&mut self, keys: impl Iterator<Item = &'k [u8]>, lock: RequestedLock) {
         if lock.is_some() {
             self.memory.lock(self.lock_requests, keys);
         }
     }
 
-    pub(super) fn note_key_lock(&mut self, range: RangeId, key: &[u8], lock: Lock) {
-        let is_inside = |locked: &Locked| locked.span.contains(key);
+    pub(super) fn note_key_lock(&mut self, range: RangeId, key: &[u8], lock: RequestedLock) {
+        let is_inside = |locked: &RangeLocks| locked.span.contains(key);
         if lock.is_some() && self.locker.is_some() && self.locked.get(&range).is_some_and(is_inside) {
             self.lock_requests += 1;
         } else {
@@ -285,7 +290,7 @@ impl Transaction {
         }
     }
 
-    pub(super) fn note_lock(&mut self, range: RangeId, span: impl FnOnce() -> Span, lock: Lock) {
+    pub(super) fn note_lock(&mut self, range: RangeId, span: impl FnOnce() -> Span, lock: RequestedLock) {
         if lock.is_none() {
             return;
         }
@@ -297,11 +302,11 @@ impl Transaction {
         let span = span();
         match self.locked.get_mut(&range) {
             Some(locked) => locked.cover(span),
-            None => drop(self.locked.insert(range, Locked { span, grant: None })),
+            None => drop(self.locked.insert(range, RangeLocks { span, grant: None })),
         }
     }
 
-    pub(super) fn note_point(&mut self, key: &[u8], value: Option<&Bytes>, lock: Lock, columns: &Columns) {
+    pub(super) fn note_point(&mut self, key: &[u8], value: Option<&Bytes>, lock: RequestedLock, columns: &UsedColumns) {
         if value.is_none() && !shows_all(lock) {
             return;
         }
@@ -311,7 +316,7 @@ impl Transaction {
         }
     }
 
-    fn observe_point(&mut self, key: &[u8], value: Option<&Bytes>, lock: Lock, columns: &Columns) {
+    fn observe_point(&mut self, key: &[u8], value: Option<&Bytes>, lock: RequestedLock, columns: &UsedColumns) {
         self.has_read = true;
         let seen = shows_all(lock) && self.speculated.as_ref().is_none_or(|speculated| speculated.key != key);
         if let Some(watch) = self.watch.as_mut().filter(|_| seen) {
@@ -326,7 +331,7 @@ impl Transaction {
         span: &Span,
         pairs: &[(B, B)],
         scan: &Scan,
-        columns: &Columns,
+        columns: &UsedColumns,
     ) {
         if scan.looks_only {
             return;
@@ -364,7 +369,7 @@ pub(super) fn check_key(key: &[u8]) -> Result<()> {
 }
 
 /// Whether a read with this lock shows every row.
-pub(super) fn shows_all(lock: Lock) -> bool {
+pub(super) fn shows_all(lock: RequestedLock) -> bool {
     !matches!(lock, Some((_, LockWait::SkipLocked)))
 }
 

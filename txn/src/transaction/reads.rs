@@ -1,7 +1,7 @@
 //! A transaction's read set: spans that must be unchanged up to its commit ID, with the columns that it used.
 //!
 //! Point reads are kept separately, because most reads are points: `k` stands for `[k, k 00)`. Spans with the same
-//! columns are merged on demand. A set that has grown past [`MOST_SPANS`] or [`MOST_BYTES`] is shrunk in two steps:
+//! columns are merged on demand. A set that has grown past [`MAX_SPANS`] or [`MAX_BYTES`] is shrunk in two steps:
 //!
 //! ```text
 //!   read        a1  a3  a7       m2  m4  m9       w5
@@ -13,7 +13,7 @@
 //! written and [`ReadSet::was_read`] holds for it, or the commit has given its write a base that checks it.
 
 use super::batch::{WriteBatch, common_prefix};
-use crate::columns::{Columns, ReadSpan};
+use crate::columns::{ReadSpan, UsedColumns};
 use ahash::AHashSet;
 use quorate_storage::Span;
 use quorate_storage::mutation::planted;
@@ -21,30 +21,30 @@ use smallvec::SmallVec;
 use std::cmp::Reverse;
 
 /// Maximum number of spans before neighbours are joined.
-pub const MOST_SPANS: usize = 16_384;
+pub const MAX_SPANS: usize = 16_384;
 /// Bytes of encoded spans before neighbours are joined: a vote has room for them beside the largest write.
-pub const MOST_BYTES: usize = (1 << 20) - (64 << 10);
+pub const MAX_BYTES: usize = (1 << 20) - (64 << 10);
 /// Maximum number of spans of overwritten keys; the commit searches them for each write.
-const MOST_OVERWRITTEN: usize = 256;
+const MAX_OVERWRITTEN: usize = 256;
 /// The encoded bytes of a span besides its keys and columns: their lengths, and the ID of the read.
 const SPAN_OVERHEAD: usize = 34;
 /// Maximum number of distinct sets of columns. Each filter and each extent of a constraint is one.
-const MOST_COLUMNS: usize = 1_024;
+const MAX_COLUMNS: usize = 1_024;
 /// The points that the set makes room for with its second one, so that it seldom grows in a typical transaction.
 const FIRST_POINTS: usize = 16;
 /// The index that stands for all columns; the indexes of the sets in [`ReadSet::columns`] follow.
-const ALL: usize = 0;
+const ALL_COLUMNS: usize = 0;
 
 /// A key; most are short enough to need no allocation.
-pub(super) type Key = SmallVec<[u8; 32]>;
+pub(super) type InlineKey = SmallVec<[u8; 32]>;
 
 /// The spans read by a transaction.
 #[derive(Clone, Debug, Default)]
 pub struct ReadSet {
     /// Each key with the index of its set of columns. A transaction that reads one row allocates nothing for it.
-    points: SmallVec<[(Key, usize); 1]>,
+    points: SmallVec<[(InlineKey, usize); 1]>,
     spans: Vec<(Span, usize)>,
-    columns: SmallVec<[Columns; 2]>,
+    columns: SmallVec<[UsedColumns; 2]>,
     /// The encoded size of all spans, or more: a span that was read twice counts twice.
     bytes: usize,
     /// The points from this index on belong to the latest read.
@@ -74,17 +74,17 @@ impl ReadSet {
     }
 
     /// Notes a read of one key.
-    pub fn add_point(&mut self, key: &[u8], columns: &Columns) {
+    pub fn add_point(&mut self, key: &[u8], columns: &UsedColumns) {
         let place = self.place(columns);
         self.bytes += size(key, key, self.columns_at(place));
         if self.points.len() == 1 {
             self.points.reserve(FIRST_POINTS - 1);
         }
-        self.points.push((Key::from_slice(key), place));
+        self.points.push((InlineKey::from_slice(key), place));
     }
 
     /// Notes a read of a span.
-    pub fn add_span(&mut self, span: Span, columns: &Columns) {
+    pub fn add_span(&mut self, span: Span, columns: &UsedColumns) {
         if span.start < span.end {
             let place = self.place(columns);
             self.bytes += size(&span.start, &span.end, self.columns_at(place));
@@ -96,9 +96,9 @@ impl ReadSet {
     pub fn add_overwritten(&mut self, spans: impl IntoIterator<Item = Span>, by: u64) {
         self.overwritten.extend(spans.into_iter().map(ReadSpan::from));
         self.overwritten_by = self.overwritten_by.max(by);
-        if !fits(&self.overwritten, MOST_OVERWRITTEN, MOST_BYTES / 2) {
+        if !fits(&self.overwritten, MAX_OVERWRITTEN, MAX_BYTES / 2) {
             let spans = without_columns(std::mem::take(&mut self.overwritten));
-            self.overwritten = coarsen(spans, MOST_OVERWRITTEN / 2, MOST_BYTES / 4);
+            self.overwritten = coarsen(spans, MAX_OVERWRITTEN / 2, MAX_BYTES / 4);
         }
     }
 
@@ -132,13 +132,13 @@ impl ReadSet {
             self.bytes -= written.iter().map(|(key, place)| size(key, key, self.columns_at(*place))).sum::<usize>();
             #[expect(clippy::disallowed_methods, reason = "a hot sort")]
             written.sort_unstable_by(|one, other| one.0[..].cmp(&other.0));
-            self.add_overwritten(around(&written, MOST_OVERWRITTEN / 2), mark);
+            self.add_overwritten(around(&written, MAX_OVERWRITTEN / 2), mark);
         }
     }
 
     /// Brings the set within its limits, before another read. The keys for which `is_written` holds are written before `mark`.
     pub fn bound(&mut self, is_written: impl Fn(&[u8]) -> bool, mark: u64) {
-        if self.len() > MOST_SPANS || self.bytes > MOST_BYTES {
+        if self.len() > MAX_SPANS || self.bytes > MAX_BYTES {
             self.set_aside(0, is_written, mark);
             self.join_neighbours();
         }
@@ -146,7 +146,7 @@ impl ReadSet {
     }
 
     fn join_neighbours(&mut self) {
-        let reads = coarsen(self.spans(|_| false), MOST_SPANS / 2, MOST_BYTES / 2);
+        let reads = coarsen(self.spans(|_| false), MAX_SPANS / 2, MAX_BYTES / 2);
         let points = reads.iter().filter_map(|read| Some((read.span.single_key()?, &read.columns)));
         (self.points, self.spans, self.bytes) = Default::default();
         // They stay points, since they may yet be written.
@@ -155,21 +155,21 @@ impl ReadSet {
         spans.for_each(|read| self.add_span(read.span, &read.columns));
     }
 
-    fn place(&mut self, columns: &Columns) -> usize {
+    fn place(&mut self, columns: &UsedColumns) -> usize {
         if columns.is_none() {
-            return ALL;
+            return ALL_COLUMNS;
         }
         if let Some(known) = self.columns.iter().rposition(|known| known == columns) {
             return known + 1;
         }
-        if self.columns.len() + 1 >= MOST_COLUMNS {
-            return ALL;
+        if self.columns.len() + 1 >= MAX_COLUMNS {
+            return ALL_COLUMNS;
         }
         self.columns.push(columns.clone());
         self.columns.len()
     }
 
-    fn columns_at(&self, place: usize) -> &Columns {
+    fn columns_at(&self, place: usize) -> &UsedColumns {
         place.checked_sub(1).map_or(&None, |at| &self.columns[at])
     }
 
@@ -184,7 +184,7 @@ impl ReadSet {
         #[expect(clippy::disallowed_methods, reason = "a hot sort")]
         self.points.sort_unstable_by(|one, other| (&one.0[..], one.1).cmp(&(&other.0[..], other.1)));
         self.points.dedup();
-        let partial = self.spans.iter().filter(|(_, columns)| *columns != ALL).map(|(span, _)| span.clone());
+        let partial = self.spans.iter().filter(|(_, columns)| *columns != ALL_COLUMNS).map(|(span, _)| span.clone());
         self.guarded = join(partial.chain(self.overwritten().map(|read| read.span.clone())).collect());
     }
 
@@ -225,19 +225,19 @@ impl ReadSet {
 }
 
 /// Bytes of an encoded span from `start` to `end`.
-fn size(start: &[u8], end: &[u8], columns: &Columns) -> usize {
+fn size(start: &[u8], end: &[u8], columns: &UsedColumns) -> usize {
     start.len() + end.len() + columns.as_ref().map_or(0, |columns| size_of_val(&**columns)) + SPAN_OVERHEAD
 }
 
-fn fits(reads: &[ReadSpan], most: usize, most_bytes: usize) -> bool {
+fn fits(reads: &[ReadSpan], most: usize, max_bytes: usize) -> bool {
     let bytes = |read: &ReadSpan| size(&read.span.start, &read.span.end, &read.columns);
-    reads.len() <= most && reads.iter().map(bytes).sum::<usize>() <= most_bytes
+    reads.len() <= most && reads.iter().map(bytes).sum::<usize>() <= max_bytes
 }
 
 /// Joins `reads`, ordered as [`ReadSet::spans`] returns them, until they fit. The more leading bytes the ends of a gap
 /// share, the narrower it counts, so the gaps between indexes are closed last.
-fn coarsen(mut reads: Vec<ReadSpan>, most: usize, most_bytes: usize) -> Vec<ReadSpan> {
-    while reads.len() > 1 && !fits(&reads, most, most_bytes) {
+fn coarsen(mut reads: Vec<ReadSpan>, most: usize, max_bytes: usize) -> Vec<ReadSpan> {
+    while reads.len() > 1 && !fits(&reads, most, max_bytes) {
         let mut gaps: Vec<usize> = (1..reads.len()).filter(|at| reads[at - 1].columns == reads[*at].columns).collect();
         if gaps.is_empty() {
             reads = without_columns(reads);
@@ -257,7 +257,7 @@ fn coarsen(mut reads: Vec<ReadSpan>, most: usize, most_bytes: usize) -> Vec<Read
 }
 
 /// At most `most` spans around ascending points, which leave the widest gaps out; see [`coarsen`].
-fn around(points: &[(Key, usize)], most: usize) -> Vec<Span> {
+fn around(points: &[(InlineKey, usize)], most: usize) -> Vec<Span> {
     let mut gaps: Vec<_> = (1..points.len()).map(|at| (common_prefix(&points[at - 1].0, &points[at].0), at)).collect();
     if gaps.len() >= most {
         gaps.select_nth_unstable(most - 1);
@@ -316,13 +316,14 @@ mod tests {
 
     #[test]
     fn columns_are_kept_apart() {
-        let (mut reads, some, none): (_, Columns, Columns) = (ReadSet::default(), Some([1, 4].into()), Some([].into()));
+        let (mut reads, some, none): (_, UsedColumns, UsedColumns) =
+            (ReadSet::default(), Some([1, 4].into()), Some([].into()));
         reads.add_point(b"a", &some);
         reads.add_point(b"a", &none);
         reads.add_span(Span::new(*b"c", *b"e"), &some);
         reads.add_span(Span::new(*b"d", *b"f"), &Some([1, 4].into()));
         reads.add_span(Span::new(*b"e", *b"g"), &None);
-        let of = |span: Span, columns: &Columns| ReadSpan { span, columns: columns.clone(), since: None };
+        let of = |span: Span, columns: &UsedColumns| ReadSpan { span, columns: columns.clone(), since: None };
         let expected = [
             of(Span::new(*b"e", *b"g"), &None),
             of(Span::point(b"a"), &some),
@@ -342,7 +343,7 @@ mod tests {
             reads.bound(|_| false, 0);
         }
         let spans = reads.spans(|_| false);
-        assert!(spans.len() <= MOST_SPANS);
+        assert!(spans.len() <= MAX_SPANS);
         for number in 0..40_000u32 {
             let key = (number * 2).to_be_bytes();
             let covers = |read: &ReadSpan| {
@@ -363,7 +364,7 @@ mod tests {
         }
         let spans = reads.spans(|_| false);
         let encoded = quorate_storage::codec::encode(&spans).len();
-        assert!(encoded <= reads.bytes() && reads.bytes() <= MOST_BYTES, "{encoded} bytes, {} counted", reads.bytes());
+        assert!(encoded <= reads.bytes() && reads.bytes() <= MAX_BYTES, "{encoded} bytes, {} counted", reads.bytes());
         assert!((0..1_000).all(|number| spans.iter().any(|read| read.span.contains(&key(number * 2)))));
         assert!(spans.len() > 1, "more was joined than has to be");
     }
@@ -376,13 +377,13 @@ mod tests {
 
     #[test]
     fn joining_keeps_the_columns_and_spares_other_tables() {
-        let (mut reads, some): (_, Columns) = (ReadSet::default(), Some([4].into()));
+        let (mut reads, some): (_, UsedColumns) = (ReadSet::default(), Some([4].into()));
         for key in scattered(1).zip(scattered(3)).flat_map(<[_; 2]>::from) {
             reads.add_point(&key, &some);
             reads.bound(|_| false, 0);
         }
         let spans = reads.spans(|_| false);
-        assert!(spans.len() <= MOST_SPANS && spans.iter().all(|read| read.columns == some));
+        assert!(spans.len() <= MAX_SPANS && spans.iter().all(|read| read.columns == some));
         assert!(!spans.iter().any(|read| read.span.contains(&[2])));
         reads.settle();
         assert!(scattered(1).chain(scattered(3)).all(|key| reads.was_read(&key)));
@@ -409,7 +410,7 @@ mod tests {
         }
         reads.undo(7);
         assert_eq!(reads.spans(|key| key[0] == 1), plain(&[Span::point(&[2])]));
-        assert!(reads.overwritten().count() <= MOST_OVERWRITTEN);
+        assert!(reads.overwritten().count() <= MAX_OVERWRITTEN);
         reads.settle();
         assert!(scattered(1).all(|key| reads.was_read(&key)));
         reads.undo(6);

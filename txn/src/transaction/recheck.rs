@@ -6,8 +6,8 @@
 //! Invariant: nothing that was computed from a forgotten read is shown, written or cached.
 
 use super::handle::Transaction;
-use super::known::Known;
-use super::options::Mark;
+use super::known::KnownRows;
+use super::options::WriteMark;
 use super::reads::ReadSet;
 use super::release::unlock;
 use crate::api::Request;
@@ -15,7 +15,7 @@ use crate::error::Result;
 use quorate_storage::Span;
 
 /// The most keys and spans of a read set that is copied.
-const MOST_SAVED: usize = 1_024;
+const MAX_SAVED: usize = 1_024;
 
 /// The reads of a transaction up to some moment.
 #[derive(Debug)]
@@ -28,7 +28,7 @@ impl Transaction {
     /// The reads so far; `None` if the transaction validates none, or has too many to copy.
     pub fn save_reads(&self) -> Option<SavedReads> {
         let observed = self.watch.as_ref().map_or(0, |watch| watch.seen.reads.len());
-        (self.notes_reads() && self.reads.len() <= MOST_SAVED)
+        (self.notes_reads() && self.reads.len() <= MAX_SAVED)
             .then(|| SavedReads { reads: self.reads.clone(), observed })
     }
 
@@ -49,13 +49,13 @@ impl Transaction {
     /// Makes the next lock of each row a request, also where the transaction has it already. Its range then knows that the lock
     /// is wanted again, and keeps it in [`Transaction::unlock_key`].
     pub fn forget_locked_rows(&mut self) {
-        self.known = Known::default();
+        self.known = KnownRows::default();
     }
 
     /// Releases the lock of `key`, which is the only one requested between two marks, unless it was requested again since. Waits for
     /// the answer, since a late release would take away the next lock of that key.
     #[crate::boxed]
-    pub async fn unlock_key(&mut self, key: &[u8], before: Mark, locked: Mark) {
+    pub async fn unlock_key(&mut self, key: &[u8], before: WriteMark, locked: WriteMark) {
         let (after, up_to) = (before.locks.max(self.kept_locks), locked.locks);
         let Some(attempt) = self.locker.filter(|_| after < up_to && self.keeps_track()) else { return };
         self.forget_locked_rows();

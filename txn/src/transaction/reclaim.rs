@@ -9,23 +9,23 @@
 //! ```
 //! The range decides (`participant/reclaim.rs`). Locks on names are not listed, and stay lost.
 
-use super::cut::Part;
-use super::grants::Locked;
+use super::cut::RangePart;
+use super::grants::RangeLocks;
 use super::handle::Transaction;
-use super::options::{First, Isolation};
-use super::request::Rows;
+use super::options::{FirstOperation, Isolation};
+use super::request::ReadReply;
 use crate::TxnId;
 use crate::api::{KeepLocks, LockMode, LockTerms, LockWait, ReadResult};
-use crate::coordinator::{Claimant, Held};
+use crate::coordinator::{HeldSpan, LockClaimant};
 use crate::error::{Error, Result, RetryReason};
-use crate::lock::{LockSpec, Owner, is_of_table};
+use crate::lock::{LockOwner, LockSpec, is_of_table};
 use quorate_storage::Feature;
 
 impl Transaction {
     /// Lists the locks that a request has kept. `gets` are the keys of its reads, unless those are scans.
     pub(super) fn note_taken<'k>(
         &mut self,
-        rows: &Rows,
+        rows: &ReadReply,
         (mode, wait): (LockMode, LockWait),
         mut gets: impl Iterator<Item = &'k [u8]>,
     ) {
@@ -51,7 +51,7 @@ impl Transaction {
             self.taken.give_up();
             return false;
         }
-        self.taken.granted_to(Owner { attempt, start: self.start });
+        self.taken.granted_to(LockOwner { attempt, start: self.start });
         true
     }
 
@@ -67,8 +67,8 @@ impl Transaction {
     }
 
     /// The transaction as the claimant in a check of its locks at this commit ID, or at 0 if it has none.
-    pub(super) fn claimant(&self, commit_id: TxnId) -> Claimant<'_> {
-        Claimant { taken: &self.taken, commit_id, detached: None }
+    pub(super) fn claimant(&self, commit_id: TxnId) -> LockClaimant<'_> {
+        LockClaimant { taken: &self.taken, commit_id, detached: None }
     }
 
     /// Reclaims the locks in all ranges that have lost them, and goes on under their new grants. No answer that names an earlier
@@ -86,8 +86,8 @@ impl Transaction {
         let held = self.client.coordinator().ask_for_locks(&locks, Some(self.claimant(TxnId(0)))).await?;
         let mut regained = self.locked.clone();
         regained.retain(|_, locked| locked.grant.is_none());
-        for Held { range, span, grant } in held {
-            let locked = regained.entry(range).or_insert_with(|| Locked { span: span.clone(), grant: None });
+        for HeldSpan { range, span, grant } in held {
+            let locked = regained.entry(range).or_insert_with(|| RangeLocks { span: span.clone(), grant: None });
             locked.cover(span);
             if *locked.grant.get_or_insert(grant) != grant {
                 return Err(lost);
@@ -102,10 +102,10 @@ impl Transaction {
     /// On path FAST that costs nothing, since an abort needs the missing range too. In three phases it keeps the other ranges' keys
     /// blocked, which is worth it only for a client that does not retry. The votes of a pushed attempt may be in a cycle of waits, which
     /// their time-out ends.
-    pub(super) fn outlasts_election(&self, parts: &[Part], is_fast: bool) -> bool {
+    pub(super) fn outlasts_election(&self, parts: &[RangePart], is_fast: bool) -> bool {
         let is_pushed = parts.iter().any(|part| part.supersedes.is_some());
         let is_wanted = is_fast || self.options.isolation == Isolation::ReadCommitted;
-        let is_retried = self.options.first == First::OnlyWrite;
+        let is_retried = self.options.first == FirstOperation::OnlyWrite;
         self.taken.can_claim() && (self.is_reclaiming || is_wanted && !is_pushed && !is_retried)
     }
 }

@@ -21,7 +21,7 @@ use quorate_storage::mutation::planted;
 /// The first bytes of the keys of entries.
 const ENTRIES: [u8; 2] = [END_PREFIX, 0];
 /// The subject of notes.
-const NOTES: u32 = u32::MAX;
+const NOTES_SUBJECT: u32 = u32::MAX;
 /// Maximum bytes of a piece, unless it has a single entry.
 pub(super) const PIECE_BYTES: usize = 128 << 10;
 
@@ -66,7 +66,7 @@ impl Transaction {
     /// Leaves a note beside `key`, for [readers of changes](crate::history::ChangeScan::with_notes). It counts as a write. No key with
     /// notes may be a prefix of another. Needs [`Feature::LockRules`](quorate_storage::Feature).
     pub fn note(&mut self, key: &[u8], bytes: &[u8]) {
-        self.add_entry(key, RecordEntry { subject: NOTES, neighbour: key, bytes, is_evident: false });
+        self.add_entry(key, RecordEntry { subject: NOTES_SUBJECT, neighbour: key, bytes, is_evident: false });
     }
 
     /// Buffers an entry behind the earlier ones of its subject and `group`.
@@ -94,7 +94,7 @@ impl Transaction {
     /// Whether the record has any subject.
     #[inline]
     pub fn has_record(&self) -> bool {
-        self.subjects.first().is_some_and(|first| *first != NOTES)
+        self.subjects.first().is_some_and(|first| *first != NOTES_SUBJECT)
     }
 
     /// Whether it may have a record or notes.
@@ -141,7 +141,7 @@ impl Transaction {
                 // Numbers begin anew, so that the commits of one row share a key and leave one tombstone.
                 let number = match last {
                     Some((before, number)) if before.goes_on(series.subject, &series.neighbour) => number + 1,
-                    _ if series.subject == NOTES => piece::FIRST_NOTE,
+                    _ if series.subject == NOTES_SUBJECT => piece::FIRST_NOTE,
                     _ => 0,
                 };
                 self.put_any(piece::key(&series.neighbour, number), value);
@@ -188,6 +188,6 @@ struct Series {
 
 impl Series {
     fn goes_on(&self, subject: u32, neighbour: &[u8]) -> bool {
-        self.subject == subject && (subject != NOTES || self.neighbour == neighbour)
+        self.subject == subject && (subject != NOTES_SUBJECT || self.neighbour == neighbour)
     }
 }

@@ -11,16 +11,16 @@
 //!
 //! If the whole scan is wanted, waiting ranges that other nodes lead start early, as far as those have slots free (`router/scan_slots.rs`).
 //!
-//! A piece enters the read set when it is taken, so pieces that ran ahead and are dropped leave nothing but a promise.
+//! A piece enters the read set when it is taken, so pieces that ran ahead and are dropped leave nothing but a read timestamp.
 
 use super::client::Client;
 use super::handle::Transaction;
-use crate::Columns;
-use crate::admission::{Wait, waiting};
+use crate::UsedColumns;
+use crate::admission::{WaitReason, waiting};
 use crate::api::{Blob, Reply, Request, TxnMeta};
 use crate::error::{Error, Result};
 use crate::participant::SHORT_WORK;
-use crate::router::{Answer, Router};
+use crate::router::{Router, SendOutcome};
 use bytes::Bytes;
 use quorate_storage::mutation::planted;
 use quorate_storage::{Feature, NodeId, Span};
@@ -37,12 +37,12 @@ const LOOK_AHEAD: usize = 256;
 /// An output of more bytes keeps the slot of its range until it is taken.
 const SMALL_OUTPUT: usize = 4 << 10;
 /// Maximum number of parts that run, or whose outputs wait to be taken.
-const MOST_PARTS_AT_ONCE: usize = 8;
+const MAX_PARTS_AT_ONCE: usize = 8;
 /// Maximum bytes of one range's outputs that wait to be taken; this bounds its channel.
 const AHEAD_BYTES: usize = 1 << 20;
 /// The second range may run further ahead by the bytes taken from the first, up to this, so a long scan keeps two CPUs
 /// busy.
-const MOST_EARNED_BYTES: usize = 16 << 20;
+const MAX_EARNED_BYTES: usize = 16 << 20;
 /// Stored bytes of the first part of a scan; each further part has twice as many, up to the second number.
 const PART_BYTES: (u64, u64) = (512 << 10, 4 << 20);
 /// The parts of a scan that begin in place. All further ones are [long work](quorate_net::long_work) from their start.
@@ -91,7 +91,7 @@ struct RunningRange {
 
 /// The next step of a [`ReducedScan`].
 #[derive(Debug)]
-pub enum Reduced {
+pub enum ReducedStep {
     /// The next piece in key order.
     Piece {
         /// The program's output.
@@ -139,7 +139,7 @@ impl ReducedScan {
                 self.cut(range.span, router);
             } else if !self.running.is_empty() {
                 permit = Arc::clone(&router.scan_permits).try_acquire_owned().ok();
-                if permit.is_none() || self.running.len() >= MOST_PARTS_AT_ONCE {
+                if permit.is_none() || self.running.len() >= MAX_PARTS_AT_ONCE {
                     return;
                 }
             }
@@ -192,7 +192,7 @@ impl ReducedScan {
 
     fn took(&mut self, bytes: usize) {
         if let Some(second) = self.running.get_mut(1) {
-            let more = bytes.min(MOST_EARNED_BYTES - second.earned);
+            let more = bytes.min(MAX_EARNED_BYTES - second.earned);
             second.earned += more;
             second.ahead.add_permits(more);
         }
@@ -241,13 +241,13 @@ impl Transaction {
     /// # Errors
     /// As [`Transaction::scan`].
     #[crate::boxed]
-    pub async fn next_reduced(&mut self, scan: &mut ReducedScan, columns: &Columns) -> Result<Reduced> {
+    pub async fn next_reduced(&mut self, scan: &mut ReducedScan, columns: &UsedColumns) -> Result<ReducedStep> {
         self.check_open()?;
         if scan.rest.start >= scan.rest.end {
-            return Ok(Reduced::Done);
+            return Ok(ReducedStep::Done);
         }
         let Some(Piece { span, output, pairs, ends_range, .. }) = self.next_piece(scan).await.transpose()? else {
-            return Ok(Reduced::Declined(scan.rest.clone()));
+            return Ok(ReducedStep::Declined(scan.rest.clone()));
         };
         scan.took(output.len());
         self.count_request_at(&span.start).await?;
@@ -263,7 +263,7 @@ impl Transaction {
         if self.notes_reads() && !planted("reduction-unnoted") {
             self.reads.add_span(span, columns);
         }
-        Ok(Reduced::Piece { output, pairs })
+        Ok(ReducedStep::Piece { output, pairs })
     }
 
     /// Lets other nodes begin with a scan that [is wanted whole](ReducedScan::expect_all), before its first piece is asked for.
@@ -289,7 +289,7 @@ impl Transaction {
             scan.start_early(router);
         }
         let piece = std::pin::pin!(scan.running.front_mut()?.pieces.recv());
-        let piece = waiting(piece, || Wait::Idle);
+        let piece = waiting(piece, || WaitReason::Idle);
         match self.lock_timeout {
             // The piece may be slow without waiting for a lock: the plain scan finds out.
             Some(limit) => router.runtime().timeout(limit, piece).await?,
@@ -333,10 +333,10 @@ impl RangeTask {
             let Some(part) = rest.intersect(&route.descriptor.span) else { return Ok(None) };
             let request = || Request::Reduce { meta: self.meta, span: part.clone(), program: self.program.clone() };
             let (output, pairs, resume) = match self.router.send(&route, request).await.answer {
-                Answer::Reply(Reply::Reduced { output, pairs, resume }) => (output.0, pairs, resume),
-                Answer::Reply(_) => return Ok(None),
-                Answer::Moved => continue,
-                Answer::Unavailable => return Err(Error::Unavailable(Some(route.descriptor.id))),
+                SendOutcome::Reply(Reply::Reduced { output, pairs, resume }) => (output.0, pairs, resume),
+                SendOutcome::Reply(_) => return Ok(None),
+                SendOutcome::Moved => continue,
+                SendOutcome::Unavailable => return Err(Error::Unavailable(Some(route.descriptor.id))),
             };
             let span = Span { start: part.start, end: resume.unwrap_or(part.end) };
             rest.start.clone_from(&span.end);

@@ -11,7 +11,7 @@ use std::time::Duration;
 use tokio::sync::oneshot;
 
 /// How long the end of a transaction waits for ranges on other nodes to release its locks.
-const UNLOCKING: Duration = Duration::from_millis(50);
+const UNLOCK_TIMEOUT: Duration = Duration::from_millis(50);
 
 impl Transaction {
     /// Notes that this attempt's commit has released its locks in these ranges.
@@ -60,7 +60,7 @@ impl Transaction {
             drop(done);
         });
         if self.keeps_out {
-            router.runtime().timeout(UNLOCKING, told).await;
+            router.runtime().timeout(UNLOCK_TIMEOUT, told).await;
         }
     }
 }

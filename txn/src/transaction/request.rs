@@ -3,25 +3,25 @@
 use super::handle::Transaction;
 use super::options::Isolation;
 use crate::TxnId;
-use crate::admission::{Wait, waiting};
+use crate::admission::{WaitReason, waiting};
 use crate::api::{LockClass, LockMode, LockTerms, LockWait, Read, ReadResult, Reply, Request};
 use crate::coordinator::unexpected;
 use crate::error::{Error, Result, RetryReason};
-use crate::lock::{Grant, Owner};
+use crate::lock::{GrantId, LockOwner};
 use crate::oracle::CommitIds;
-use crate::router::{Answer, Route};
+use crate::router::{Route, SendOutcome};
 use quorate_storage::Span;
 use std::pin::{Pin, pin};
 use std::sync::Arc;
 use std::time::Duration;
 
 /// The volatile lock that a read requests, if any.
-pub(super) type Lock = Option<(LockMode, LockWait)>;
+pub(super) type RequestedLock = Option<(LockMode, LockWait)>;
 
 /// A range's answer to reads.
-pub(super) struct Rows {
+pub(super) struct ReadReply {
     /// The range, if the transaction has locks there, with their grant.
-    pub grant: Option<(Arc<Route>, Grant)>,
+    pub grant: Option<(Arc<Route>, GrantId)>,
     pub results: Vec<ReadResult>,
     pub newest: Option<TxnId>,
     pub drawn: Option<CommitIds>,
@@ -32,7 +32,7 @@ pub(super) struct Rows {
     pub gaps: Vec<Span>,
 }
 
-impl Rows {
+impl ReadReply {
     /// The size of its keys and values.
     pub fn bytes(&self) -> usize {
         let size = |result: &ReadResult| match result {
@@ -42,8 +42,16 @@ impl Rows {
         self.results.iter().map(size).sum()
     }
 
-    pub fn unlocked(results: Vec<ReadResult>) -> Rows {
-        Rows { grant: None, results, newest: None, drawn: None, speculated: None, after: TxnId(0), gaps: Vec::new() }
+    pub fn unlocked(results: Vec<ReadResult>) -> ReadReply {
+        ReadReply {
+            grant: None,
+            results,
+            newest: None,
+            drawn: None,
+            speculated: None,
+            after: TxnId(0),
+            gaps: Vec::new(),
+        }
     }
 }
 
@@ -53,9 +61,9 @@ impl Transaction {
         &self,
         route: &Arc<Route>,
         make: &(dyn Fn() -> Vec<Read> + Sync),
-        lock: Lock,
+        lock: RequestedLock,
         speculative: bool,
-    ) -> Result<Option<Rows>> {
+    ) -> Result<Option<ReadReply>> {
         self.send_read_after(route, make, lock, speculative, Duration::ZERO).await
     }
 
@@ -64,10 +72,10 @@ impl Transaction {
         &self,
         route: &Arc<Route>,
         make: &(dyn Fn() -> Vec<Read> + Sync),
-        lock: Lock,
+        lock: RequestedLock,
         speculative: bool,
         mut waited: Duration,
-    ) -> Result<Option<Rows>> {
+    ) -> Result<Option<ReadReply>> {
         if self.is_deferred() {
             return Err(Error::Stopped("a read was sent before its S was chosen".to_owned()));
         }
@@ -90,13 +98,19 @@ impl Transaction {
         }
         let sending = pin!(self.client.router().send(route, || self.request_of(route, make(), lock, speculative)));
         match self.awaiting(route, lock.is_some(), waited, sending).await?.answer {
-            Answer::Reply(reply) => self.rows_of(route, reply).map(Some),
-            Answer::Moved => Ok(None),
-            Answer::Unavailable => Err(Error::Unavailable(Some(route.descriptor.id))),
+            SendOutcome::Reply(reply) => self.rows_of(route, reply).map(Some),
+            SendOutcome::Moved => Ok(None),
+            SendOutcome::Unavailable => Err(Error::Unavailable(Some(route.descriptor.id))),
         }
     }
 
-    pub(super) fn request_of(&self, route: &Route, reads: Vec<Read>, lock: Lock, speculative: bool) -> Request {
+    pub(super) fn request_of(
+        &self,
+        route: &Route,
+        reads: Vec<Read>,
+        lock: RequestedLock,
+        speculative: bool,
+    ) -> Request {
         let meta = self.meta();
         match lock {
             Some(lock) if self.keeps_track() => {
@@ -141,28 +155,28 @@ impl Transaction {
     ) -> Result<F::Output> {
         self.count_read(route);
         let _timer = if locks { self.lock_timer() } else { None };
-        let _waiting = if locks { self.link(Owner { attempt: self.attempt, start: self.start }) } else { None };
-        let answer = waiting(answer, move || if locks { Wait::Lock } else { Wait::Work });
+        let _waiting = if locks { self.link(LockOwner { attempt: self.attempt, start: self.start }) } else { None };
+        let answer = waiting(answer, move || if locks { WaitReason::Lock } else { WaitReason::Work });
         match self.lock_timeout.map(|limit| limit.saturating_sub(waited)) {
             None => Ok(answer.await),
             Some(limit) => self.client.router().runtime().timeout(limit, answer).await.ok_or(Error::LockTimeout),
         }
     }
 
-    pub(super) fn rows_of(&self, route: &Arc<Route>, reply: Reply) -> Result<Rows> {
-        let routed = |grant: Option<Grant>| grant.map(|grant| (Arc::clone(route), grant));
+    pub(super) fn rows_of(&self, route: &Arc<Route>, reply: Reply) -> Result<ReadReply> {
+        let routed = |grant: Option<GrantId>| grant.map(|grant| (Arc::clone(route), grant));
         match reply {
             Reply::Rows { results, newest, drawn, speculated } => {
-                Ok(Rows { newest, drawn, speculated, ..Rows::unlocked(results) })
+                Ok(ReadReply { newest, drawn, speculated, ..ReadReply::unlocked(results) })
             }
-            Reply::RowsWithGaps { results, gaps } => Ok(Rows { gaps, ..Rows::unlocked(results) }),
+            Reply::RowsWithGaps { results, gaps } => Ok(ReadReply { gaps, ..ReadReply::unlocked(results) }),
             Reply::Locked { results, newest, drawn, speculated, grant } => {
-                Ok(Rows { grant: routed(grant), newest, drawn, speculated, ..Rows::unlocked(results) })
+                Ok(ReadReply { grant: routed(grant), newest, drawn, speculated, ..ReadReply::unlocked(results) })
             }
             Reply::LockedAfter { results, newest, grant, after } => {
                 // A serializable transaction must not rest on a state before the former holder's commit.
                 let newest = if self.options.isolation == Isolation::Serializable { Some(after) } else { newest };
-                Ok(Rows { grant: routed(grant), newest, after, ..Rows::unlocked(results) })
+                Ok(ReadReply { grant: routed(grant), newest, after, ..ReadReply::unlocked(results) })
             }
             Reply::LocksLost => Err(Error::Retry(RetryReason::LocksLost)),
             Reply::Deadlock { circle } => Err(Error::Retry(RetryReason::Deadlock { circle })),

@@ -11,7 +11,7 @@ use crate::api::ReservedSpan;
 use crate::lock::{Reservation, is_of_table};
 use quorate_storage::Span;
 use quorate_storage::keys::MAX_KEY_BYTES;
-use quorate_storage::sorted::{Block, BlockBuilder, KeyBounds};
+use quorate_storage::sorted::{BlockBuilder, KeyBounds, SortedBlock};
 
 /// Size at which a block of reserved keys is full.
 const BLOCK_BYTES: usize = 512 << 10;
@@ -24,7 +24,7 @@ const INDEX_PREFIX_BYTES: usize = 9;
 
 /// Takes ascending keys.
 #[derive(Default)]
-pub(super) struct Reserver {
+pub(super) struct KeyReserver {
     /// The remaining bytes for exact keys; `None` if all are exact.
     room: Option<usize>,
     /// The index of the last key, if its keys may become a span.
@@ -38,9 +38,9 @@ pub(super) struct Reserver {
     done: Vec<Reservation>,
 }
 
-impl Reserver {
-    pub fn new(room: Option<usize>) -> Reserver {
-        Reserver { room, ..Reserver::default() }
+impl KeyReserver {
+    pub fn new(room: Option<usize>) -> KeyReserver {
+        KeyReserver { room, ..KeyReserver::default() }
     }
 
     /// Adds a key whose row is written in place.
@@ -117,7 +117,7 @@ impl Reserver {
     }
 }
 
-fn span_of(keys: &Block) -> ReservedSpan {
+fn span_of(keys: &SortedBlock) -> ReservedSpan {
     ReservedSpan { first: keys.first_key().to_vec(), last: keys.last_key().to_vec(), keys: keys.count() as u32 }
 }
 
@@ -127,7 +127,7 @@ mod tests {
 
     /// For indexes with so many keys: whether each reservation is a span, and its number of keys. Key 5,000 is skipped.
     fn reserved(room: Option<usize>, indexes: &[u32]) -> Vec<(bool, usize)> {
-        let mut reserver = Reserver::new(room);
+        let mut reserver = KeyReserver::new(room);
         for (keys, index) in indexes.iter().zip(0x10..) {
             for key in 0..*keys {
                 match key {
@@ -142,7 +142,7 @@ mod tests {
     #[test]
     fn a_span_over_intents_begins_at_an_unwritten_key() {
         let key = |rest: &[u8]| [&[0x10; INDEX_PREFIX_BYTES][..], rest].concat();
-        let mut reserver = Reserver::new(Some(0));
+        let mut reserver = KeyReserver::new(Some(0));
         [&[1][..], &[1, 0], &[2], &[3]].into_iter().for_each(|rest| reserver.push_intent(&key(rest)));
         let spans = Vec::from_iter(reserver.finish().iter().map(Reservation::span));
         assert_eq!(spans, [Span::new(key(&[1, 0, 0]), key(&[3, 0]))]);

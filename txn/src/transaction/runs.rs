@@ -8,7 +8,7 @@ use super::overlay::NEWEST;
 use super::recording::buffered_keys;
 use bytes::Bytes;
 use quorate_storage::scratch::{KeyHash, Segment, SegmentFile};
-use quorate_storage::sorted::{Block, BlockBuilder, Blocks, Cursor, Disjoint, KeyBounds, directed};
+use quorate_storage::sorted::{BlockBuilder, BlockCursor, BlockIter, DisjointBlocks, KeyBounds, SortedBlock, directed};
 use quorate_storage::{Error, Span};
 use std::sync::{Arc, Weak};
 
@@ -29,7 +29,7 @@ const FAN_OUT: usize = 16;
 
 /// A block in memory or a segment on disk, with a summary that needs no read.
 #[derive(Debug)]
-pub(super) struct Piece {
+pub(super) struct RunPiece {
     first: Vec<u8>,
     last: Vec<u8>,
     pub bytes: usize,
@@ -40,14 +40,14 @@ pub(super) struct Piece {
 
 #[derive(Debug)]
 enum Content {
-    Memory(Block),
+    Memory(SortedBlock),
     Disk(Segment),
 }
 
 /// Disjoint pieces, which are all in memory or all on disk.
 #[derive(Clone, Debug, Default)]
-pub(super) struct Run {
-    pub pieces: Arc<Disjoint<Arc<Piece>>>,
+pub(super) struct WriteRun {
+    pub pieces: Arc<DisjointBlocks<Arc<RunPiece>>>,
     bytes: usize,
     /// The memory of the summaries of segments.
     summary_bytes: usize,
@@ -55,7 +55,7 @@ pub(super) struct Run {
 
 /// A set of runs. Cheap to clone.
 #[derive(Clone, Debug, Default)]
-pub(super) struct Runs(pub Vec<Run>);
+pub(super) struct WriteRuns(pub Vec<WriteRun>);
 
 /// The output of a merge on another thread.
 pub(super) struct MergeTarget {
@@ -65,7 +65,7 @@ pub(super) struct MergeTarget {
     pub wanted: Weak<()>,
 }
 
-impl Runs {
+impl WriteRuns {
     /// Bytes of the blocks in memory.
     pub fn resident(&self) -> u64 {
         self.0.iter().filter(|run| run.is_resident()).map(|run| run.bytes as u64).sum()
@@ -77,20 +77,20 @@ impl Runs {
     }
 
     /// The blocks in memory.
-    pub fn blocks(&self) -> impl Iterator<Item = &Block> {
+    pub fn blocks(&self) -> impl Iterator<Item = &SortedBlock> {
         self.0.iter().flat_map(|run| run.pieces.iter()).filter_map(|piece| match &piece.content {
             Content::Memory(block) => Some(block),
             Content::Disk(_) => None,
         })
     }
 
-    pub fn add_block(&mut self, block: Block, oldest: u64) {
-        self.place(Piece::new(std::slice::from_ref(&block), oldest, Content::Memory(block.clone())));
+    pub fn add_block(&mut self, block: SortedBlock, oldest: u64) {
+        self.place(RunPiece::new(std::slice::from_ref(&block), oldest, Content::Memory(block.clone())));
     }
 
-    fn place(&mut self, piece: Arc<Piece>) {
+    fn place(&mut self, piece: Arc<RunPiece>) {
         let at = self.0.iter().position(|run| run.pieces.has_room_for(&piece)).unwrap_or_else(|| {
-            self.0.push(Run::default());
+            self.0.push(WriteRun::default());
             self.0.len() - 1
         });
         self.0[at].insert(piece);
@@ -108,14 +108,14 @@ impl Runs {
 
     /// A tier whose runs should be merged.
     pub fn crowded(&self) -> Option<u32> {
-        let tiers = (self.0.len() >= FAN_OUT).then(|| self.0.iter().map(Run::tier))?;
+        let tiers = (self.0.len() >= FAN_OUT).then(|| self.0.iter().map(WriteRun::tier))?;
         tiers.clone().find(|tier| tiers.clone().filter(|other| other == tier).count() >= FAN_OUT)
     }
 
     /// Returns the same writes with crowded tiers merged, and all on disk if the target is a file. Blocks the thread.
-    pub fn compacted(mut self, target: &MergeTarget) -> Result<Runs, Error> {
+    pub fn compacted(mut self, target: &MergeTarget) -> Result<WriteRuns, Error> {
         if target.file.is_some() {
-            self.merge(&Run::is_resident, target)?;
+            self.merge(&WriteRun::is_resident, target)?;
         }
         while let Some(tier) = self.crowded() {
             self.merge(&|run| run.tier() == tier, target)?;
@@ -123,8 +123,8 @@ impl Runs {
         Ok(self)
     }
 
-    fn merge(&mut self, is_input: &dyn Fn(&Run) -> bool, target: &MergeTarget) -> Result<(), Error> {
-        let runs: Vec<Run> = self.0.extract_if(.., |run| is_input(run)).collect();
+    fn merge(&mut self, is_input: &dyn Fn(&WriteRun) -> bool, target: &MergeTarget) -> Result<(), Error> {
+        let runs: Vec<WriteRun> = self.0.extract_if(.., |run| is_input(run)).collect();
         let oldest = runs.iter().flat_map(|run| run.pieces.iter()).map(|piece| piece.oldest).min().unwrap_or(0);
         let (block_bytes, piece_bytes) =
             if target.file.is_some() { (BLOCK_BYTES / 2, SEGMENT_BYTES) } else { (BLOCK_BYTES, BLOCK_BYTES) };
@@ -157,7 +157,7 @@ impl Runs {
         Ok(())
     }
 
-    fn add_merged(&mut self, blocks: Vec<Block>, oldest: u64, target: &MergeTarget) -> Result<(), Error> {
+    fn add_merged(&mut self, blocks: Vec<SortedBlock>, oldest: u64, target: &MergeTarget) -> Result<(), Error> {
         if target.wanted.strong_count() == 0 {
             return Err(Error::io("merging a transaction's writes", std::io::ErrorKind::Interrupted.into()));
         }
@@ -166,7 +166,7 @@ impl Runs {
             return Ok(());
         };
         if let Some(segment) = file.write(&blocks)? {
-            self.place(Piece::new(&blocks, oldest, Content::Disk(segment)));
+            self.place(RunPiece::new(&blocks, oldest, Content::Disk(segment)));
         }
         Ok(())
     }
@@ -179,9 +179,14 @@ pub(super) fn ends_before(first: &[u8], last: &[u8], count: usize, next: &[u8]) 
 }
 
 /// The keys of `span`, each with its values of all runs. Pieces with no write before a position are left out.
-pub(super) fn cursor<'a>(runs: impl Iterator<Item = &'a Run>, span: &Span, reverse: bool, before: u64) -> Cursor<'a> {
+pub(super) fn cursor<'a>(
+    runs: impl Iterator<Item = &'a WriteRun>,
+    span: &Span,
+    reverse: bool,
+    before: u64,
+) -> BlockCursor<'a> {
     let shared = Arc::new(span.clone());
-    let blocks = |pieces: &'a [Arc<Piece>]| -> Blocks<'a> {
+    let blocks = |pieces: &'a [Arc<RunPiece>]| -> BlockIter<'a> {
         let span = Arc::clone(&shared);
         let pieces = directed(pieces.iter(), reverse).filter(move |piece| piece.oldest < before);
         Box::new(pieces.flat_map(move |piece| match &piece.content {
@@ -190,10 +195,10 @@ pub(super) fn cursor<'a>(runs: impl Iterator<Item = &'a Run>, span: &Span, rever
         }))
     };
     let overlapping = runs.map(|run| run.pieces.overlapping(span)).filter(|pieces| !pieces.is_empty());
-    Cursor::new(overlapping.map(blocks), span.clone(), reverse)
+    BlockCursor::new(overlapping.map(blocks), span.clone(), reverse)
 }
 
-impl Run {
+impl WriteRun {
     fn tier(&self) -> u32 {
         (self.bytes / (2 * BLOCK_BYTES)).max(1).ilog(FAN_OUT)
     }
@@ -202,7 +207,7 @@ impl Run {
         self.summary_bytes == 0
     }
 
-    fn insert(&mut self, piece: Arc<Piece>) {
+    fn insert(&mut self, piece: Arc<RunPiece>) {
         self.bytes += piece.bytes;
         if let Content::Disk(_) = piece.content {
             self.summary_bytes += piece.first.len() + piece.last.len() + PIECE_OVERHEAD;
@@ -211,12 +216,12 @@ impl Run {
     }
 }
 
-impl Piece {
+impl RunPiece {
     /// The piece of one or more blocks.
-    fn new(blocks: &[Block], oldest: u64, content: Content) -> Arc<Piece> {
+    fn new(blocks: &[SortedBlock], oldest: u64, content: Content) -> Arc<RunPiece> {
         let (first, last) = (blocks[0].first_key().to_vec(), blocks[blocks.len() - 1].last_key().to_vec());
         let bytes = blocks.iter().map(|block| block.bytes().len()).sum();
-        Arc::new(Piece { first, last, bytes, oldest, content })
+        Arc::new(RunPiece { first, last, bytes, oldest, content })
     }
 
     pub fn get(&self, key: &[u8], hash: KeyHash) -> Result<Option<Bytes>, Error> {
@@ -227,7 +232,7 @@ impl Piece {
     }
 }
 
-impl KeyBounds for Piece {
+impl KeyBounds for RunPiece {
     fn first_key(&self) -> &[u8] {
         &self.first
     }

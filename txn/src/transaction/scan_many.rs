@@ -11,15 +11,15 @@
 //! Invariant: the page of the first span has a pair unless that span is exhausted, so a caller that asks again makes
 //! progress.
 
-use super::get_many::{PART_BYTES, Values};
+use super::get_many::{FetchedValues, PART_BYTES};
 use super::handle::Transaction;
-use super::known::LONGEST;
+use super::known::MAX_ROW_BYTES;
 use super::large_values::is_wide;
 use super::options::{Page, Scan};
 use super::read::{after_last, before, behind, check_key, misfit, shows_all, size_of_pairs};
-use super::reads::MOST_SPANS;
-use super::request::{Lock, Rows};
-use crate::Columns;
+use super::reads::MAX_SPANS;
+use super::request::{ReadReply, RequestedLock};
+use crate::UsedColumns;
 use crate::api::{Blob, Read, ReadResult};
 use crate::error::{Error, Result, RetryReason};
 use crate::router::{Route, waves};
@@ -39,7 +39,7 @@ const MAX_BATCH_BYTES: usize = 2 * PART_BYTES;
 
 /// Counts the read requests of a transaction.
 #[derive(Clone, Copy, Debug, Default, PartialEq, Eq)]
-pub struct Requests {
+pub struct ReadRequestCount {
     /// Requests to any range.
     pub all: u64,
     /// Requests to ranges that another node leads.
@@ -69,7 +69,7 @@ impl Transaction {
     /// # Errors
     /// As [`Transaction::get`].
     #[crate::boxed]
-    pub async fn scan_many(&mut self, scans: &[Scan], columns: &Columns) -> Result<Vec<Page>> {
+    pub async fn scan_many(&mut self, scans: &[Scan], columns: &UsedColumns) -> Result<Vec<Page>> {
         self.check_open()?;
         for bound in scans.iter().flat_map(|scan| [&scan.span.start, &scan.span.end]) {
             check_key(bound.strip_suffix(&[0]).unwrap_or(bound))?;
@@ -110,7 +110,7 @@ impl Transaction {
         open: &[usize],
         pages: &mut [Page],
         room: &mut usize,
-        columns: &Columns,
+        columns: &UsedColumns,
     ) -> Result<Vec<usize>> {
         let lock = scans[0].lock;
         let requests = self.parts_by_range(scans, open, pages).await?;
@@ -186,11 +186,11 @@ impl Transaction {
         &mut self,
         scans: &[Scan],
         mut requests: Vec<(Arc<Route>, Vec<Part>)>,
-    ) -> Result<(Vec<(Vec<Part>, Rows)>, Vec<usize>)> {
+    ) -> Result<(Vec<(Vec<Part>, ReadReply)>, Vec<usize>)> {
         let read =
             |part: &Part| Read::Scan { span: part.span.clone(), limit: part.limit, reverse: scans[part.at].reverse };
         let (mut answered, mut moved, lock) = (Vec::new(), Vec::new(), scans[0].lock);
-        let mut take = |(parts, rows): (Vec<Part>, Option<Rows>)| match rows {
+        let mut take = |(parts, rows): (Vec<Part>, Option<ReadReply>)| match rows {
             Some(rows) => answered.push((parts, rows)),
             None => moved.extend(parts.into_iter().map(|part| part.at)),
         };
@@ -206,7 +206,7 @@ impl Transaction {
                 return Ok((parts, None));
             }
             let rows = this.send_read(&route, &|| parts.iter().map(read).collect(), lock, false).await?;
-            received.fetch_add(rows.as_ref().map_or(0, Rows::bytes), Relaxed);
+            received.fetch_add(rows.as_ref().map_or(0, ReadReply::bytes), Relaxed);
             Ok::<_, Error>((parts, rows))
         };
         for wave in waves(requests) {
@@ -223,7 +223,7 @@ impl Transaction {
         part: &Scan,
         (stored, resume): (Vec<(Blob, Blob)>, Option<Span>),
         at: usize,
-        columns: &Columns,
+        columns: &UsedColumns,
     ) -> Result<bool> {
         let covered = resume.map_or_else(|| part.span.clone(), |resume| before(&part.span, &resume, part.reverse));
         if covered.start >= covered.end {
@@ -262,20 +262,20 @@ impl Transaction {
     /// # Errors
     /// As [`Transaction::get`].
     #[crate::boxed]
-    pub async fn read_ahead(&mut self, keys: &[Vec<u8>], lock: Lock) -> Result<Vec<Option<bytes::Bytes>>> {
-        self.read_many(keys, lock, &None, false, Values::UpTo(LONGEST)).await
+    pub async fn read_ahead(&mut self, keys: &[Vec<u8>], lock: RequestedLock) -> Result<Vec<Option<bytes::Bytes>>> {
+        self.read_many(keys, lock, &None, false, FetchedValues::UpTo(MAX_ROW_BYTES)).await
     }
 
     /// Whether a table scan instead of `keys` lookups adds no conflicts: the transaction does not validate its reads,
     /// or its read set would merge that many keys anyway.
     pub fn may_widen_reads(&self, keys: usize) -> bool {
-        !self.notes_reads() || keys > MOST_SPANS
+        !self.notes_reads() || keys > MAX_SPANS
     }
 
     /// The counts of read requests so far. Remote ones are counted from the first call on.
-    pub fn requests(&mut self) -> Requests {
+    pub fn requests(&mut self) -> ReadRequestCount {
         self.requests.is_watched = true;
-        Requests { all: self.requests.all.load(Relaxed), remote: self.requests.remote.load(Relaxed) }
+        ReadRequestCount { all: self.requests.all.load(Relaxed), remote: self.requests.remote.load(Relaxed) }
     }
 
     pub(super) fn count_request(&self, range: RangeId) {

@@ -11,7 +11,7 @@ use quorate_storage::Span;
 use quorate_storage::mutation::planted;
 
 /// How often in a row a locking scan may find rows that are newer than its S.
-const MOST_RESCANS: u8 = 16;
+const MAX_RESCANS: u8 = 16;
 
 impl Client {
     /// Begins a transaction that sees the state as of `read_id`, and may write unless `options` forbid it.
@@ -74,7 +74,7 @@ impl Transaction {
     /// Fails a locking scan that would chase a steady inserter for ever. A retry of its statement can keep that one out.
     pub(super) fn count_rescan(&mut self) -> Result<()> {
         self.rescans = self.rescans.saturating_add(1);
-        if self.rescans > MOST_RESCANS { Err(Error::Retry(RetryReason::ReadConflict)) } else { Ok(()) }
+        if self.rescans > MAX_RESCANS { Err(Error::Retry(RetryReason::ReadConflict)) } else { Ok(()) }
     }
 
     /// Whether S must stay, because the reads at it were not recorded.
@@ -94,10 +94,10 @@ impl Transaction {
     }
 
     /// Lets the transaction read at S without locks, and without checking those reads at its commit. It must not write meanwhile.
-    pub fn unvalidated(&mut self) -> Unvalidated<'_> {
+    pub fn unvalidated(&mut self) -> UnvalidatedGuard<'_> {
         let reading = TxnOptions { isolation: Isolation::Snapshot, read_only: true, ..self.options };
-        let (options, promised) = (std::mem::replace(&mut self.options, reading), std::mem::take(&mut self.promised));
-        Unvalidated { txn: self, options, promised }
+        let (options, validated) = (std::mem::replace(&mut self.options, reading), std::mem::take(&mut self.validated));
+        UnvalidatedGuard { txn: self, options, validated }
     }
 
     /// Keeps a key of the catalog from changing until the transaction ends. Its value is not used, so S stays free to move; the
@@ -116,15 +116,15 @@ impl Transaction {
 }
 
 /// See [`Transaction::unvalidated`]. Dropping it restores the transaction's level.
-pub struct Unvalidated<'t> {
+pub struct UnvalidatedGuard<'t> {
     /// The transaction to read with.
     pub txn: &'t mut Transaction,
     options: TxnOptions,
-    promised: ReadSet,
+    validated: ReadSet,
 }
 
-impl Drop for Unvalidated<'_> {
+impl Drop for UnvalidatedGuard<'_> {
     fn drop(&mut self) {
-        (self.txn.options, self.txn.promised) = (self.options, std::mem::take(&mut self.promised));
+        (self.txn.options, self.txn.validated) = (self.options, std::mem::take(&mut self.validated));
     }
 }

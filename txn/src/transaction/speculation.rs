@@ -15,24 +15,24 @@ use super::options::Isolation;
 use super::read::shows_all;
 use crate::api::{Blob, LockMode, Read, ReadResult};
 use crate::error::{Error, Result, RetryReason};
-use crate::{Columns, TxnId};
+use crate::{TxnId, UsedColumns};
 use bytes::Bytes;
 use quorate_storage::Span;
 use quorate_storage::mutation::planted;
 
 /// A row that was read before it was applied.
 #[derive(Debug)]
-pub(super) struct Speculated {
+pub(super) struct SpeculativeRow {
     pub key: Vec<u8>,
     /// The version that was read.
     pub id: TxnId,
     value: Option<Bytes>,
-    columns: Columns,
+    columns: UsedColumns,
 }
 
 impl Transaction {
     /// Whether a read with this lock may be answered speculatively.
-    pub(super) fn may_speculate(&self, lock: super::request::Lock) -> bool {
+    pub(super) fn may_speculate(&self, lock: super::request::RequestedLock) -> bool {
         self.options.speculative
             && self.options.isolation == Isolation::Serializable
             && self.speculated.is_none()
@@ -41,8 +41,8 @@ impl Transaction {
     }
 
     /// Notes a row that is not applied yet, as it was read at S.
-    pub(super) fn speculate(&mut self, key: &[u8], id: TxnId, value: Option<Bytes>, columns: &Columns) {
-        self.speculated = Some(Speculated { key: key.to_vec(), id, value, columns: columns.clone() });
+    pub(super) fn speculate(&mut self, key: &[u8], id: TxnId, value: Option<Bytes>, columns: &UsedColumns) {
+        self.speculated = Some(SpeculativeRow { key: key.to_vec(), id, value, columns: columns.clone() });
     }
 
     /// Waits until the version that was read speculatively, if any, is applied, and until a deferred start has its S.
@@ -76,7 +76,7 @@ impl Transaction {
 
     /// Notes that the speculatively read version has been applied.
     pub(super) fn speculation_confirmed(&mut self) {
-        if let Some(Speculated { key, value, columns, .. }) = self.speculated.take()
+        if let Some(SpeculativeRow { key, value, columns, .. }) = self.speculated.take()
             && let Some(watch) = &mut self.watch
         {
             let pairs = value.map(|value| (key.clone(), value)).into_iter().collect();

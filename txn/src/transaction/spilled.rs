@@ -16,27 +16,27 @@
 use super::batch::WriteBatch;
 use super::overlay::{NEWEST, WriteRef};
 use super::recording::buffered_keys;
-use super::runs::{self, BLOCK_BYTES, MergeTarget, Run, Runs, ends_before};
-use crate::api::Base;
+use super::runs::{self, BLOCK_BYTES, MergeTarget, WriteRun, WriteRuns, ends_before};
+use crate::api::BaseVersion;
 use bytes::Bytes;
 use quorate_net::runtime::Runtime;
-use quorate_storage::scratch::{KeyFilter, KeyHash, Scratch, SegmentFile};
-use quorate_storage::sorted::{Block, BlockBuilder, Cursor, KeyBounds};
+use quorate_storage::scratch::{KeyFilter, KeyHash, ScratchDirectory, SegmentFile};
+use quorate_storage::sorted::{BlockBuilder, BlockCursor, KeyBounds, SortedBlock};
 use quorate_storage::{Error, Span};
 use std::ops::Range;
 use std::sync::Arc;
 use tokio::task::JoinHandle;
 
 /// Maximum number of vacant spans; every lookup checks them.
-const MOST_VACANT: usize = 4;
+const MAX_VACANT: usize = 4;
 /// Stored instead of a value's length, for a deletion.
-const DELETED: u32 = u32::MAX;
+const TOMBSTONE_LENGTH: u32 = u32::MAX;
 
 /// The runs of a transaction.
 #[derive(Debug, Default)]
-pub(super) struct Spilled {
+pub(super) struct SpilledWrites {
     /// The runs since the last flush began.
-    runs: Runs,
+    runs: WriteRuns,
     disk: Option<Box<Disk>>,
     /// The undone positions, ascending and disjoint.
     undone: Vec<Range<u64>>,
@@ -50,7 +50,7 @@ pub(super) struct Spilled {
 struct Disk {
     file: SegmentFile,
     /// The runs that are on disk, or on their way there.
-    runs: Runs,
+    runs: WriteRuns,
     filter: KeyFilter,
     flush: Option<Flush>,
 }
@@ -58,26 +58,26 @@ struct Disk {
 /// A running flush, whose result replaces [`Disk::runs`]. Dropping it cancels the work.
 #[derive(Debug)]
 struct Flush {
-    task: JoinHandle<Option<Result<Runs, Error>>>,
+    task: JoinHandle<Option<Result<WriteRuns, Error>>>,
     _wanted: Arc<()>,
 }
 
 /// The memory of sorted writes, in bytes.
 #[derive(Clone, Copy, Debug, Default, PartialEq, Eq)]
-pub(super) struct Resident {
+pub(super) struct ResidentBytes {
     pub blocks: u64,
     pub filter: u64,
     /// The summaries of segments, which no flush frees.
     pub summaries: u64,
 }
 
-impl Spilled {
+impl SpilledWrites {
     /// Whether it holds no writes.
     pub fn is_empty(&self) -> bool {
         self.end == 0 || self.all_runs().next().is_none()
     }
 
-    fn all_runs(&self) -> impl Iterator<Item = &Run> {
+    fn all_runs(&self) -> impl Iterator<Item = &WriteRun> {
         self.runs.0.iter().chain(self.disk.as_ref().map_or(&[][..], |disk| &disk.runs.0))
     }
 
@@ -96,11 +96,11 @@ impl Spilled {
         self.end - self.undone.iter().map(|undone| undone.end - undone.start).sum::<u64>()
     }
 
-    pub fn resident(&self) -> Resident {
+    pub fn resident(&self) -> ResidentBytes {
         let blocks = self.runs.resident();
-        let Some(disk) = &self.disk else { return Resident { blocks, ..Resident::default() } };
+        let Some(disk) = &self.disk else { return ResidentBytes { blocks, ..ResidentBytes::default() } };
         let filter = disk.filter.bytes() as u64;
-        Resident { blocks: blocks + disk.runs.resident(), filter, summaries: disk.runs.summary_bytes() }
+        ResidentBytes { blocks: blocks + disk.runs.resident(), filter, summaries: disk.runs.summary_bytes() }
     }
 
     /// First key and bytes of every piece, ascending.
@@ -111,8 +111,8 @@ impl Spilled {
         sizes
     }
 
-    /// Adds writes at the positions from [`Spilled::end`] on; `base` gives each write's base by its index in the batch.
-    pub fn add(&mut self, batch: &WriteBatch, base: impl Fn(usize) -> Base) {
+    /// Adds writes at the positions from [`SpilledWrites::end`] on; `base` gives each write's base by its index in the batch.
+    pub fn add(&mut self, batch: &WriteBatch, base: impl Fn(usize) -> BaseVersion) {
         let (mut builder, mut versions) = (BlockBuilder::default(), Vec::new());
         let order = batch.order();
         let mut keys = order.chunk_by(|one, other| batch.get(*one).0 == batch.get(*other).0).peekable();
@@ -128,7 +128,7 @@ impl Spilled {
             }
             builder.push(key, &[&versions]);
             let is_at_gap = keys.peek().is_none_or(|next| ends_before(first, key, count, batch.get(next[0]).0));
-            if is_at_gap && ends.len() < MOST_VACANT {
+            if is_at_gap && ends.len() < MAX_VACANT {
                 ends.push(key);
             }
             if (builder.size() >= BLOCK_BYTES || is_at_gap)
@@ -152,7 +152,7 @@ impl Spilled {
         Span { end: next.map_or(rest.end, <[u8]>::to_vec), start: rest.start }
     }
 
-    /// Whether [`Spilled::merge`] is due.
+    /// Whether [`SpilledWrites::merge`] is due.
     pub fn is_crowded(&self) -> bool {
         self.runs.crowded().is_some()
     }
@@ -171,7 +171,7 @@ impl Spilled {
     pub async fn begin_flush(
         &mut self,
         runtime: &Runtime,
-        scratch: &Arc<Scratch>,
+        scratch: &Arc<ScratchDirectory>,
         filter_bytes: usize,
     ) -> crate::error::Result<()> {
         self.finish_flush().await?;
@@ -264,7 +264,7 @@ impl Spilled {
     #[inline]
     fn newest<'a>(&self, key: &'a [u8], lists: impl Iterator<Item = &'a [u8]>, before: u64) -> Option<WriteRef<'a>> {
         let (mut write, mut positions) =
-            (WriteRef { key, value: None, base: Base::Any }, Range { start: u64::MAX, end: 0 });
+            (WriteRef { key, value: None, base: BaseVersion::Any }, Range { start: u64::MAX, end: 0 });
         for mut list in lists {
             while let Some(Version { position, base, value }) = Version::decode(&mut list) {
                 if position >= before || self.is_undone(position) {
@@ -290,13 +290,13 @@ impl Spilled {
 
 /// A cursor over the keys that have a write that is not undone.
 pub(super) struct SpilledCursor<'a> {
-    spilled: &'a Spilled,
-    keys: Cursor<'a>,
+    spilled: &'a SpilledWrites,
+    keys: BlockCursor<'a>,
     before: u64,
 }
 
 impl SpilledCursor<'_> {
-    /// See [`Cursor::advance`].
+    /// See [`BlockCursor::advance`].
     #[inline]
     pub fn advance(&mut self) -> Result<bool, Error> {
         while self.keys.advance()? {
@@ -319,10 +319,10 @@ impl SpilledCursor<'_> {
 
 impl Disk {
     /// An empty file, and a filter with the keys of `runs`.
-    fn create(scratch: &Scratch, runs: &Runs, filter_bytes: usize) -> Result<Box<Disk>, Error> {
+    fn create(scratch: &ScratchDirectory, runs: &WriteRuns, filter_bytes: usize) -> Result<Box<Disk>, Error> {
         let mut filter = KeyFilter::new(filter_bytes);
-        runs.blocks().flat_map(Block::keys).for_each(|key| filter.insert(key));
-        Ok(Box::new(Disk { file: scratch.segment_file()?, runs: Runs::default(), filter, flush: None }))
+        runs.blocks().flat_map(SortedBlock::keys).for_each(|key| filter.insert(key));
+        Ok(Box::new(Disk { file: scratch.segment_file()?, runs: WriteRuns::default(), filter, flush: None }))
     }
 }
 
@@ -335,7 +335,7 @@ fn outcome<T>(result: Option<Result<T, Error>>) -> crate::error::Result<T> {
 #[derive(Clone, Copy)]
 struct Version<'a> {
     position: u64,
-    base: Base,
+    base: BaseVersion,
     value: Option<&'a [u8]>,
 }
 
@@ -343,7 +343,7 @@ impl<'a> Version<'a> {
     fn encode(self, out: &mut Vec<u8>) {
         out.extend_from_slice(&self.position.to_le_bytes());
         out.extend_from_slice(&self.base.limit().to_le_bytes());
-        out.extend_from_slice(&self.value.map_or(DELETED, |value| value.len() as u32).to_le_bytes());
+        out.extend_from_slice(&self.value.map_or(TOMBSTONE_LENGTH, |value| value.len() as u32).to_le_bytes());
         out.extend_from_slice(self.value.unwrap_or_default());
     }
 
@@ -355,10 +355,14 @@ impl<'a> Version<'a> {
         let (length, rest) = rest.split_first_chunk()?;
         *bytes = rest;
         let value = match u32::from_le_bytes(*length) {
-            DELETED => None,
+            TOMBSTONE_LENGTH => None,
             length => Some(bytes.split_off(..length as usize)?),
         };
-        Some(Version { position: u64::from_le_bytes(*position), base: Base::up_to(u64::from_le_bytes(*limit)), value })
+        Some(Version {
+            position: u64::from_le_bytes(*position),
+            base: BaseVersion::up_to(u64::from_le_bytes(*limit)),
+            value,
+        })
     }
 }
 
@@ -370,14 +374,14 @@ mod tests {
     async fn an_ascending_load_is_not_searched_for_its_next_keys() {
         let (row, entry) =
             (|n: u32| [&[1; 4][..], &n.to_be_bytes()].concat(), |n: u32| [2, 2, 2, 2, n as u8, (n >> 8) as u8]);
-        let mut spilled = Spilled::default();
+        let mut spilled = SpilledWrites::default();
         for start in (0..4_000).step_by(100) {
             let mut batch = WriteBatch::default();
             for n in start..start + 100 {
                 batch.push(&row(n), Some(b"row"));
                 batch.push(&entry(n), Some(b""));
             }
-            spilled.add(&batch, |_| Base::Any);
+            spilled.add(&batch, |_| BaseVersion::Any);
             spilled.merge(&Runtime::seeded(1)).await.unwrap();
             assert!(spilled.vacant.iter().any(|span| span.contains(&row(start + 100))), "{start}");
             for n in [0, start, start + 99, start + 100] {
@@ -390,13 +394,13 @@ mod tests {
     #[tokio::test(start_paused = true)]
     async fn scattered_writes_are_found_during_and_after_flushes_and_leave_little_in_memory() {
         let place = tempfile::tempdir().unwrap();
-        let scratch = Arc::new(Scratch::open(place.path().join("scratch")).unwrap());
-        let (mut spilled, runtime) = (Spilled::default(), Runtime::seeded(1));
+        let scratch = Arc::new(ScratchDirectory::open(place.path().join("scratch")).unwrap());
+        let (mut spilled, runtime) = (SpilledWrites::default(), Runtime::seeded(1));
         let key = |n: u32| n.wrapping_mul(0x9e37_79b1).to_be_bytes();
         for start in (0..10_000).step_by(500) {
             let mut batch = WriteBatch::default();
             (start..start + 500).for_each(|n| batch.push(&key(n), Some(&[n as u8; 500])));
-            spilled.add(&batch, |_| Base::Any);
+            spilled.add(&batch, |_| BaseVersion::Any);
             assert_eq!(spilled.can_flush_ahead(0), start > 0);
             spilled.begin_flush(&runtime, &scratch, 20_000 - 2 * start as usize).await.unwrap();
             for n in (0..10_000).step_by(97) {
@@ -406,7 +410,7 @@ mod tests {
         }
         spilled.finish_flush().await.unwrap();
         assert_eq!(spilled.all_runs().count(), 5);
-        assert!(matches!(spilled.resident(), Resident { blocks: 0, filter: ..1_000, summaries: 1..2_500 }));
+        assert!(matches!(spilled.resident(), ResidentBytes { blocks: 0, filter: ..1_000, summaries: 1..2_500 }));
         let span = Span::new([0x31], [0xc7]);
         for reverse in [false, true] {
             let mut cursor = spilled.cursor(&span, reverse, NEWEST);

@@ -5,7 +5,7 @@
 //!                              outer             inner             two snapshots: positions among the writes
 //!   outer      a=1  b=2
 //!   inner      a=5  b=2  c=7
-//!   newest     a=5       c=7                                       any read outside of a `Reader`, such as that of a constraint
+//!   newest     a=5       c=7                                       any read outside of a `SnapshotReader`, such as that of a constraint
 //! ```
 //! At READ COMMITTED a snapshot also has its own S. A nested statement may move to a newer one, to see what the former
 //! holder of a lock has committed, while the enclosing scans stay at theirs. The rows that those have locked cannot
@@ -14,7 +14,7 @@
 //! Invariant: a rollback reuses positions, so a snapshot that was taken after its mark is not used again.
 
 use super::handle::Transaction;
-use super::options::{Isolation, Mark};
+use super::options::{Isolation, WriteMark};
 use super::overlay::NEWEST;
 use crate::TxnId;
 use crate::error::{Error, Result};
@@ -27,12 +27,12 @@ const UNCHOSEN: TxnId = TxnId(u64::MAX);
 
 /// The state of a transaction at one moment: a position among its writes, and its S.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
-pub struct Snapshot {
+pub struct StatementSnapshot {
     writes: u64,
     read_id: TxnId,
 }
 
-impl Snapshot {
+impl StatementSnapshot {
     /// The position of the first write that it does not see.
     pub fn position(self) -> u64 {
         self.writes
@@ -45,20 +45,20 @@ impl Snapshot {
 }
 
 /// A transaction whose reads see a snapshot. They are noted and locked like any others.
-pub struct Reader<'t> {
+pub struct SnapshotReader<'t> {
     txn: &'t mut Transaction,
     /// The transaction's own S, while it reads at an earlier one.
     newest: Option<TxnId>,
 }
 
-impl Reader<'_> {
+impl SnapshotReader<'_> {
     /// Declares that its statement only locks rows, and changes none.
     pub fn only_locks(&mut self) {
         self.txn.terms.is_lock_only = self.txn.has_firm_locks();
     }
 }
 
-impl Deref for Reader<'_> {
+impl Deref for SnapshotReader<'_> {
     type Target = Transaction;
 
     fn deref(&self) -> &Transaction {
@@ -66,13 +66,13 @@ impl Deref for Reader<'_> {
     }
 }
 
-impl DerefMut for Reader<'_> {
+impl DerefMut for SnapshotReader<'_> {
     fn deref_mut(&mut self) -> &mut Transaction {
         self.txn
     }
 }
 
-impl Drop for Reader<'_> {
+impl Drop for SnapshotReader<'_> {
     fn drop(&mut self) {
         self.txn.sees = NEWEST;
         self.txn.terms.is_lock_only = false;
@@ -84,27 +84,30 @@ impl Drop for Reader<'_> {
 
 impl Transaction {
     /// A snapshot of the current state.
-    pub fn snapshot(&self) -> Snapshot {
-        Snapshot { writes: self.overlay.mark(), read_id: if self.is_deferred() { UNCHOSEN } else { self.read_id } }
+    pub fn snapshot(&self) -> StatementSnapshot {
+        StatementSnapshot {
+            writes: self.overlay.mark(),
+            read_id: if self.is_deferred() { UNCHOSEN } else { self.read_id },
+        }
     }
 
     /// A snapshot with its S filled in, if it was taken before that was chosen. One that outlives its statement must be resolved
     /// before the next one begins.
-    pub fn resolved(&self, snapshot: Snapshot) -> Snapshot {
+    pub fn resolved(&self, snapshot: StatementSnapshot) -> StatementSnapshot {
         match snapshot.read_id {
-            UNCHOSEN if !self.is_deferred() => Snapshot { read_id: self.fixed_at, ..snapshot },
+            UNCHOSEN if !self.is_deferred() => StatementSnapshot { read_id: self.fixed_at, ..snapshot },
             _ => snapshot,
         }
     }
 
     /// Reads at `snapshot`; without one, the newest state.
-    pub fn reader(&mut self, snapshot: Option<Snapshot>) -> Reader<'_> {
+    pub fn reader(&mut self, snapshot: Option<StatementSnapshot>) -> SnapshotReader<'_> {
         let mut newest = None;
         if let Some(snapshot) = snapshot {
             self.sees = snapshot.writes;
             // At the other levels, S moves only if that changes nothing that was read.
             if matches!(self.options.isolation, Isolation::ReadCommitted)
-                && let Snapshot { read_id, .. } = self.resolved(snapshot)
+                && let StatementSnapshot { read_id, .. } = self.resolved(snapshot)
                 && read_id != self.read_id
                 && read_id != UNCHOSEN
                 && !planted("snapshot-follows-read-id")
@@ -112,14 +115,14 @@ impl Transaction {
                 newest = Some(std::mem::replace(&mut self.read_id, read_id));
             }
         }
-        Reader { txn: self, newest }
+        SnapshotReader { txn: self, newest }
     }
 
     /// The position of the first write of `key` that `snapshot` does not see.
     ///
     /// # Errors
     /// A large transaction's spilled writes cannot be read from disk.
-    pub fn written_since(&self, key: &[u8], snapshot: Snapshot) -> Result<Option<u64>> {
+    pub fn written_since(&self, key: &[u8], snapshot: StatementSnapshot) -> Result<Option<u64>> {
         self.overlay.first_write(key, snapshot.writes)
     }
 
@@ -159,10 +162,10 @@ impl Transaction {
     /// # Errors
     /// As [`Transaction::catch_up_inside`].
     #[crate::boxed]
-    pub async fn renew_snapshot(&mut self, snapshot: Snapshot) -> Result<Snapshot> {
+    pub async fn renew_snapshot(&mut self, snapshot: StatementSnapshot) -> Result<StatementSnapshot> {
         debug_assert!(self.options.isolation == Isolation::ReadCommitted);
         self.catch_up_inside().await?;
-        Ok(Snapshot { read_id: self.read_id, ..snapshot })
+        Ok(StatementSnapshot { read_id: self.read_id, ..snapshot })
     }
 
     /// A mark inside a statement at READ COMMITTED. A rollback to it also drops the later reads that had to stay valid.
@@ -170,7 +173,7 @@ impl Transaction {
     /// # Errors
     /// [`Error::Retry`] if an earlier one of those reads is no longer valid.
     #[crate::boxed]
-    pub async fn begin_step(&mut self) -> Result<Mark> {
+    pub async fn begin_step(&mut self) -> Result<WriteMark> {
         self.fix_start().await?;
         let locks_at_read_id = self.locks_at_read_id;
         self.move_read_id(self.read_id).await?;

@@ -1,4 +1,4 @@
-//! `Image`: the catalog rows that a backup saves, and the catalog that a restore rebuilds from them.
+//! `CatalogImage`: the catalog rows that a backup saves, and the catalog that a restore rebuilds from them.
 //!
 //! Names and stamps are left out, since they follow from the descriptors. So is everything specific to one cluster.
 
@@ -6,7 +6,9 @@ use crate::catalog::store::{COMMENT, DESCRIPTOR, RECORD, key, read_id};
 pub use crate::records::read_spans;
 use crate::sequence::SequenceState;
 use bytes::Bytes;
-use quorate_planner::catalog::{CatalogView, Descriptor, Entries, FIRST_USER_OID, Ownership, Record, Sequence};
+use quorate_planner::catalog::{
+    CatalogEntries, CatalogView, Descriptor, FIRST_USER_OID, Ownership, OwnershipRecord, Sequence,
+};
 use quorate_storage::Span;
 use quorate_txn::TxnId;
 use quorate_types::error::Result;
@@ -62,7 +64,7 @@ pub fn counters_span() -> Span {
 
 /// The catalog of an earlier point in time, or of another cluster.
 #[derive(Debug)]
-pub struct Image {
+pub struct CatalogImage {
     pub(crate) catalog: Arc<CatalogView>,
     /// No object has this id or a greater one.
     pub(crate) next_id: u32,
@@ -74,10 +76,10 @@ pub struct Image {
     counters: BTreeMap<u32, Vec<SequenceState>>,
 }
 
-impl Image {
+impl CatalogImage {
     /// Builds the catalog from saved rows. The key of a counter may occur several times.
-    pub fn new(rows: &[(Bytes, Bytes)], past: Option<TxnId>) -> Result<Image> {
-        let (mut entries, mut next_id, mut system_records) = (Entries::default(), FIRST_USER_OID, Vec::new());
+    pub fn new(rows: &[(Bytes, Bytes)], past: Option<TxnId>) -> Result<CatalogImage> {
+        let (mut entries, mut next_id, mut system_records) = (CatalogEntries::default(), FIRST_USER_OID, Vec::new());
         let mut counters: BTreeMap<u32, Vec<SequenceState>> = BTreeMap::new();
         for (key, value) in rows {
             match SavedKey::parse(key) {
@@ -92,20 +94,22 @@ impl Image {
                 Some(SavedKey::Comment(id, column)) => {
                     entries.comments.push((id, column, String::from_utf8_lossy(value).into_owned()));
                 }
-                Some(SavedKey::Record(place)) => match Record::from_bytes(value)? {
-                    Record::Object(ownership) if place >= SYSTEM_RECORDS => system_records.push((place, ownership)),
+                Some(SavedKey::Record(place)) => match OwnershipRecord::from_bytes(value)? {
+                    OwnershipRecord::Object(ownership) if place >= SYSTEM_RECORDS => {
+                        system_records.push((place, ownership))
+                    }
                     record => entries.records.push((place, record)),
                 },
                 None => {}
             }
         }
         let catalog = Arc::new(CatalogView::default().updated(0, &[0..=u32::MAX], entries));
-        Ok(Image { catalog, next_id, system_records, past, counters })
+        Ok(CatalogImage { catalog, next_id, system_records, past, counters })
     }
 
     /// The image of a catalog that is at hand. Its objects are matched by name, like those of another cluster.
-    pub(crate) fn of_catalog(catalog: Arc<CatalogView>, counters: BTreeMap<u32, Vec<SequenceState>>) -> Image {
-        Image { catalog, next_id: FIRST_USER_OID, system_records: Vec::new(), past: None, counters }
+    pub(crate) fn of_catalog(catalog: Arc<CatalogView>, counters: BTreeMap<u32, Vec<SequenceState>>) -> CatalogImage {
+        CatalogImage { catalog, next_id: FIRST_USER_OID, system_records: Vec::new(), past: None, counters }
     }
 
     /// Whether the image comes from this cluster's own history.

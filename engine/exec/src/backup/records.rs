@@ -1,21 +1,21 @@
 //! The rows that the cluster keeps about backup stores and durable jobs, and the system tables that show them.
 //!
 //! ```text
-//!   03 'B' 'a' job (8, BE)                      Pulse: heartbeat and progress, apart so that it disturbs no commit of the job
+//!   03 'B' 'a' job (8, BE)                      JobHeartbeat: time and progress, apart so that it disturbs no commit of the job
 //!   03 'B' 'j' job (8, BE)                      StoredJob
 //!   03 'B' 'k'                                  the number of the last job
-//!   03 'B' 'n' store (8, BE) database (4, BE)   Newest: the series that this cluster writes there; database 0 is the cluster
+//!   03 'B' 'n' store (8, BE) database (4, BE)   NewestSeries: the series that this cluster writes there; database 0 is the cluster
 //!   03 'B' 's' name                             NamedStore
 //! ```
 //!
 //! Invariant: no system table shows a secret.
 
 use crate::Row;
-use crate::cluster::{Layout, number};
-use crate::eval::{Facts, wall_to_pg};
-pub use crate::records::{Stored, all, get, reading};
+use crate::cluster::{ClusterTableColumns, number};
+use crate::eval::{SessionFacts, wall_to_pg};
+pub use crate::records::{StoredRecord, all, get, reading};
 use bincode::{Decode, Encode};
-use quorate_planner::parser::maintenance::{Selection, StoreSpec};
+use quorate_planner::parser::maintenance::{RestoreSelection, StoreSpec};
 use quorate_sort::IndirectSort;
 use quorate_txn::Client;
 use quorate_types::error::Result;
@@ -38,7 +38,7 @@ pub struct NamedStore {
 
 /// The series of backups that this cluster writes into a store.
 #[derive(Clone, Debug, Default, PartialEq, Eq, Encode, Decode)]
-pub struct Newest {
+pub struct NewestSeries {
     pub store_id: u64,
     /// The name or URL of the store.
     pub store: String,
@@ -55,7 +55,7 @@ pub struct Newest {
     pub marks: Vec<u64>,
 }
 
-impl Newest {
+impl NewestSeries {
     /// The suffix of the record's key.
     pub fn suffix(&self) -> Vec<u8> {
         let database = self.database.as_ref().map_or(0, |(id, _)| *id);
@@ -65,7 +65,7 @@ impl Newest {
 
 /// A point in the past.
 #[derive(Clone, Copy, Debug, PartialEq, Eq, Encode, Decode)]
-pub enum Moment {
+pub enum PointInTime {
     Id(u64),
     /// In microseconds since 1970.
     Time(u64),
@@ -77,7 +77,7 @@ pub struct BackupWork {
     pub store: NamedStore,
     pub database: Option<u32>,
     pub full: bool,
-    pub as_of: Option<Moment>,
+    pub as_of: Option<PointInTime>,
     pub every: Option<Duration>,
     pub keep: Option<Duration>,
 }
@@ -88,8 +88,8 @@ pub struct RestoreWork {
     /// `None` for the history of this cluster.
     pub store: Option<NamedStore>,
     pub source: Option<String>,
-    pub as_of: Option<Moment>,
-    pub selection: Selection,
+    pub as_of: Option<PointInTime>,
+    pub selection: RestoreSelection,
     /// The search path of the session.
     pub schemas: Vec<String>,
 }
@@ -104,7 +104,7 @@ pub struct SubscriptionWork {
 
 /// The state of a durable job.
 #[derive(Clone, Debug, PartialEq, Eq, Encode, Decode)]
-pub enum Work {
+pub enum JobState {
     Backup(BackupWork),
     Restore(RestoreWork),
     /// It ended at this time, with or without an error, while no client waited for it.
@@ -130,12 +130,12 @@ pub struct StoredJob {
     pub statement: String,
     /// In microseconds since 1970.
     pub created: u64,
-    pub work: Work,
+    pub work: JobState,
 }
 
 /// The heartbeat of a job's owner.
 #[derive(Clone, Debug, Default, PartialEq, Eq, Encode, Decode)]
-pub struct Pulse {
+pub struct JobHeartbeat {
     pub job: u64,
     /// The owner's clock, which other nodes only compare with its last value.
     pub beat: u64,
@@ -153,42 +153,43 @@ pub struct Pulse {
 #[derive(Clone, Copy, Debug, Default, Encode, Decode)]
 pub struct LastJob(pub u64);
 
-impl Stored for Pulse {
+impl StoredRecord for JobHeartbeat {
     const LETTER: u8 = b'a';
 }
 
-impl Stored for StoredJob {
+impl StoredRecord for StoredJob {
     const LETTER: u8 = b'j';
 }
 
-impl Stored for LastJob {
+impl StoredRecord for LastJob {
     const LETTER: u8 = b'k';
 }
 
-impl Stored for Newest {
+impl StoredRecord for NewestSeries {
     const LETTER: u8 = b'n';
 }
 
-impl Stored for NamedStore {
+impl StoredRecord for NamedStore {
     const LETTER: u8 = b's';
 }
 
 /// The newest complete backup in each store that this cluster writes to.
-pub async fn newest(client: &Client) -> Result<Vec<Newest>> {
-    let mut series: Vec<Newest> = all(&mut reading(client).await?).await?;
+pub async fn newest(client: &Client) -> Result<Vec<NewestSeries>> {
+    let mut series: Vec<NewestSeries> = all(&mut reading(client).await?).await?;
     series.retain(|series| series.time > 0);
     series.indirect_sort_by_key(|series| std::cmp::Reverse(series.time));
     Ok(series)
 }
 
 /// All durable jobs with their heartbeats.
-pub async fn jobs(client: &Client) -> Result<Vec<(StoredJob, Pulse)>> {
+pub async fn jobs(client: &Client) -> Result<Vec<(StoredJob, JobHeartbeat)>> {
     let mut txn = reading(client).await?;
     let jobs: Vec<StoredJob> = all(&mut txn).await?;
-    let pulses: Vec<Pulse> = if jobs.is_empty() { Vec::new() } else { all(&mut txn).await? };
-    let mut pulses: BTreeMap<u64, Pulse> = pulses.into_iter().map(|pulse| (pulse.job, pulse)).collect();
-    let pulses: Vec<Pulse> = jobs.iter().map(|job| pulses.remove(&job.id).unwrap_or_default()).collect();
-    Ok(jobs.into_iter().zip(pulses).collect())
+    let heartbeats: Vec<JobHeartbeat> = if jobs.is_empty() { Vec::new() } else { all(&mut txn).await? };
+    let mut heartbeats: BTreeMap<u64, JobHeartbeat> =
+        heartbeats.into_iter().map(|heartbeat| (heartbeat.job, heartbeat)).collect();
+    let heartbeats: Vec<JobHeartbeat> = jobs.iter().map(|job| heartbeats.remove(&job.id).unwrap_or_default()).collect();
+    Ok(jobs.into_iter().zip(heartbeats).collect())
 }
 
 fn between(from: u64, to: u64) -> Value {
@@ -200,24 +201,24 @@ fn text(text: Option<String>) -> Value {
 }
 
 /// The row of a durable job in `quorate.jobs`.
-pub(crate) fn job_row(layout: &Layout, now: u64, job: StoredJob, pulse: Pulse) -> Row {
+pub(crate) fn job_row(layout: &ClusterTableColumns, now: u64, job: StoredJob, heartbeat: JobHeartbeat) -> Row {
     let (state, end, error) = match job.work {
-        Work::Ended(at, None) => ("succeeded", at, None),
-        Work::Ended(at, error) => ("failed", at, error),
-        _ if pulse.error.is_some() => ("retrying", now, pulse.error),
+        JobState::Ended(at, None) => ("succeeded", at, None),
+        JobState::Ended(at, error) => ("failed", at, error),
+        _ if heartbeat.error.is_some() => ("retrying", now, heartbeat.error),
         _ => ("running", now, None),
     };
     layout.row([
         ("node_id", number(job.node)),
-        ("session", pulse.session.map_or(Value::Null, Value::Int4)),
+        ("session", heartbeat.session.map_or(Value::Null, Value::Int4)),
         ("user_name", job.user.into()),
         ("state", Value::text(state)),
         ("elapsed", between(job.created, end)),
-        ("rows_read", number(pulse.rows_read)),
-        ("rows_written", number(pulse.rows_written)),
-        ("done", pulse.stage.as_ref().map_or(Value::Null, |stage| number(stage.0))),
-        ("total", pulse.stage.as_ref().map_or(Value::Null, |stage| number(stage.1))),
-        ("unit", text(pulse.stage.map(|stage| stage.2))),
+        ("rows_read", number(heartbeat.rows_read)),
+        ("rows_written", number(heartbeat.rows_written)),
+        ("done", heartbeat.stage.as_ref().map_or(Value::Null, |stage| number(stage.0))),
+        ("total", heartbeat.stage.as_ref().map_or(Value::Null, |stage| number(stage.1))),
+        ("unit", text(heartbeat.stage.map(|stage| stage.2))),
         ("statement", job.statement.into()),
         ("job_id", number(job.id)),
         ("error", text(error)),
@@ -225,10 +226,10 @@ pub(crate) fn job_row(layout: &Layout, now: u64, job: StoredJob, pulse: Pulse) -
 }
 
 /// The rows of `quorate.backups`, the newest first.
-pub(crate) async fn backup_rows(client: &Client, facts: &Facts) -> Result<Vec<Row>> {
+pub(crate) async fn backup_rows(client: &Client, facts: &SessionFacts) -> Result<Vec<Row>> {
     let series = newest(client).await?;
-    let (layout, now) = (Layout::of("backups"), facts.runtime.wall());
-    let row = |series: Newest| {
+    let (layout, now) = (ClusterTableColumns::of("backups"), facts.runtime.wall());
+    let row = |series: NewestSeries| {
         layout.row([
             ("store", series.store.into()),
             ("database_name", text(series.database.map(|(_, name)| name))),
@@ -243,7 +244,7 @@ pub(crate) async fn backup_rows(client: &Client, facts: &Facts) -> Result<Vec<Ro
 /// The rows of `quorate.backup_stores`.
 pub(crate) async fn store_rows(client: &Client) -> Result<Vec<Row>> {
     let stores: Vec<NamedStore> = all(&mut reading(client).await?).await?;
-    let layout = Layout::of("backup_stores");
+    let layout = ClusterTableColumns::of("backup_stores");
     let row = |store: NamedStore| {
         layout.row([
             ("name", store.name.into()),

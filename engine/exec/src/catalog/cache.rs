@@ -18,7 +18,7 @@ use bytes::Bytes;
 use imbl::OrdMap;
 use parking_lot::RwLock;
 use quorate_net::codec;
-use quorate_planner::catalog::{CatalogView, Descriptor, Entries, Record};
+use quorate_planner::catalog::{CatalogEntries, CatalogView, Descriptor, OwnershipRecord};
 use quorate_storage::keys::CATALOG_PREFIX;
 use quorate_storage::mutation::planted;
 use quorate_storage::{Feature, Span};
@@ -30,13 +30,13 @@ use std::sync::Arc;
 use std::sync::atomic::{AtomicU64, Ordering};
 
 /// The low bits of an id that a fine stamp ignores. A coarse stamp ignores twice as many.
-const BITS: u32 = 6;
+const STAMP_BITS: u32 = 6;
 /// Set in the number of a coarse stamp, so that it sorts after all fine ones.
-const COARSE: u32 = 1 << 31;
+const COARSE_FLAG: u32 = 1 << 31;
 /// No stamp has this number. Its key is only locked, so a transaction that waits for it finds no newer version.
-const TURN: u32 = u32::MAX;
+const LOCK_ONLY_STAMP: u32 = u32::MAX;
 /// With more separate runs of changed ids, one scan of everything is cheaper.
-const MOST_RUNS: usize = 64;
+const MAX_RUNS: usize = 64;
 const ALL: RangeInclusive<u32> = 0..=u32::MAX;
 
 /// Stamps by their number.
@@ -47,7 +47,7 @@ type Stamps = OrdMap<u32, Bytes>;
 pub fn stamp(client: &Client, txn: &mut Transaction, id: u32) {
     let all_stamp = client.version().has(Feature::TaggedDescriptors);
     let value = [vec![u8::from(all_stamp)], codec::encode(&txn.attempt())].concat();
-    for number in [id >> BITS, COARSE | (id >> (2 * BITS))] {
+    for number in [id >> STAMP_BITS, COARSE_FLAG | (id >> (2 * STAMP_BITS))] {
         txn.put_any(store::key(STAMP, number), value.clone());
     }
     txn.changes_catalog();
@@ -63,7 +63,7 @@ pub async fn await_turn_to_stamp(txn: &mut Transaction) -> Result<()> {
         return Ok(());
     }
     txn.set_lock_timeout(None);
-    txn.get(&store::key(STAMP, TURN), Some((LockMode::Update, LockWait::Wait))).await?;
+    txn.get(&store::key(STAMP, LOCK_ONLY_STAMP), Some((LockMode::Update, LockWait::Wait))).await?;
     Ok(())
 }
 
@@ -75,7 +75,7 @@ pub fn may_skip_turn(client: &Client, txn: &Transaction) -> bool {
 
 /// Whether every change after this snapshot has left stamps.
 fn is_stamped(stamps: &Stamps) -> bool {
-    stamps.range(COARSE..).any(|(_, stamp)| stamp.first() == Some(&1))
+    stamps.range(COARSE_FLAG..).any(|(_, stamp)| stamp.first() == Some(&1))
 }
 
 /// A version of the catalog with its stamps.
@@ -142,7 +142,7 @@ async fn load(txn: &mut Transaction, known: Snapshot) -> Result<Snapshot> {
             vec![ALL]
         }
     };
-    let mut entries = Entries::default();
+    let mut entries = CatalogEntries::default();
     for ids in &changed {
         read_entries(txn, ids, &mut entries).await?;
     }
@@ -154,24 +154,24 @@ async fn changed_ids(txn: &mut Transaction, stamps: &mut Stamps) -> Result<Optio
     if !is_stamped(stamps) {
         return Ok(None);
     }
-    let coarse = read_stamps(txn, stamps, COARSE..=u32::MAX).await?;
-    let fine = runs_below(coarse.into_iter().map(|number| number & !COARSE));
-    if !is_stamped(stamps) || fine.len() > MOST_RUNS {
+    let coarse = read_stamps(txn, stamps, COARSE_FLAG..=u32::MAX).await?;
+    let fine = runs_below(coarse.into_iter().map(|number| number & !COARSE_FLAG));
+    if !is_stamped(stamps) || fine.len() > MAX_RUNS {
         return Ok(None);
     }
     let mut changed = BTreeSet::new();
     for numbers in fine {
         changed.extend(read_stamps(txn, stamps, numbers).await?);
     }
-    Ok(Some(runs_below(changed)).filter(|runs| runs.len() <= MOST_RUNS))
+    Ok(Some(runs_below(changed)).filter(|runs| runs.len() <= MAX_RUNS))
 }
 
 /// The numbers covered by these ascending stamp numbers, one level down, as contiguous runs.
 fn runs_below(numbers: impl IntoIterator<Item = u32>) -> Vec<RangeInclusive<u32>> {
     let mut runs: Vec<RangeInclusive<u32>> = Vec::new();
-    for first in numbers.into_iter().map(|number| number << BITS) {
+    for first in numbers.into_iter().map(|number| number << STAMP_BITS) {
         let before = runs.pop_if(|run| run.end().checked_add(1) == Some(first));
-        runs.push(before.map_or(first, |run| *run.start())..=first | ((1 << BITS) - 1));
+        runs.push(before.map_or(first, |run| *run.start())..=first | ((1 << STAMP_BITS) - 1));
     }
     runs
 }
@@ -200,7 +200,7 @@ async fn read_stamps(
     Ok(changed)
 }
 
-async fn read_entries(txn: &mut Transaction, ids: &RangeInclusive<u32>, entries: &mut Entries) -> Result<()> {
+async fn read_entries(txn: &mut Transaction, ids: &RangeInclusive<u32>, entries: &mut CatalogEntries) -> Result<()> {
     for (id, _, value) in rows(txn, DESCRIPTOR, ids).await? {
         entries.descriptors.insert(id, Descriptor::from_bytes(&value)?);
     }
@@ -208,7 +208,7 @@ async fn read_entries(txn: &mut Transaction, ids: &RangeInclusive<u32>, entries:
         entries.comments.push((id, column, String::from_utf8_lossy(&value).into_owned()));
     }
     for (id, _, value) in rows(txn, RECORD, ids).await? {
-        entries.records.push((id, Record::from_bytes(&value)?));
+        entries.records.push((id, OwnershipRecord::from_bytes(&value)?));
     }
     Ok(())
 }
@@ -234,6 +234,6 @@ mod tests {
 
     #[test]
     fn neighbours_become_one_run() {
-        assert_eq!(runs_below([1, 2, 4, u32::MAX >> BITS]), [64..=191, 256..=319, u32::MAX - 63..=u32::MAX]);
+        assert_eq!(runs_below([1, 2, 4, u32::MAX >> STAMP_BITS]), [64..=191, 256..=319, u32::MAX - 63..=u32::MAX]);
     }
 }

@@ -2,15 +2,15 @@
 //! stay valid under another.
 
 use super::gates::{GATE_OF_ROW_LOCKS, GATE_OF_WRITES};
-use quorate_planner::catalog::{Check, Descriptor, Index, Table, UserType};
-use quorate_txn::{Compare, DEFINITION, LOCKED, WRITTEN};
+use quorate_planner::catalog::{CheckConstraint, Descriptor, Index, Table, UserType};
+use quorate_txn::{DEFINITION, LOCKED, ValueComparator, WRITTEN};
 use quorate_types::row::RowCompare;
 
 /// Compares rows and definitions.
 #[derive(Clone, Copy, Debug)]
 pub struct ValueCompare;
 
-impl Compare for ValueCompare {
+impl ValueComparator for ValueCompare {
     fn passes(&self, value: &[u8], filter: &[u32]) -> bool {
         super::read_filter::passes(value, filter).unwrap_or(true)
     }
@@ -88,7 +88,7 @@ pub(crate) fn gate_of_change(before: &Table, after: &Table) -> Option<u8> {
 fn plain(before: &Table) -> Table {
     let mut table = Table { name: String::new(), closed: false, ..before.clone() };
     table.set_identity(Default::default(), None);
-    for column in before.checks.iter().filter_map(Check::not_null_column) {
+    for column in before.checks.iter().filter_map(CheckConstraint::not_null_column) {
         table.set_nullable(column, false, None);
     }
     for column in &mut table.columns {

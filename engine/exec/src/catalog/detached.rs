@@ -1,26 +1,26 @@
 //! Prepared transactions as SQL names them: by their gid, with their owner and database.
 //!
 //! ```text
-//!   03 'b' gid     quorate_txn::detached::Detached; its `about` is an `About`
+//!   03 'b' gid     quorate_txn::detached::DetachedRecord; its `about` is a `PreparedAttributes`
 //! ```
 //! They sort before the descriptors, like all keys that change without a catalog change (see `store`).
 
 use bincode::{Decode, Encode};
 use quorate_net::codec;
 use quorate_storage::Span;
-use quorate_txn::detached::{Detached, Stage};
+use quorate_txn::detached::{DetachedRecord, DetachedStage};
 use quorate_txn::history::holds::PREPARED;
 use quorate_txn::{Attempt, TxnId};
 use quorate_types::error::{Error, Result, SqlState};
 
 /// Maximum length of a gid in bytes, as in PostgreSQL.
-const MOST_GID: usize = 199;
-/// Maximum size of an encoded `About`, in bytes.
-const MOST_ABOUT: usize = 4 << 10;
+const MAX_GID: usize = 199;
+/// Maximum size of an encoded `PreparedAttributes`, in bytes.
+const MAX_ABOUT: usize = 4 << 10;
 
 /// The SQL-level attributes of a prepared transaction.
 #[derive(Clone, Debug, PartialEq, Eq, Encode, Decode)]
-pub struct About {
+pub struct PreparedAttributes {
     /// When it was prepared, in microseconds since 2000.
     pub prepared: i64,
     /// The role that prepared it.
@@ -39,10 +39,10 @@ pub struct PreparedTransaction {
     /// The ID at which it will commit, unless it is rolled back.
     pub commit_id: TxnId,
     /// The owner, time and database.
-    pub about: About,
+    pub about: PreparedAttributes,
 }
 
-impl About {
+impl PreparedAttributes {
     /// Encodes the attributes for the transaction's record.
     pub fn encode(&self) -> Vec<u8> {
         codec::encode(self)
@@ -52,8 +52,8 @@ impl About {
     ///
     /// # Errors
     /// XX001 when it is damaged.
-    pub fn of(detached: &Detached) -> Result<About> {
-        codec::decode(&detached.about, MOST_ABOUT).map_err(|error| {
+    pub fn of(detached: &DetachedRecord) -> Result<PreparedAttributes> {
+        codec::decode(&detached.about, MAX_ABOUT).map_err(|error| {
             Error::new(
                 SqlState::DATA_CORRUPTED,
                 format!("the record of a prepared transaction cannot be read: {error}"),
@@ -77,22 +77,22 @@ pub fn detached_span() -> Span {
 /// # Errors
 /// 22023 when it is too long.
 pub fn check_gid(gid: &str) -> Result<()> {
-    if gid.len() <= MOST_GID {
+    if gid.len() <= MAX_GID {
         return Ok(());
     }
     let message = format!("transaction identifier \"{gid}\" is too long");
-    Err(Error::new(SqlState::INVALID_PARAMETER_VALUE, message).with_hint(format!("Use {MOST_GID} bytes at most.")))
+    Err(Error::new(SqlState::INVALID_PARAMETER_VALUE, message).with_hint(format!("Use {MAX_GID} bytes at most.")))
 }
 
 /// Selects the records of transactions that are prepared and wait for their client.
 ///
 /// # Errors
 /// XX001 when a record is damaged.
-pub fn prepared(all: &[(Vec<u8>, Detached)]) -> Result<Vec<PreparedTransaction>> {
+pub fn prepared(all: &[(Vec<u8>, DetachedRecord)]) -> Result<Vec<PreparedTransaction>> {
     let mut prepared = Vec::new();
     for (key, detached) in all {
-        let (Stage::Prepared(commit_id), Some(gid)) = (detached.stage, key.get(2..)) else { continue };
-        let (gid, about) = (String::from_utf8_lossy(gid).into_owned(), About::of(detached)?);
+        let (DetachedStage::Prepared(commit_id), Some(gid)) = (detached.stage, key.get(2..)) else { continue };
+        let (gid, about) = (String::from_utf8_lossy(gid).into_owned(), PreparedAttributes::of(detached)?);
         prepared.push(PreparedTransaction { gid, attempt: detached.attempt, commit_id, about });
     }
     Ok(prepared)

@@ -3,7 +3,7 @@
 
 use super::relied::uses;
 use quorate_planner::plan::{Plan, PlanBody};
-use quorate_txn::{Gate, Reliance};
+use quorate_txn::{CatalogUse, Gate};
 use std::collections::BTreeMap;
 use std::sync::Arc;
 
@@ -26,11 +26,11 @@ pub fn gates(plan: &Plan) -> Arc<[Gate]> {
     levels.into_iter().map(|(object, level)| Gate { object, level }).collect()
 }
 
-pub(super) fn gate(&(object, reliance): &(u32, Reliance)) -> Gate {
+pub(super) fn gate(&(object, reliance): &(u32, CatalogUse)) -> Gate {
     let level = match reliance {
-        Reliance::Read | Reliance::Whole => GATE_OF_READS,
-        Reliance::Lock => GATE_OF_ROW_LOCKS,
-        Reliance::Write => GATE_OF_WRITES,
+        CatalogUse::Read | CatalogUse::Whole => GATE_OF_READS,
+        CatalogUse::Lock => GATE_OF_ROW_LOCKS,
+        CatalogUse::Write => GATE_OF_WRITES,
     };
     Gate { object, level }
 }

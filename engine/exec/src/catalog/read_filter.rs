@@ -8,9 +8,9 @@
 //!
 //! Invariant: a row that could break the constraint passes.
 
-use quorate_function::inverted::{Class, intervals};
-use quorate_planner::catalog::codec::Field;
-use quorate_txn::Extent;
+use quorate_function::inverted::{TermClass, intervals};
+use quorate_planner::catalog::codec::DescriptorField;
+use quorate_txn::LockExtent;
 use quorate_types::{Type, Value, row};
 use std::collections::BTreeSet;
 
@@ -37,8 +37,8 @@ pub fn with_keys(columns: &[(u32, &Type, &Type)], keys: &[Vec<Value>]) -> Vec<u3
 }
 
 /// The filter for entries in which the [extent](intervals::extent) of a field overlaps `extent`.
-pub fn overlapping((field, ty): (u32, &Type), class: Class, touching: bool, extent: Extent) -> Vec<u32> {
-    let head = [OVERLAP, field, ty.base().oid(), u32::from(class == Class::Network), u32::from(touching)];
+pub fn overlapping((field, ty): (u32, &Type), class: TermClass, touching: bool, extent: LockExtent) -> Vec<u32> {
+    let head = [OVERLAP, field, ty.base().oid(), u32::from(class == TermClass::Network), u32::from(touching)];
     head.into_iter().chain(extent.to_words()).collect()
 }
 
@@ -54,10 +54,10 @@ pub(super) fn passes(stored: &[u8], filter: &[u32]) -> Option<bool> {
             Some(hashes.binary_search(&hash(&columns, &key)).is_ok())
         }
         [OVERLAP, field, oid, is_network, touching, ref extent @ ..] => {
-            let class = if is_network == 1 { Class::Network } else { Class::Range };
+            let class = if is_network == 1 { TermClass::Network } else { TermClass::Range };
             let value = field_of(stored, field, Type::from_oid(oid, -1)?).filter(|value| !value.is_null())?;
             let (low, high) = intervals::extent(class, &value, touching == 1)?;
-            Some(Extent { low, high }.overlaps(Extent::from_words(extent)))
+            Some(LockExtent { low, high }.overlaps(LockExtent::from_words(extent)))
         }
         _ => None,
     }

@@ -9,7 +9,7 @@
 //! ```
 //! A partition that is reached through its parent counts from the moment that rows in it are locked or written
 //! ([`enter_partition`]), so the upkeep of one partition does not concern the writers of another. A plan that is
-//! [narrowed](quorate_planner::plan::Narrowing) to a partition relies on it from the start.
+//! [narrowed](quorate_planner::plan::PartitionPlans) to a partition relies on it from the start.
 //!
 //! A plan may write to tables only while they are open ([`Table::closed`]).
 //!
@@ -21,32 +21,32 @@ use crate::catalog::store::descriptor_key;
 use crate::eval::Env;
 use quorate_planner::catalog::acl::{ObjectClass, Rights};
 use quorate_planner::catalog::{Table, TableId};
-use quorate_planner::plan::partition::Route;
-use quorate_planner::plan::{Ddl, Need, Plan, PlanBody, WriteRules};
+use quorate_planner::plan::partition::RouteStep;
+use quorate_planner::plan::{Ddl, Plan, PlanBody, RequiredPrivilege, WriteRules};
 use quorate_storage::Span;
 use quorate_storage::mutation::planted;
-use quorate_txn::{Gate, LockWait, Reliance, Relied, Transaction};
+use quorate_txn::{CatalogDependency, CatalogUse, Gate, LockWait, Transaction};
 use quorate_types::error::Result;
 use std::collections::BTreeSet;
 use std::sync::Arc;
 
 /// Objects by their ids.
-pub(super) type Uses = BTreeSet<(u32, Reliance)>;
+pub(super) type UsedObjects = BTreeSet<(u32, CatalogUse)>;
 
 /// The descriptors of the objects that a plan relies on.
-pub fn relied_spans(plan: &Plan) -> Arc<[Relied]> {
+pub fn relied_spans(plan: &Plan) -> Arc<[CatalogDependency]> {
     uses(plan).into_iter().map(relied).collect()
 }
 
-fn relied((id, reliance): (u32, Reliance)) -> Relied {
-    Relied { span: Span::point(&descriptor_key(id)), reliance }
+fn relied((id, reliance): (u32, CatalogUse)) -> CatalogDependency {
+    CatalogDependency { span: Span::point(&descriptor_key(id)), reliance }
 }
 
 /// The objects that a plan may use, whichever rows it meets.
 pub(crate) fn relied_ids(plan: &Plan) -> BTreeSet<u32> {
     let mut ids: BTreeSet<u32> = uses(plan).into_iter().map(|(id, _)| id).collect();
     each_target(&plan.body, &mut |rules, _| {
-        let mut all = Uses::new();
+        let mut all = UsedObjects::new();
         add_rules(&mut all, rules, true);
         ids.extend(all.into_iter().map(|(id, _)| id));
     });
@@ -55,38 +55,40 @@ pub(crate) fn relied_ids(plan: &Plan) -> BTreeSet<u32> {
 
 /// The objects for which any change invalidates the plan.
 pub(crate) fn wholly_relied(plan: &Plan) -> Vec<u32> {
-    uses(plan).into_iter().filter(|(_, reliance)| *reliance == Reliance::Whole).map(|(id, _)| id).collect()
+    uses(plan).into_iter().filter(|(_, reliance)| *reliance == CatalogUse::Whole).map(|(id, _)| id).collect()
 }
 
-pub(super) fn uses(plan: &Plan) -> Uses {
-    let mut uses = Uses::new();
+pub(super) fn uses(plan: &Plan) -> UsedObjects {
+    let mut uses = UsedObjects::new();
     for need in plan.needs.iter() {
         let Some(id) = named(need) else { continue };
         let rights = match need {
-            Need::Rows { rights, .. } => Some(*rights),
+            RequiredPrivilege::Rows { rights, .. } => Some(*rights),
             // The partitions of a table that is read, and the source of LIKE.
-            Need::Object { class: ObjectClass::Table, rights, .. } if rights.without(Rights::SELECT).is_none() => {
+            RequiredPrivilege::Object { class: ObjectClass::Table, rights, .. }
+                if rights.without(Rights::SELECT).is_none() =>
+            {
                 Some(Rights::SELECT)
             }
             _ => None,
         };
         let changes = rights.is_some_and(|rights| !rights.without(Rights::SELECT).is_none());
-        let is_type = matches!(need, Need::Object { class: ObjectClass::Type, .. });
+        let is_type = matches!(need, RequiredPrivilege::Object { class: ObjectClass::Type, .. });
         let reliance = match &plan.body {
-            PlanBody::Ddl(ddl) if matches!(**ddl, Ddl::Nothing) => Reliance::Read,
-            PlanBody::Ddl(_) if rights != Some(Rights::SELECT) => Reliance::Whole,
-            PlanBody::Query(_) | PlanBody::Declare(_) if changes => Reliance::Lock,
-            _ if changes || is_type && plan.writes().is_some() => Reliance::Write,
-            _ => Reliance::Read,
+            PlanBody::Ddl(ddl) if matches!(**ddl, Ddl::Nothing) => CatalogUse::Read,
+            PlanBody::Ddl(_) if rights != Some(Rights::SELECT) => CatalogUse::Whole,
+            PlanBody::Query(_) | PlanBody::Declare(_) if changes => CatalogUse::Lock,
+            _ if changes || is_type && plan.writes().is_some() => CatalogUse::Write,
+            _ => CatalogUse::Read,
         };
         uses.insert((id, reliance));
         if rights != Some(Rights::INSERT) {
-            uses.insert((id, Reliance::Read));
+            uses.insert((id, CatalogUse::Read));
         }
     }
-    uses.extend(plan.locked_partitions.iter().map(|table| (table.0, Reliance::Lock)));
+    uses.extend(plan.locked_partitions.iter().map(|table| (table.0, CatalogUse::Lock)));
     if let PlanBody::LockTables { tables, .. } = &plan.body {
-        uses.extend(tables.iter().map(|table| (table.0, Reliance::Read)));
+        uses.extend(tables.iter().map(|table| (table.0, CatalogUse::Read)));
     }
     each_target(&plan.body, &mut |rules, with_partitions| add_rules(&mut uses, rules, with_partitions));
     uses
@@ -100,11 +102,11 @@ pub(crate) async fn enter_partition(
     txn: &mut Transaction,
     env: &mut Env,
     table: &Table,
-    reliance: Reliance,
+    reliance: CatalogUse,
 ) -> Result<()> {
     must_be_current(txn, env)?;
     let ids = std::iter::once(table.id).chain(env.facts.catalog.ancestors(table).map(|above| above.id));
-    let uses: Vec<(u32, Reliance)> = ids.map(|id| (id.0, reliance)).collect();
+    let uses: Vec<(u32, CatalogUse)> = ids.map(|id| (id.0, reliance)).collect();
     let gates: Vec<Gate> = uses.iter().map(gate).collect();
     if !planted("partition-unrelied") {
         txn.uses(&uses.into_iter().map(relied).collect());
@@ -144,14 +146,14 @@ fn written(rules: &WriteRules) -> impl Iterator<Item = &Table> {
 }
 
 /// The object that a need is about, if the catalog has a descriptor of it.
-fn named(need: &Need) -> Option<u32> {
+fn named(need: &RequiredPrivilege) -> Option<u32> {
     match need {
-        Need::Rows { relation: id, .. }
-        | Need::Relation { id, .. }
-        | Need::Maintain(id)
-        | Need::Column(id)
-        | Need::DropType(id) => Some(*id),
-        Need::Object { class, id, .. } | Need::Owner(class, id) => {
+        RequiredPrivilege::Rows { relation: id, .. }
+        | RequiredPrivilege::Relation { id, .. }
+        | RequiredPrivilege::Maintain(id)
+        | RequiredPrivilege::Column(id)
+        | RequiredPrivilege::DropType(id) => Some(*id),
+        RequiredPrivilege::Object { class, id, .. } | RequiredPrivilege::Owner(class, id) => {
             let has_descriptor = matches!(
                 class,
                 ObjectClass::Table
@@ -164,12 +166,12 @@ fn named(need: &Need) -> Option<u32> {
             ) || *class == ObjectClass::Type && *id >= quorate_planner::catalog::FIRST_USER_OID;
             has_descriptor.then_some(*id)
         }
-        Need::CreateDatabases(_)
-        | Need::Superuser(_)
-        | Need::Member(..)
-        | Need::Comment(_)
-        | Need::StoredCall(_)
-        | Need::Call { .. } => None,
+        RequiredPrivilege::CreateDatabases(_)
+        | RequiredPrivilege::Superuser(_)
+        | RequiredPrivilege::Member(..)
+        | RequiredPrivilege::Comment(_)
+        | RequiredPrivilege::StoredCall(_)
+        | RequiredPrivilege::Call { .. } => None,
     }
 }
 
@@ -197,9 +199,9 @@ fn each_target(body: &PlanBody, visit: &mut dyn FnMut(&WriteRules, bool)) {
     }
 }
 
-fn add_rules(uses: &mut Uses, rules: &WriteRules, with_partitions: bool) {
+fn add_rules(uses: &mut UsedObjects, rules: &WriteRules, with_partitions: bool) {
     let written = std::iter::once(&rules.table).chain(rules.above.iter().map(|split| &split.table));
-    uses.extend(written.map(|table| (table.id.0, Reliance::Write)));
+    uses.extend(written.map(|table| (table.id.0, CatalogUse::Write)));
     add_keys(uses, rules);
     let Some(routing) = &rules.routing else { return };
     for leaf in &routing.leaves {
@@ -212,21 +214,21 @@ fn add_rules(uses: &mut Uses, rules: &WriteRules, with_partitions: bool) {
     if !with_partitions {
         return;
     }
-    uses.extend(routing.leaves.iter().map(|leaf| (leaf.rules.table.id.0, Reliance::Write)));
+    uses.extend(routing.leaves.iter().map(|leaf| (leaf.rules.table.id.0, CatalogUse::Write)));
     let mut routes = vec![&routing.root];
     while let Some(route) = routes.pop() {
-        if let Route::Split(split, ways) = route {
-            uses.insert((split.table.id.0, Reliance::Write));
+        if let RouteStep::Split(split, ways) = route {
+            uses.insert((split.table.id.0, CatalogUse::Write));
             routes.extend(ways);
         }
     }
 }
 
 /// Foreign keys lock the rows that they check, and their actions write.
-fn add_keys(uses: &mut Uses, rules: &WriteRules) {
-    uses.extend(rules.foreign_keys.iter().map(|link| (link.parent.id.0, Reliance::Lock)));
+fn add_keys(uses: &mut UsedObjects, rules: &WriteRules) {
+    uses.extend(rules.foreign_keys.iter().map(|link| (link.parent.id.0, CatalogUse::Lock)));
     for action in rules.referenced_by.iter() {
-        uses.extend([Reliance::Read, Reliance::Lock].map(|reliance| (action.link.child.id.0, reliance)));
+        uses.extend([CatalogUse::Read, CatalogUse::Lock].map(|reliance| (action.link.child.id.0, reliance)));
         action.rules.iter().for_each(|following| add_rules(uses, following, false));
     }
 }

@@ -23,12 +23,12 @@ use quorate_planner::catalog::{CatalogView, TableId};
 use quorate_planner::parser::TableLock;
 use quorate_storage::Feature;
 use quorate_storage::Span;
-use quorate_txn::{Client, Error as TxnError, Gate, LockWait, Sharing, Transaction};
+use quorate_txn::{Client, Error as TxnError, Gate, LockSharing, LockWait, Transaction};
 use quorate_types::error::{Error, Result, SqlState};
 
 /// The work that is left after tables were locked.
 #[derive(Debug, Default)]
-pub struct Locked {
+pub struct AfterTableLocks {
     /// The next statement must see what the former holder has committed.
     pub may_have_waited: bool,
     /// The rows of tables that an unresponsive node could still write.
@@ -42,11 +42,11 @@ pub async fn lock_tables(
     tables: &[TableId],
     mode: TableLock,
     no_wait: bool,
-) -> Result<Locked> {
+) -> Result<AfterTableLocks> {
     if mode > TableLock::RowExclusive {
         need_named_locks(client, "table locks in this mode")?;
     }
-    let (wait, mut locked) = (if no_wait { LockWait::NoWait } else { LockWait::Wait }, Locked::default());
+    let (wait, mut locked) = (if no_wait { LockWait::NoWait } else { LockWait::Wait }, AfterTableLocks::default());
     for table in tables {
         match locked.add(txn, catalog, *table, mode, wait).await {
             Err(TxnError::LockNotAvailable { .. }) => {
@@ -60,7 +60,7 @@ pub async fn lock_tables(
     Ok(locked)
 }
 
-impl Locked {
+impl AfterTableLocks {
     async fn add(
         &mut self,
         txn: &mut Transaction,
@@ -80,7 +80,7 @@ impl Locked {
             self.may_have_waited |= txn.pass(&[gate], wait).await?;
         } else {
             self.may_have_waited = true;
-            let sharing = if mode == M::Share { Sharing::Shared } else { Sharing::Exclusive };
+            let sharing = if mode == M::Share { LockSharing::Shared } else { LockSharing::Exclusive };
             txn.lock_name([&b"t"[..], &table.0.to_be_bytes()].concat(), sharing, wait).await?;
             if mode != M::ShareUpdateExclusive && !txn.close_gate(gate, sharing, wait).await? {
                 self.unguarded.extend(catalog.table(table).into_iter().flat_map(|table| table_spans(table)));

@@ -1,32 +1,32 @@
 //! The cells, homes and centroids as one transaction of the worker changes them. Cells and homes are written once, at its end.
 
-use super::Space;
+use super::VectorSpace;
 use super::centroids::Centroids;
-use super::directory::Directory;
-use super::format::{Head, Home, List, Size, Tail};
+use super::directory::CellDirectory;
+use super::format::{CellAssignment, CellDelta, CellSize, CodeList, IndexRoot};
 use bytes::Bytes;
 use quorate_storage::mutation::planted;
 use quorate_txn::Transaction;
 use quorate_types::error::Result;
 use quorate_types::interrupt;
-use quorate_vector::{Sketch, code};
+use quorate_vector::{QuantizedVector, code};
 use std::collections::{BTreeMap, BTreeSet};
 use std::sync::Arc;
 
 /// A cell with more bytes is split, however few its entries: their keys may be long.
 const CELL_BYTES: u32 = 1 << 20;
 /// The ended cells that the head lists. A node that has missed more reads all centroids again.
-const MOST_ENDED: usize = 128;
+const MAX_ENDED: usize = 128;
 
 /// A cell whose tail has been read.
 #[derive(Debug, Default)]
 struct Cell {
-    size: Size,
+    size: CellSize,
     /// Keys and codes.
     added: Vec<(Bytes, Bytes)>,
     gone: Vec<Bytes>,
     /// `None` until it is read; an addition or a removal does not need it.
-    base: Option<List>,
+    base: Option<CodeList>,
     is_changed: bool,
 }
 
@@ -34,32 +34,32 @@ impl Cell {
     /// The keys and codes of all entries. The base must have been read.
     fn entries(&self) -> impl Iterator<Item = (&[u8], &[u8])> {
         let gone: BTreeSet<&[u8]> = self.gone.iter().map(|key| &key[..]).collect();
-        let kept = self.base.iter().flat_map(List::entries).filter(move |(key, _)| !gone.contains(key));
+        let kept = self.base.iter().flat_map(CodeList::entries).filter(move |(key, _)| !gone.contains(key));
         kept.chain(self.added.iter().map(|(key, code)| (&key[..], &code[..])))
     }
 }
 
 /// One transaction of the worker.
-pub(super) struct Batch<'a> {
+pub(super) struct WorkerBatch<'a> {
     pub txn: &'a mut Transaction,
-    pub space: &'a Space,
+    pub space: &'a VectorSpace,
     pub centroids: Arc<Centroids>,
-    directory: &'a mut Directory,
-    head: Head,
+    directory: &'a mut CellDirectory,
+    head: IndexRoot,
     cells: BTreeMap<u64, Cell>,
     /// The homes that have changed, by the keys of their rows; `None` for one that is removed.
-    homes: BTreeMap<Bytes, Option<Home>>,
+    homes: BTreeMap<Bytes, Option<CellAssignment>>,
 }
 
-impl<'a> Batch<'a> {
+impl<'a> WorkerBatch<'a> {
     pub fn new(
         txn: &'a mut Transaction,
-        space: &'a Space,
-        head: Head,
+        space: &'a VectorSpace,
+        head: IndexRoot,
         centroids: Arc<Centroids>,
-        directory: &'a mut Directory,
-    ) -> Batch<'a> {
-        Batch { txn, space, centroids, directory, head, cells: BTreeMap::new(), homes: BTreeMap::new() }
+        directory: &'a mut CellDirectory,
+    ) -> WorkerBatch<'a> {
+        WorkerBatch { txn, space, centroids, directory, head, cells: BTreeMap::new(), homes: BTreeMap::new() }
     }
 
     /// Reads the tails of those cells that are not known yet.
@@ -69,8 +69,8 @@ impl<'a> Batch<'a> {
         for (number, stored) in missing.into_iter().zip(self.txn.look_at_many(&keys, &None).await?) {
             interrupt::turn(64).await?;
             // A cell gets its first tail no later than its first base.
-            let base = stored.is_none().then(List::default);
-            let Tail { size, added, gone } = self.space.tail(stored)?;
+            let base = stored.is_none().then(CodeList::default);
+            let CellDelta { size, added, gone } = self.space.tail(stored)?;
             let added = added.entries().map(|(key, code)| (Bytes::copy_from_slice(key), Bytes::copy_from_slice(code)));
             let gone = (0..gone.len()).map(|at| gone.shared_key(at)).collect();
             self.cells.insert(number, Cell { size, added: added.collect(), gone, base, is_changed: false });
@@ -96,7 +96,7 @@ impl<'a> Batch<'a> {
     }
 
     /// The present homes of rows.
-    pub async fn homes(&mut self, keys: &[Bytes]) -> Result<Vec<Option<Home>>> {
+    pub async fn homes(&mut self, keys: &[Bytes]) -> Result<Vec<Option<CellAssignment>>> {
         let unknown = keys.iter().filter(|key| !self.homes.contains_key(*key));
         let unknown: Vec<Vec<u8>> = unknown.map(|key| self.space.home_key(key)).collect();
         let mut stored = self.txn.look_at_many(&unknown, &None).await?.into_iter();
@@ -109,21 +109,21 @@ impl<'a> Batch<'a> {
     }
 
     /// The home of a row as this batch has changed it; `None` if it has not.
-    pub fn changed_home(&self, key: &Bytes) -> Option<&Option<Home>> {
+    pub fn changed_home(&self, key: &Bytes) -> Option<&Option<CellAssignment>> {
         self.homes.get(key)
     }
 
     /// The homes of rows that have entries.
-    pub async fn members(&mut self, keys: &[Bytes]) -> Result<Vec<Home>> {
+    pub async fn members(&mut self, keys: &[Bytes]) -> Result<Vec<CellAssignment>> {
         self.homes(keys).await?.into_iter().collect::<Option<_>>().ok_or_else(|| self.space.damaged("a cell"))
     }
 
-    pub fn centroid(&self, cell: u64) -> Result<&Sketch> {
+    pub fn centroid(&self, cell: u64) -> Result<&QuantizedVector> {
         self.centroids.get(cell).ok_or_else(|| self.space.damaged("a centroid"))
     }
 
     /// A near cell for each sketch, with its tail loaded. There must be a cell, unless there is no sketch.
-    pub async fn near_cells(&mut self, sketches: &[Sketch]) -> Result<Vec<u64>> {
+    pub async fn near_cells(&mut self, sketches: &[QuantizedVector]) -> Result<Vec<u64>> {
         let places = self.directory.places(self.space, &self.centroids, sketches).await?;
         let cells: Option<Vec<u64>> = places.into_iter().map(|at| self.centroids.numbers.get(at).copied()).collect();
         let cells = cells.ok_or_else(|| self.space.damaged("a centroid"))?;
@@ -131,25 +131,25 @@ impl<'a> Batch<'a> {
         Ok(cells)
     }
 
-    fn size(&self, cell: u64) -> Size {
+    fn size(&self, cell: u64) -> CellSize {
         self.cells.get(&cell).map(|cell| cell.size).unwrap_or_default()
     }
 
     /// Whether a loaded cell must be split.
     pub fn overflows(&self, cell: u64) -> bool {
-        let Size { entries, bytes } = self.size(cell);
+        let CellSize { entries, bytes } = self.size(cell);
         entries as usize > self.space.key.cell_size || bytes > CELL_BYTES
     }
 
     /// Whether a repair may move a row into a loaded cell. An eighth stays free, or each new row could cause the next split.
     pub fn has_room(&self, cell: u64) -> bool {
-        let Size { entries, bytes } = self.size(cell);
+        let CellSize { entries, bytes } = self.size(cell);
         (entries as usize) < self.space.key.cell_size * 7 / 8 && bytes < CELL_BYTES / 8 * 7
     }
 
     /// Whether a loaded cell is not worth a read of its own.
     pub fn is_small(&self, cell: u64) -> bool {
-        let Size { entries, bytes } = self.size(cell);
+        let CellSize { entries, bytes } = self.size(cell);
         (entries as usize) < (self.space.key.cell_size / 8).max(2) && bytes < CELL_BYTES / 8
     }
 
@@ -175,10 +175,11 @@ impl<'a> Batch<'a> {
     }
 
     /// Puts a row that is in no cell into a loaded one.
-    pub fn add(&mut self, key: &Bytes, home: Home) -> Result<()> {
+    pub fn add(&mut self, key: &Bytes, home: CellAssignment) -> Result<()> {
         let (code, bytes, space) = (code(&home.sketch, self.centroid(home.cell)?), self.entry_bytes(key), self.space);
         let cell = self.cells.get_mut(&home.cell).ok_or_else(|| space.damaged("a cell"))?;
-        cell.size = Size { entries: cell.size.entries.saturating_add(1), bytes: cell.size.bytes.saturating_add(bytes) };
+        cell.size =
+            CellSize { entries: cell.size.entries.saturating_add(1), bytes: cell.size.bytes.saturating_add(bytes) };
         cell.added.push((key.clone(), code.into()));
         cell.is_changed = true;
         self.head.homes += 1;
@@ -187,9 +188,9 @@ impl<'a> Batch<'a> {
     }
 
     /// Moves a row between loaded cells.
-    pub fn shift(&mut self, key: &Bytes, home: Home, to: u64) -> Result<()> {
+    pub fn shift(&mut self, key: &Bytes, home: CellAssignment, to: u64) -> Result<()> {
         self.remove(key, home.cell)?;
-        self.add(key, Home { cell: to, sketch: home.sketch.clone() })?;
+        self.add(key, CellAssignment { cell: to, sketch: home.sketch.clone() })?;
         if planted("home-unmoved") {
             self.homes.insert(key.clone(), Some(home));
         }
@@ -197,19 +198,19 @@ impl<'a> Batch<'a> {
     }
 
     /// Makes an empty cell, and returns its number.
-    pub fn create(&mut self, centroid: Sketch) -> u64 {
+    pub fn create(&mut self, centroid: QuantizedVector) -> u64 {
         let (centroids, mut stored) = (Arc::make_mut(&mut self.centroids), Vec::new());
         let number = centroids.next;
         centroid.write(&mut stored);
         self.txn.put(self.space.centroid_key(number), stored);
         centroids.push(number, centroid);
         centroids.next += 1;
-        self.cells.insert(number, Cell { base: Some(List::default()), ..Cell::default() });
+        self.cells.insert(number, Cell { base: Some(CodeList::default()), ..Cell::default() });
         number
     }
 
     /// Ends a cell, and returns the keys and sketches of its rows, which are then in no cell.
-    pub async fn end(&mut self, cell: u64) -> Result<(Vec<Bytes>, Vec<Sketch>)> {
+    pub async fn end(&mut self, cell: u64) -> Result<(Vec<Bytes>, Vec<QuantizedVector>)> {
         self.load_whole(&[cell]).await?;
         let mut keys: Vec<Bytes> = self.entries(cell).map(|(key, _)| Bytes::copy_from_slice(key)).collect();
         keys.sort_unstable();
@@ -232,17 +233,17 @@ impl<'a> Batch<'a> {
         let is_long = |cell: &Cell| cell.is_changed && cell.added.len() + cell.gone.len() > longest;
         let long: Vec<u64> = self.cells.iter().filter(|(_, cell)| is_long(cell)).map(|(number, _)| *number).collect();
         self.load_whole(&long).await?;
-        let Batch { txn, space, centroids, mut head, cells, homes, .. } = self;
+        let WorkerBatch { txn, space, centroids, mut head, cells, homes, .. } = self;
         for (number, cell) in cells.iter().filter(|(_, cell)| cell.is_changed) {
             let [base_key, tail_key] = space.cell_keys(*number);
             if is_long(cell) {
                 let mut base = Vec::new();
-                List::write(cell.entries(), &mut base);
+                CodeList::write(cell.entries(), &mut base);
                 interrupt::turn(base.len() / 16).await?;
                 txn.put(base_key, base);
-                txn.put(tail_key, Tail::encode(cell.size, &[], &[]));
+                txn.put(tail_key, CellDelta::encode(cell.size, &[], &[]));
             } else {
-                txn.put(tail_key, Tail::encode(cell.size, &cell.added, &cell.gone));
+                txn.put(tail_key, CellDelta::encode(cell.size, &cell.added, &cell.gone));
             }
             txn.make_room().await?;
         }
@@ -253,7 +254,7 @@ impl<'a> Batch<'a> {
         }
         if !(planted("head-unwritten") && head.next == centroids.next) {
             (head.next, head.digest) = (centroids.next, centroids.digest);
-            head.ended.drain(..head.ended.len().saturating_sub(MOST_ENDED));
+            head.ended.drain(..head.ended.len().saturating_sub(MAX_ENDED));
             txn.put(space.head_key(), head.encode());
         }
         Ok(())

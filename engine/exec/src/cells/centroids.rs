@@ -7,8 +7,8 @@
 //! Invariant: a reader gets exactly the centroids of its own head.
 //! Invariant: the cache learns only from reads, never from a transaction that may still fail.
 
-use super::Space;
-use super::format::{Head, Part, hash};
+use super::VectorSpace;
+use super::format::{IndexRoot, VectorKeyKind, hash};
 use parking_lot::Mutex;
 use quorate_planner::catalog::IndexId;
 use quorate_storage::Span;
@@ -16,14 +16,14 @@ use quorate_storage::mutation::planted;
 use quorate_txn::{Scan, Transaction};
 use quorate_types::error::Result;
 use quorate_types::interrupt;
-use quorate_vector::Sketch;
+use quorate_vector::QuantizedVector;
 use std::collections::{BTreeMap, VecDeque};
 use std::sync::Arc;
 
 /// Sets that are kept for one index, since statements that overlap a split have different heads. They share their sketches.
-const SETS: usize = 4;
+const MAX_CACHED_SETS: usize = 4;
 /// Bytes of a centroid in a set, besides its levels.
-const OVERHEAD: usize = 64;
+const OVERHEAD_BYTES: usize = 64;
 
 /// The cells of an index, by ascending number.
 #[derive(Clone, Debug, Default)]
@@ -32,16 +32,16 @@ pub(super) struct Centroids {
     pub next: u64,
     pub digest: u64,
     pub numbers: Vec<u64>,
-    pub sketches: Vec<Sketch>,
+    pub sketches: Vec<QuantizedVector>,
 }
 
 impl Centroids {
-    pub fn get(&self, cell: u64) -> Option<&Sketch> {
+    pub fn get(&self, cell: u64) -> Option<&QuantizedVector> {
         self.sketches.get(self.numbers.binary_search(&cell).ok()?)
     }
 
     /// Adds a cell whose number is above all others.
-    pub fn push(&mut self, cell: u64, centroid: Sketch) {
+    pub fn push(&mut self, cell: u64, centroid: QuantizedVector) {
         self.digest = self.digest.wrapping_add(term(cell, &centroid));
         self.numbers.push(cell);
         self.sketches.push(centroid);
@@ -53,19 +53,19 @@ impl Centroids {
         self.digest = self.digest.wrapping_sub(term(cell, &self.sketches.remove(at)));
     }
 
-    fn is_of(&self, head: &Head) -> bool {
+    fn is_of(&self, head: &IndexRoot) -> bool {
         (self.next, self.digest) == (head.next, head.digest)
     }
 
     /// Reads all centroids.
-    pub async fn read(txn: &mut Transaction, space: &Space, head: &Head) -> Result<Centroids> {
+    pub async fn read(txn: &mut Transaction, space: &VectorSpace, head: &IndexRoot) -> Result<Centroids> {
         let all = Centroids::default().updated(txn, space, head).await?;
         if all.is_of(head) { Ok(all) } else { Err(space.damaged("a centroid")) }
     }
 
-    async fn updated(mut self, txn: &mut Transaction, space: &Space, head: &Head) -> Result<Centroids> {
+    async fn updated(mut self, txn: &mut Transaction, space: &VectorSpace, head: &IndexRoot) -> Result<Centroids> {
         head.ended.iter().for_each(|cell| self.remove(*cell));
-        let newer = Span::new(space.centroid_key(self.next), space.span(Part::Centroids).end);
+        let newer = Span::new(space.centroid_key(self.next), space.span(VectorKeyKind::Centroids).end);
         let mut rest = (self.next < head.next).then_some(newer);
         while let Some(span) = rest {
             let page = txn.scan(Scan { looks_only: true, ..Scan::all(span) }).await?;
@@ -81,7 +81,7 @@ impl Centroids {
 }
 
 /// A centroid's share of the digest.
-fn term(cell: u64, centroid: &Sketch) -> u64 {
+fn term(cell: u64, centroid: &QuantizedVector) -> u64 {
     let mut stored = Vec::new();
     centroid.write(&mut stored);
     hash(&[&cell.to_be_bytes(), &stored])
@@ -105,11 +105,17 @@ struct State {
 
 /// The centroids that a node has read. The lock is held for one look or change, inside no other.
 #[derive(Debug, Default)]
-pub(super) struct Cache(Mutex<State>);
+pub(super) struct CentroidCache(Mutex<State>);
 
-impl Cache {
+impl CentroidCache {
     /// The centroids of `head`, which `txn` has read. Beyond `limit` bytes, the other indexes are dropped, the longest unused first.
-    pub async fn at(&self, txn: &mut Transaction, space: &Space, head: &Head, limit: usize) -> Result<Arc<Centroids>> {
+    pub async fn at(
+        &self,
+        txn: &mut Transaction,
+        space: &VectorSpace,
+        head: &IndexRoot,
+        limit: usize,
+    ) -> Result<Arc<Centroids>> {
         let mut updated = Centroids::default();
         match self.closest(space.id.1, head) {
             Some(known) if known.is_of(head) || planted("centroids-ahead") && known.next > head.next => {
@@ -124,7 +130,7 @@ impl Cache {
     }
 
     /// The newest set that is not ahead of `head`.
-    fn closest(&self, index: IndexId, head: &Head) -> Option<Arc<Centroids>> {
+    fn closest(&self, index: IndexId, head: &IndexRoot) -> Option<Arc<Centroids>> {
         let State { indexes, clock, .. } = &mut *self.0.lock();
         let kept = indexes.get_mut(&index)?;
         *clock += 1;
@@ -135,14 +141,14 @@ impl Cache {
 
     fn keep(&self, index: IndexId, set: Arc<Centroids>, limit: usize) {
         let State { indexes, clock, bytes } = &mut *self.0.lock();
-        let own =
-            OVERHEAD * SETS + set.sketches.len() * set.sketches.first().map_or(0, |it| it.bytes() + OVERHEAD * SETS);
+        let own = OVERHEAD_BYTES * MAX_CACHED_SETS
+            + set.sketches.len() * set.sketches.first().map_or(0, |it| it.bytes() + OVERHEAD_BYTES * MAX_CACHED_SETS);
         let kept = indexes.entry(index).or_default();
         *clock += 1;
         *bytes = *bytes - kept.bytes + own;
         (kept.used, kept.bytes) = (*clock, own);
         kept.sets.retain(|other| other.next != set.next);
-        if kept.sets.len() == SETS {
+        if kept.sets.len() == MAX_CACHED_SETS {
             kept.sets.pop_front();
         }
         kept.sets.push_back(set);

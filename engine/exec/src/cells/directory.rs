@@ -6,26 +6,26 @@
 //! A directory lasts for one run of the worker, and is not stored. It must be dropped when a batch fails, since the numbers of that
 //! batch's cells are given out again.
 
-use super::Space;
+use super::VectorSpace;
 use super::centroids::Centroids;
 use quorate_types::error::Result;
 use quorate_types::interrupt;
-use quorate_vector::{Sketch, distances, mean, nearest};
+use quorate_vector::{QuantizedVector, distances, mean, nearest};
 
 /// An index gets a directory from so many times `cell_size` cells: 2,048 by default. Tiny cells get one early, so that a small table
 /// goes through all states of a large one.
-const LEAST_CELLS: usize = 8;
+const MIN_CELLS: usize = 8;
 /// Rounds of k-means over the centroids.
-const ROUNDS: usize = 2;
+const KMEANS_ROUNDS: usize = 2;
 /// The groups that are measured for a row.
-const PROBED: usize = 16;
+const PROBED_GROUPS: usize = 16;
 /// Sketches that one pass over the centroids serves.
-const PASS: usize = 16;
+const SKETCHES_PER_PASS: usize = 16;
 
 #[derive(Debug, Default)]
-pub(super) struct Directory {
+pub(super) struct CellDirectory {
     /// The mean of each group as it was made, and the numbers of its cells. Both are empty until a directory pays.
-    leaders: Vec<Sketch>,
+    leaders: Vec<QuantizedVector>,
     groups: Vec<Vec<u64>>,
     /// The next number of the centroids when the groups were made, and when they were last used.
     made_at: u64,
@@ -34,19 +34,24 @@ pub(super) struct Directory {
     placed: usize,
 }
 
-impl Directory {
+impl CellDirectory {
     /// The position of a near centroid for each sketch.
-    pub async fn places(&mut self, space: &Space, centroids: &Centroids, sketches: &[Sketch]) -> Result<Vec<usize>> {
+    pub async fn places(
+        &mut self,
+        space: &VectorSpace,
+        centroids: &Centroids,
+        sketches: &[QuantizedVector],
+    ) -> Result<Vec<usize>> {
         let cells = centroids.numbers.len();
         let groups = 2 * cells.isqrt();
         self.placed += sketches.len();
         // Making the groups costs as much as measuring all centroids for so many rows.
-        if cells < LEAST_CELLS * space.key.cell_size || self.placed < (ROUNDS + 1) * groups {
+        if cells < MIN_CELLS * space.key.cell_size || self.placed < (KMEANS_ROUNDS + 1) * groups {
             return assign(space, &centroids.sketches, sketches).await;
         }
         if self.leaders.is_empty() || centroids.next.saturating_sub(self.made_at) > cells as u64 {
             let first = centroids.sketches.iter().step_by(cells / groups).cloned().collect();
-            self.leaders = k_means(space, &centroids.sketches, first, ROUNDS).await?;
+            self.leaders = k_means(space, &centroids.sketches, first, KMEANS_ROUNDS).await?;
             (self.groups, self.made_at, self.next) = (vec![Vec::new(); self.leaders.len()], centroids.next, 0);
         }
         let members = self.update(space, centroids).await?;
@@ -54,12 +59,13 @@ impl Directory {
         for (at, sketch) in sketches.iter().enumerate() {
             interrupt::turn(space.steps(self.leaders.len())).await?;
             let ranked = distances(sketch, &self.leaders).into_iter().zip(0..);
-            least(ranked.filter(|(_, group)| !members[*group].is_empty()), PROBED).for_each(|it| visitors[it].push(at));
+            least(ranked.filter(|(_, group)| !members[*group].is_empty()), PROBED_GROUPS)
+                .for_each(|it| visitors[it].push(at));
         }
         let mut best: Vec<Option<(f32, usize)>> = vec![None; sketches.len()];
         for (members, visitors) in members.iter().zip(visitors).filter(|(_, visitors)| !visitors.is_empty()) {
-            let own: Vec<Sketch> = members.iter().map(|place| centroids.sketches[*place].clone()).collect();
-            let visiting: Vec<Sketch> = visitors.iter().map(|at| sketches[*at].clone()).collect();
+            let own: Vec<QuantizedVector> = members.iter().map(|place| centroids.sketches[*place].clone()).collect();
+            let visiting: Vec<QuantizedVector> = visitors.iter().map(|at| sketches[*at].clone()).collect();
             for (at, found) in visitors.into_iter().zip(assign(space, &own, &visiting).await?) {
                 let distance = distances(&sketches[at], &own[found..=found])[0];
                 if best[at].is_none_or(|(known, _)| distance < known) {
@@ -71,7 +77,7 @@ impl Directory {
     }
 
     /// Puts the new cells into groups, and returns the positions among the centroids of each group's cells that have not ended.
-    async fn update(&mut self, space: &Space, centroids: &Centroids) -> Result<Vec<Vec<usize>>> {
+    async fn update(&mut self, space: &VectorSpace, centroids: &Centroids) -> Result<Vec<Vec<usize>>> {
         let known = centroids.numbers.partition_point(|cell| *cell < self.next);
         let groups = assign(space, &self.leaders, &centroids.sketches[known..]).await?;
         groups.into_iter().zip(&centroids.numbers[known..]).for_each(|(group, cell)| self.groups[group].push(*cell));
@@ -92,9 +98,13 @@ pub(super) fn least<T: Ord>(items: impl Iterator<Item = (f32, T)>, count: usize)
 }
 
 /// The position of the nearest centroid for each sketch.
-pub(super) async fn assign(space: &Space, centroids: &[Sketch], sketches: &[Sketch]) -> Result<Vec<usize>> {
+pub(super) async fn assign(
+    space: &VectorSpace,
+    centroids: &[QuantizedVector],
+    sketches: &[QuantizedVector],
+) -> Result<Vec<usize>> {
     let mut places = Vec::with_capacity(sketches.len());
-    for pass in sketches.chunks(PASS) {
+    for pass in sketches.chunks(SKETCHES_PER_PASS) {
         interrupt::turn(space.steps(pass.len() * centroids.len())).await?;
         places.extend(nearest(centroids, pass));
     }
@@ -103,11 +113,11 @@ pub(super) async fn assign(space: &Space, centroids: &[Sketch], sketches: &[Sket
 
 /// Moves each centroid to the mean of the sketches that are nearest to it, so many times. A centroid without any is dropped.
 pub(super) async fn k_means(
-    space: &Space,
-    sketches: &[Sketch],
-    mut centroids: Vec<Sketch>,
+    space: &VectorSpace,
+    sketches: &[QuantizedVector],
+    mut centroids: Vec<QuantizedVector>,
     rounds: usize,
-) -> Result<Vec<Sketch>> {
+) -> Result<Vec<QuantizedVector>> {
     for _ in 0..rounds {
         let mut groups = vec![Vec::new(); centroids.len()];
         for (sketch, at) in sketches.iter().zip(assign(space, &centroids, sketches).await?) {

@@ -4,10 +4,10 @@
 //!
 //! Invariant: a node runs at most one worker for an index, each in a task of its own, so an index that is blocked delays no other.
 
-use super::Space;
-use super::centroids::{Cache, Centroids};
-use super::format::Head;
-use super::worker::{Caller, run};
+use super::VectorSpace;
+use super::centroids::{CentroidCache, Centroids};
+use super::format::IndexRoot;
+use super::worker::{WorkerTrigger, run};
 use parking_lot::Mutex;
 use quorate_net::runtime::Runtime;
 use quorate_planner::catalog::IndexId;
@@ -20,11 +20,11 @@ use std::sync::atomic::{AtomicUsize, Ordering};
 use std::time::Duration;
 
 /// The pause after a failure, in which searches cannot start the worker again.
-const PAUSE: Duration = Duration::from_secs(1);
+const RETRY_PAUSE: Duration = Duration::from_secs(1);
 /// Runs that fail in a row before that is logged as a warning. One or two fail when a lease moves.
 const FAILURES_TOLD: u32 = 5;
 /// With more indexes than this, the counts are forgotten: most belong to indexes that were dropped.
-const MOST_COUNTED: usize = 4_096;
+const MAX_COUNTED: usize = 4_096;
 
 #[derive(Debug, Default)]
 struct Backlog {
@@ -39,7 +39,7 @@ struct Backlog {
 pub struct VectorIndexes {
     client: Client,
     runtime: Runtime,
-    cache: Cache,
+    cache: CentroidCache,
     memory: AtomicUsize,
     /// Held for one look or change, inside no other lock.
     backlogs: Mutex<BTreeMap<IndexId, Backlog>>,
@@ -48,7 +48,7 @@ pub struct VectorIndexes {
 impl VectorIndexes {
     pub fn new(client: Client, runtime: Runtime) -> VectorIndexes {
         let memory = AtomicUsize::new(16 << 20);
-        VectorIndexes { client, runtime, cache: Cache::default(), memory, backlogs: Mutex::default() }
+        VectorIndexes { client, runtime, cache: CentroidCache::default(), memory, backlogs: Mutex::default() }
     }
 
     /// Sets the bytes of cached centroids, and those of the sample that an index is trained on.
@@ -61,15 +61,20 @@ impl VectorIndexes {
     }
 
     /// The centroids of `head`, which `txn` has read.
-    pub(super) async fn centroids(&self, txn: &mut Transaction, space: &Space, head: &Head) -> Result<Arc<Centroids>> {
+    pub(super) async fn centroids(
+        &self,
+        txn: &mut Transaction,
+        space: &VectorSpace,
+        head: &IndexRoot,
+    ) -> Result<Arc<Centroids>> {
         self.cache.at(txn, space, head, self.memory()).await
     }
 
     /// Counts notes that wait, and starts the worker if they are enough.
-    pub(super) fn count(self: &Arc<Self>, space: &Space, notes: usize) {
+    pub(super) fn count(self: &Arc<Self>, space: &VectorSpace, notes: usize) {
         {
             let mut backlogs = self.backlogs.lock();
-            if backlogs.len() > MOST_COUNTED {
+            if backlogs.len() > MAX_COUNTED {
                 backlogs.retain(|_, backlog| backlog.is_running);
             }
             let backlog = backlogs.entry(space.id.1).or_default();
@@ -84,11 +89,11 @@ impl VectorIndexes {
         self.client.spawn(self.runtime.demote(interrupt.watch(self.clone().work(space.clone()))));
     }
 
-    async fn work(self: Arc<Self>, space: Space) {
+    async fn work(self: Arc<Self>, space: VectorSpace) {
         loop {
-            let error = run(&self.client, &self, &space, Caller::Node, drop).await.err();
+            let error = run(&self.client, &self, &space, WorkerTrigger::Node, drop).await.err();
             if error.is_some() {
-                self.runtime.sleep(PAUSE).await;
+                self.runtime.sleep(RETRY_PAUSE).await;
             }
             let mut backlogs = self.backlogs.lock();
             let backlog = backlogs.entry(space.id.1).or_default();
@@ -113,7 +118,7 @@ impl VectorIndexes {
 /// The notes that the open transaction of a session has written.
 pub struct SessionNotes {
     pub node: Arc<VectorIndexes>,
-    open: Mutex<Vec<(Space, usize)>>,
+    open: Mutex<Vec<(VectorSpace, usize)>>,
 }
 
 impl SessionNotes {
@@ -121,7 +126,7 @@ impl SessionNotes {
         SessionNotes { node, open: Mutex::default() }
     }
 
-    pub(crate) fn wrote(&self, space: &Space, notes: usize) {
+    pub(crate) fn wrote(&self, space: &VectorSpace, notes: usize) {
         let mut open = self.open.lock();
         match open.iter_mut().rfind(|(known, _)| known.id == space.id) {
             Some((_, count)) => *count += notes,

@@ -15,16 +15,16 @@
 //!
 //! Invariant: damaged bytes give XX001, never a panic or a large allocation.
 
-use super::Space;
+use super::VectorSpace;
 use bytes::Bytes;
 use quorate_storage::Span;
 use quorate_txn::TxnId;
 use quorate_types::error::Result;
-use quorate_vector::{Sketch, code_bytes};
+use quorate_vector::{QuantizedVector, code_bytes};
 
 /// The kinds of keys, by their first byte.
 #[derive(Clone, Copy)]
-pub(super) enum Part {
+pub(super) enum VectorKeyKind {
     Head = 0,
     Centroids = 1,
     Cells = 2,
@@ -33,11 +33,11 @@ pub(super) enum Part {
 }
 
 /// No counter gets so far, so sums of stored ones cannot overflow.
-const MOST_COUNTED: u64 = 1 << 62;
+const MAX_COUNTED: u64 = 1 << 62;
 
 /// The root of an index.
 #[derive(Clone, Debug, Default, PartialEq, Eq)]
-pub(super) struct Head {
+pub(super) struct IndexRoot {
     /// The number of the next cell. The end of a cell uses one up too, so it rises with each change of the centroids.
     pub next: u64,
     /// The sum of the hashes of all centroids, by which a node knows that its copy is the right one.
@@ -47,7 +47,7 @@ pub(super) struct Head {
     pub ended: Vec<u64>,
 }
 
-impl Head {
+impl IndexRoot {
     pub fn encode(&self) -> Vec<u8> {
         [self.next, self.digest, self.homes].iter().chain(&self.ended).flat_map(|it| it.to_be_bytes()).collect()
     }
@@ -55,12 +55,12 @@ impl Head {
 
 /// The cell and the sketch of a row that the worker has filed.
 #[derive(Clone, Debug, PartialEq)]
-pub(super) struct Home {
+pub(super) struct CellAssignment {
     pub cell: u64,
-    pub sketch: Sketch,
+    pub sketch: QuantizedVector,
 }
 
-impl Home {
+impl CellAssignment {
     pub fn encode(&self) -> Vec<u8> {
         let mut out = self.cell.to_be_bytes().to_vec();
         self.sketch.write(&mut out);
@@ -70,21 +70,21 @@ impl Home {
 
 /// Keys with their codes, as stored. The codes stand together, so that a search reads no key of a row that is far away.
 #[derive(Clone, Debug, Default)]
-pub(super) struct List {
+pub(super) struct CodeList {
     codes: Bytes,
     ends: Bytes,
     keys: Bytes,
 }
 
-impl List {
+impl CodeList {
     /// Splits a list off the front of `stored`.
-    fn take(stored: &mut Bytes, code_bytes: usize) -> Option<List> {
+    fn take(stored: &mut Bytes, code_bytes: usize) -> Option<CodeList> {
         let mut take = |length: usize| (length <= stored.len()).then(|| stored.split_to(length));
         let count = u32::from_be_bytes(*take(4)?.first_chunk()?) as usize;
         let (codes, ends) = (take(count.checked_mul(code_bytes)?)?, take(count.checked_mul(4)?)?);
         let ascending = |before: u32, end: &[u8; 4]| Some(u32::from_be_bytes(*end)).filter(|end| *end >= before);
         let keys = take(ends.as_chunks().0.iter().try_fold(0, ascending)? as usize)?;
-        Some(List { codes, ends, keys })
+        Some(CodeList { codes, ends, keys })
     }
 
     /// Appends the list of these keys and codes.
@@ -136,7 +136,7 @@ impl List {
 
 /// The size of a cell, with its tail applied.
 #[derive(Clone, Copy, Debug, Default, PartialEq, Eq)]
-pub(super) struct Size {
+pub(super) struct CellSize {
     pub entries: u32,
     /// The bytes of their keys and codes.
     pub bytes: u32,
@@ -144,57 +144,57 @@ pub(super) struct Size {
 
 /// The changes of a cell since its base was written. A key may be both gone and added.
 #[derive(Clone, Debug, Default)]
-pub(super) struct Tail {
-    pub size: Size,
-    pub added: List,
-    pub gone: List,
+pub(super) struct CellDelta {
+    pub size: CellSize,
+    pub added: CodeList,
+    pub gone: CodeList,
 }
 
-impl Tail {
-    pub fn encode(size: Size, added: &[(Bytes, Bytes)], gone: &[Bytes]) -> Vec<u8> {
+impl CellDelta {
+    pub fn encode(size: CellSize, added: &[(Bytes, Bytes)], gone: &[Bytes]) -> Vec<u8> {
         let mut out = [size.entries.to_be_bytes(), size.bytes.to_be_bytes()].concat();
-        List::write(added.iter().map(|(key, code)| (&key[..], &code[..])), &mut out);
-        List::write(gone.iter().map(|key| (&key[..], &[][..])), &mut out);
+        CodeList::write(added.iter().map(|(key, code)| (&key[..], &code[..])), &mut out);
+        CodeList::write(gone.iter().map(|key| (&key[..], &[][..])), &mut out);
         out
     }
 
-    fn decode(mut stored: Bytes, code_bytes: usize) -> Option<Tail> {
+    fn decode(mut stored: Bytes, code_bytes: usize) -> Option<CellDelta> {
         let number = |at: usize| Some(u32::from_be_bytes(*stored.get(at..)?.first_chunk()?));
-        let size = Size { entries: number(0)?, bytes: number(4)? };
+        let size = CellSize { entries: number(0)?, bytes: number(4)? };
         stored = stored.slice(8..);
-        let (added, gone) = (List::take(&mut stored, code_bytes)?, List::take(&mut stored, 0)?);
-        stored.is_empty().then_some(Tail { size, added, gone })
+        let (added, gone) = (CodeList::take(&mut stored, code_bytes)?, CodeList::take(&mut stored, 0)?);
+        stored.is_empty().then_some(CellDelta { size, added, gone })
     }
 }
 
-impl Space {
-    fn key_of(&self, part: Part, first: &[u8], second: &[u8]) -> Vec<u8> {
+impl VectorSpace {
+    fn key_of(&self, part: VectorKeyKind, first: &[u8], second: &[u8]) -> Vec<u8> {
         [&self.prefix[..], &[part as u8], first, second].concat()
     }
 
-    pub(super) fn span(&self, part: Part) -> Span {
+    pub(super) fn span(&self, part: VectorKeyKind) -> Span {
         Span::prefix(&self.key_of(part, &[], &[]))
     }
 
     pub(super) fn head_key(&self) -> Vec<u8> {
-        self.key_of(Part::Head, &[], &[])
+        self.key_of(VectorKeyKind::Head, &[], &[])
     }
 
     pub(super) fn centroid_key(&self, cell: u64) -> Vec<u8> {
-        self.key_of(Part::Centroids, &cell.to_be_bytes(), &[])
+        self.key_of(VectorKeyKind::Centroids, &cell.to_be_bytes(), &[])
     }
 
     /// The keys of the base and of the tail.
     pub(super) fn cell_keys(&self, cell: u64) -> [Vec<u8>; 2] {
-        [0, 1].map(|half| self.key_of(Part::Cells, &cell.to_be_bytes(), &[half]))
+        [0, 1].map(|half| self.key_of(VectorKeyKind::Cells, &cell.to_be_bytes(), &[half]))
     }
 
     pub(super) fn home_key(&self, key: &[u8]) -> Vec<u8> {
-        self.key_of(Part::Homes, key, &[])
+        self.key_of(VectorKeyKind::Homes, key, &[])
     }
 
     pub(crate) fn note_key(&self, stamp: TxnId, key: &[u8]) -> Vec<u8> {
-        self.key_of(Part::Notes, &stamp.0.to_be_bytes(), key)
+        self.key_of(VectorKeyKind::Notes, &stamp.0.to_be_bytes(), key)
     }
 
     /// The rest of a key after the byte of its part.
@@ -209,36 +209,38 @@ impl Space {
         Ok((u64::from_be_bytes(*number), rest.slice(8..)))
     }
 
-    pub(super) fn head(&self, stored: Option<&Bytes>) -> Result<Head> {
-        let Some(stored) = stored else { return Ok(Head::default()) };
+    pub(super) fn head(&self, stored: Option<&Bytes>) -> Result<IndexRoot> {
+        let Some(stored) = stored else { return Ok(IndexRoot::default()) };
         let ([next, digest, homes, ended @ ..], []) = stored.as_chunks() else { return Err(self.damaged("the head")) };
         let [next, digest, homes] = [*next, *digest, *homes].map(u64::from_be_bytes);
-        let head = Head { next, digest, homes, ended: ended.iter().copied().map(u64::from_be_bytes).collect() };
-        if next.max(homes) < MOST_COUNTED { Ok(head) } else { Err(self.damaged("the head")) }
+        let head = IndexRoot { next, digest, homes, ended: ended.iter().copied().map(u64::from_be_bytes).collect() };
+        if next.max(homes) < MAX_COUNTED { Ok(head) } else { Err(self.damaged("the head")) }
     }
 
-    pub(super) fn sketch(&self, stored: &[u8]) -> Result<Sketch> {
-        Sketch::read(stored, self.key.dimensions).ok_or_else(|| self.damaged("a vector"))
+    pub(super) fn sketch(&self, stored: &[u8]) -> Result<QuantizedVector> {
+        QuantizedVector::read(stored, self.key.dimensions).ok_or_else(|| self.damaged("a vector"))
     }
 
     /// The sketch of a note; `None` for a removal.
-    pub(super) fn noted(&self, stored: &[u8]) -> Result<Option<Sketch>> {
+    pub(super) fn noted(&self, stored: &[u8]) -> Result<Option<QuantizedVector>> {
         (!stored.is_empty()).then(|| self.sketch(stored)).transpose()
     }
 
-    pub(super) fn home(&self, stored: &[u8]) -> Result<Home> {
+    pub(super) fn home(&self, stored: &[u8]) -> Result<CellAssignment> {
         let (cell, sketch) = stored.split_first_chunk().ok_or_else(|| self.damaged("a vector"))?;
-        Ok(Home { cell: u64::from_be_bytes(*cell), sketch: self.sketch(sketch)? })
+        Ok(CellAssignment { cell: u64::from_be_bytes(*cell), sketch: self.sketch(sketch)? })
     }
 
-    pub(super) fn base(&self, stored: Option<Bytes>) -> Result<List> {
-        let Some(mut stored) = stored else { return Ok(List::default()) };
-        List::take(&mut stored, self.code_bytes()).filter(|_| stored.is_empty()).ok_or_else(|| self.damaged("a cell"))
+    pub(super) fn base(&self, stored: Option<Bytes>) -> Result<CodeList> {
+        let Some(mut stored) = stored else { return Ok(CodeList::default()) };
+        CodeList::take(&mut stored, self.code_bytes())
+            .filter(|_| stored.is_empty())
+            .ok_or_else(|| self.damaged("a cell"))
     }
 
-    pub(super) fn tail(&self, stored: Option<Bytes>) -> Result<Tail> {
-        let Some(stored) = stored else { return Ok(Tail::default()) };
-        Tail::decode(stored, self.code_bytes()).ok_or_else(|| self.damaged("a cell"))
+    pub(super) fn tail(&self, stored: Option<Bytes>) -> Result<CellDelta> {
+        let Some(stored) = stored else { return Ok(CellDelta::default()) };
+        CellDelta::decode(stored, self.code_bytes()).ok_or_else(|| self.damaged("a cell"))
     }
 
     pub(super) fn code_bytes(&self) -> usize {

@@ -40,30 +40,35 @@ mod walk;
 mod worker;
 
 pub use due::{SessionNotes, VectorIndexes};
-pub(crate) use verify::{Flaw, Found, verify};
-pub(crate) use walk::Walk;
+pub(crate) use verify::{FoundRecord, IndexInconsistency, verify};
+pub(crate) use walk::VectorSearch;
 pub(crate) use worker::drain;
 
 use quorate_planner::catalog::{Index, IndexId, Table, TableId, VectorKey};
 use quorate_txn::TxnId;
 use quorate_types::Value;
 use quorate_types::error::{Error, SqlState};
-use quorate_vector::{Metric, Point};
+use quorate_vector::{Metric, RotatedVector};
 
 /// A vector index: the place of its keys, its vectors and its limits.
 #[derive(Clone, Debug)]
-pub struct Space {
+pub struct VectorSpace {
     id: (TableId, IndexId),
     name: String,
     prefix: Vec<u8>,
     key: VectorKey,
 }
 
-impl Space {
+impl VectorSpace {
     /// `None` for another kind of index.
-    pub fn of(table: &Table, index: &Index) -> Option<Space> {
+    pub fn of(table: &Table, index: &Index) -> Option<VectorSpace> {
         let key = index.vector_key()?;
-        Some(Space { id: (table.id, index.id), name: index.name.clone(), prefix: table.key_prefix(index.id), key })
+        Some(VectorSpace {
+            id: (table.id, index.id),
+            name: index.name.clone(),
+            prefix: table.key_prefix(index.id),
+            key,
+        })
     }
 
     /// Whether a row with this vector has an entry: not for NULL, nor for zero under the cosine, which have no distance.
@@ -86,8 +91,8 @@ impl Space {
         Some(self.key.precision.elements(stored)).filter(|elements| elements.len() == self.key.dimensions)
     }
 
-    fn point(&self, vector: &Value) -> Option<Point> {
-        Point::new(self.key.metric, self.elements(vector)?)
+    fn point(&self, vector: &Value) -> Option<RotatedVector> {
+        RotatedVector::new(self.key.metric, self.elements(vector)?)
     }
 
     /// The notes for which the worker is started. Fewer may stay for ever, and cost a search less than one cell does.

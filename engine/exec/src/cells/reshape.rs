@@ -2,34 +2,34 @@
 //!
 //! Invariant: a repair moves a row only to a strictly nearer centroid and never overfills a cell, so it causes no further split.
 
-use super::batch::Batch;
+use super::batch::WorkerBatch;
 use super::directory::{assign, k_means, least};
-use super::format::{Home, Part, hash};
+use super::format::{CellAssignment, VectorKeyKind, hash};
 use bytes::Bytes;
 use quorate_sort::IndirectSort;
 use quorate_txn::Scan;
 use quorate_types::error::Result;
 use quorate_types::interrupt;
-use quorate_vector::{Probe, Sketch, distances, halve};
+use quorate_vector::{QuantizedQuery, QuantizedVector, distances, halve};
 use std::collections::BTreeMap;
 
 /// Sampled rows for each trained cell, and the rounds of k-means over them. More of either gains little recall.
-const SAMPLES: usize = 16;
+const SAMPLES_PER_CELL: usize = 16;
 const ROUNDS: usize = 3;
 /// The time of training grows with the square of this. Larger tables get their other cells by splits.
-const MOST_TRAINED: usize = 4_096;
+const MAX_TRAINED: usize = 4_096;
 /// The cells around a split that trade rows with its halves. With 8, a sorted load leaves nearly as bad cells as with none.
-const NEIGHBOURS: usize = 32;
+const NEIGHBOUR_CELLS: usize = 32;
 /// Standard errors by which a neighbour's code may miss a new centroid and still have its sketch read.
-const MARGIN: f32 = 2.0;
+const ERROR_MARGIN: f32 = 2.0;
 
-impl Batch<'_> {
+impl WorkerBatch<'_> {
     /// Makes the first cells from a sample of all notes, of at most `memory` bytes. They are half full once the notes are in.
     pub async fn train(&mut self, memory: usize) -> Result<()> {
         let (space, rows_per_cell) = (self.space, self.space.key.cell_size / 2);
-        let (stride, mut rows) = ((rows_per_cell / SAMPLES).max(1) as u64, 0);
-        let most = (memory / (2 * space.key.dimensions + 256)).clamp(SAMPLES, SAMPLES * MOST_TRAINED);
-        let (mut sample, mut rest) = (BTreeMap::new(), Some(space.span(Part::Notes)));
+        let (stride, mut rows) = ((rows_per_cell / SAMPLES_PER_CELL).max(1) as u64, 0);
+        let most = (memory / (2 * space.key.dimensions + 256)).clamp(SAMPLES_PER_CELL, SAMPLES_PER_CELL * MAX_TRAINED);
+        let (mut sample, mut rest) = (BTreeMap::new(), Some(space.span(VectorKeyKind::Notes)));
         while let Some(span) = rest {
             let page = self.txn.scan(Scan { looks_only: true, ..Scan::all(span) }).await?;
             for (key, value) in page.pairs.iter().filter(|(_, value)| !value.is_empty()) {
@@ -45,8 +45,8 @@ impl Batch<'_> {
             }
             rest = page.resume;
         }
-        let sample: Vec<Sketch> = sample.into_values().collect();
-        let count = usize::div_ceil(rows, rows_per_cell).min(most / SAMPLES);
+        let sample: Vec<QuantizedVector> = sample.into_values().collect();
+        let count = usize::div_ceil(rows, rows_per_cell).min(most / SAMPLES_PER_CELL);
         let first = sample.iter().take(count).cloned().collect();
         for centroid in k_means(space, &sample, first, ROUNDS).await? {
             interrupt::turn(space.steps(16)).await?;
@@ -63,7 +63,7 @@ impl Batch<'_> {
         let (keys, sketches) = self.end(cell).await?;
         let cells = self.near_cells(&sketches).await?;
         for ((key, sketch), cell) in keys.iter().zip(sketches).zip(&cells) {
-            self.add(key, Home { cell: *cell, sketch })?;
+            self.add(key, CellAssignment { cell: *cell, sketch })?;
         }
         Ok(cells)
     }
@@ -76,8 +76,11 @@ impl Batch<'_> {
         interrupt::turn(self.space.steps(20 * keys.len() + self.centroids.numbers.len())).await?;
         let (centroids, sides) = halve(&sketches).ok_or_else(|| self.space.damaged("a cell"))?;
         let halves = centroids.map(|centroid| self.create(centroid));
-        let homes: Vec<Home> =
-            sketches.into_iter().zip(sides).map(|(sketch, side)| Home { cell: halves[side], sketch }).collect();
+        let homes: Vec<CellAssignment> = sketches
+            .into_iter()
+            .zip(sides)
+            .map(|(sketch, side)| CellAssignment { cell: halves[side], sketch })
+            .collect();
         for (key, home) in keys.iter().zip(&homes) {
             interrupt::turn(self.space.steps(32)).await?;
             self.add(key, home.clone())?;
@@ -91,10 +94,10 @@ impl Batch<'_> {
     }
 
     /// The cells that are nearest to a centroid.
-    fn neighbours(&self, centroid: &Sketch) -> Vec<u64> {
+    fn neighbours(&self, centroid: &QuantizedVector) -> Vec<u64> {
         let numbers = self.centroids.numbers.iter().copied();
         let cells = distances(centroid, &self.centroids.sketches).into_iter().zip(numbers);
-        let mut nearest: Vec<u64> = least(cells, NEIGHBOURS).collect();
+        let mut nearest: Vec<u64> = least(cells, NEIGHBOUR_CELLS).collect();
         nearest.sort_unstable();
         nearest
     }
@@ -107,7 +110,8 @@ impl Batch<'_> {
             codes.clear();
             self.entries(*cell).for_each(|(_, code)| codes.extend_from_slice(code));
             for (half, bounds) in halves.iter().zip(&mut bounds) {
-                Probe::of_move(self.centroid(*cell)?, self.centroid(*half)?, MARGIN).bounds(&codes, bounds);
+                QuantizedQuery::of_move(self.centroid(*cell)?, self.centroid(*half)?, ERROR_MARGIN)
+                    .bounds(&codes, bounds);
             }
             for (((key, _), first), second) in self.entries(*cell).zip(&bounds[0]).zip(&bounds[1]) {
                 let bound = first.min(*second);
@@ -120,9 +124,10 @@ impl Batch<'_> {
     }
 
     /// Moves each row to the nearest of `cells`, if that is nearer than its own and has room. A small cell keeps its rows.
-    async fn repair(&mut self, keys: &[Bytes], homes: Vec<Home>, cells: &[u64]) -> Result<()> {
-        let centroids: Vec<Sketch> = cells.iter().map(|cell| self.centroid(*cell).cloned()).collect::<Result<_>>()?;
-        let sketches: Vec<Sketch> = homes.iter().map(|home| home.sketch.clone()).collect();
+    async fn repair(&mut self, keys: &[Bytes], homes: Vec<CellAssignment>, cells: &[u64]) -> Result<()> {
+        let centroids: Vec<QuantizedVector> =
+            cells.iter().map(|cell| self.centroid(*cell).cloned()).collect::<Result<_>>()?;
+        let sketches: Vec<QuantizedVector> = homes.iter().map(|home| home.sketch.clone()).collect();
         let places = assign(self.space, &centroids, &sketches).await?;
         for ((key, home), at) in keys.iter().zip(homes).zip(places) {
             if cells[at] == home.cell || !self.has_room(cells[at]) || self.is_small(home.cell) {

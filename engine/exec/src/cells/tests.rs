@@ -1,20 +1,20 @@
 //! The stored form of a vector index, and its directory. The worker and searches are tested through sessions, and in the simulator.
 
-use super::Space;
+use super::VectorSpace;
 use super::centroids::Centroids;
-use super::directory::{Directory, assign};
-use super::format::{Head, Home, List, Size, Tail, hash};
+use super::directory::{CellDirectory, assign};
+use super::format::{CellAssignment, CellDelta, CellSize, CodeList, IndexRoot, hash};
 use bytes::Bytes;
 use proptest::prelude::*;
 use quorate_planner::catalog::{IndexId, TableId, VectorKey};
 use quorate_txn::TxnId;
 use quorate_types::error::SqlState;
 use quorate_types::{Value, interrupt};
-use quorate_vector::{Metric, Point, Precision, Sketch};
+use quorate_vector::{Metric, Precision, QuantizedVector, RotatedVector};
 
-fn space(metric: Metric) -> Space {
+fn space(metric: Metric) -> VectorSpace {
     let key = VectorKey { precision: Precision::Single, metric, dimensions: 2, cell_size: 8 };
-    Space { id: (TableId(1), IndexId(2)), name: "near".to_owned(), prefix: vec![0xaa], key }
+    VectorSpace { id: (TableId(1), IndexId(2)), name: "near".to_owned(), prefix: vec![0xaa], key }
 }
 
 fn vector(elements: &[f32]) -> Value {
@@ -25,7 +25,11 @@ fn vector(elements: &[f32]) -> Value {
 
 fn tail() -> Vec<u8> {
     let added = [(Bytes::from_static(b"ab"), Bytes::from(vec![7; 32]))];
-    Tail::encode(Size { entries: 3, bytes: 258 }, &added, &[Bytes::from_static(b"c"), Bytes::from_static(b"de")])
+    CellDelta::encode(
+        CellSize { entries: 3, bytes: 258 },
+        &added,
+        &[Bytes::from_static(b"c"), Bytes::from_static(b"de")],
+    )
 }
 
 #[test]
@@ -37,13 +41,13 @@ fn keys_and_values_keep_their_bytes() {
     assert_eq!(space.home_key(b"k"), [0xaa, 3, b'k']);
     assert_eq!(space.note(TxnId(9), b"k", None), ([&[0xaa, 4][..], &nine, b"k"].concat(), Vec::new()));
 
-    let head = Head { next: 1, digest: 2, homes: 3, ended: vec![9] };
+    let head = IndexRoot { next: 1, digest: 2, homes: 3, ended: vec![9] };
     assert_eq!(head.encode(), [1, 2, 3, 9].map(u64::to_be_bytes).concat());
     assert_eq!(space.head(Some(&head.encode().into())).unwrap(), head);
     assert_eq!(hash(&[b"a", b"bc"]), 0xc416_6b2e_ec47_bc94);
 
     let (_, sketch) = space.note(TxnId(0), b"k", Some(&vector(&[1.0, 2.0])));
-    let home = Home { cell: 9, sketch: space.sketch(&sketch).unwrap() };
+    let home = CellAssignment { cell: 9, sketch: space.sketch(&sketch).unwrap() };
     assert_eq!(home.encode(), [&nine[..], &sketch].concat());
     assert_eq!(space.home(&home.encode()).unwrap(), home);
 
@@ -71,17 +75,17 @@ fn vectors_without_a_distance_are_noted_as_removals() {
 }
 
 /// Points that cover a disc evenly.
-fn spiral(at: u32, shift: f32) -> Sketch {
+fn spiral(at: u32, shift: f32) -> QuantizedVector {
     let (radius, angle) = ((at as f32).sqrt(), 2.4 * at as f32);
-    Point::new(Metric::L2, [shift + radius * angle.cos(), radius * angle.sin()].into_iter()).unwrap().sketch()
+    RotatedVector::new(Metric::L2, [shift + radius * angle.cos(), radius * angle.sin()].into_iter()).unwrap().sketch()
 }
 
 #[tokio::test]
 async fn a_directory_measures_a_small_part_of_the_centroids() {
-    let (space, mut centroids, mut directory) = (space(Metric::L2), Centroids::default(), Directory::default());
+    let (space, mut centroids, mut directory) = (space(Metric::L2), Centroids::default(), CellDirectory::default());
     (0..3_600).for_each(|at| centroids.push(at.into(), spiral(at, 0.0)));
     centroids.next = 3_600;
-    let rows: Vec<Sketch> = (0..400).map(|at| spiral(9 * at, 0.3)).collect();
+    let rows: Vec<QuantizedVector> = (0..400).map(|at| spiral(9 * at, 0.3)).collect();
     directory.places(&space, &centroids, &rows).await.unwrap();
     let before = interrupt::spent();
     directory.places(&space, &centroids, &rows).await.unwrap();
@@ -91,7 +95,7 @@ async fn a_directory_measures_a_small_part_of_the_centroids() {
 
 #[tokio::test]
 async fn a_directory_finds_the_nearest_cells_as_they_come_and_go() {
-    let (space, mut centroids, mut directory) = (space(Metric::L2), Centroids::default(), Directory::default());
+    let (space, mut centroids, mut directory) = (space(Metric::L2), Centroids::default(), CellDirectory::default());
     // The second step leaves the groups as they are, and the third makes new ones.
     for (ended, added, shift) in [(0..0, 400, 0.0), (0..100, 50, 25.0), (100..400, 300, 50.0)] {
         centroids.next += ended.end - ended.start;
@@ -100,7 +104,7 @@ async fn a_directory_finds_the_nearest_cells_as_they_come_and_go() {
             centroids.push(centroids.next, spiral(at, shift));
             centroids.next += 1;
         }
-        let rows: Vec<Sketch> = (0..150).map(|at| spiral(at, shift + 0.3)).collect();
+        let rows: Vec<QuantizedVector> = (0..150).map(|at| spiral(at, shift + 0.3)).collect();
         let nearest = assign(&space, &centroids.sketches, &rows).await.unwrap();
         assert_eq!(directory.places(&space, &centroids, &rows).await.unwrap(), nearest);
     }
@@ -115,7 +119,7 @@ proptest! {
         let (space, mut stored) = (space(Metric::L2), tail());
         changes.into_iter().for_each(|(at, byte)| stored[at] = byte);
         let stored = Bytes::from(stored).slice(span.0..span.1);
-        let read = |list: List| assert_eq!(list.entries().count(), list.len());
+        let read = |list: CodeList| assert_eq!(list.entries().count(), list.len());
         let results = [
             space.base(Some(stored.clone())).map(read),
             space.tail(Some(stored.clone())).map(|tail| [tail.added, tail.gone].into_iter().for_each(read)),

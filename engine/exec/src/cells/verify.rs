@@ -6,9 +6,9 @@
 //! ```
 //! A value that cannot be decoded ends the check with XX001.
 
-use super::Space;
+use super::VectorSpace;
 use super::centroids::Centroids;
-use super::format::{List, Part, Size, hash};
+use super::format::{CellSize, CodeList, VectorKeyKind, hash};
 use bytes::Bytes;
 use quorate_txn::{Scan, Transaction};
 use quorate_types::error::Result;
@@ -21,14 +21,14 @@ const CELLS_PER_READ: usize = 64;
 
 /// A disagreement between the parts of an index.
 #[derive(Debug, PartialEq, Eq)]
-pub struct Flaw {
+pub struct IndexInconsistency {
     /// The stored key at which it shows.
     pub key: Vec<u8>,
     pub what: &'static str,
 }
 
 /// A note or a home: the key of its row without the prefix, and the stored sketch, which is empty for a removal.
-pub enum Found<'a> {
+pub enum FoundRecord<'a> {
     Note(&'a [u8], &'a [u8]),
     Home(&'a [u8], &'a [u8]),
 }
@@ -36,26 +36,27 @@ pub enum Found<'a> {
 /// Visits all notes in their order, and then all homes.
 pub async fn verify(
     txn: &mut Transaction,
-    space: &Space,
-    visit: &mut (dyn FnMut(Found<'_>) -> Result<()> + Send),
-) -> Result<Vec<Flaw>> {
+    space: &VectorSpace,
+    visit: &mut (dyn FnMut(FoundRecord<'_>) -> Result<()> + Send),
+) -> Result<Vec<IndexInconsistency>> {
     let head = space.head(txn.look_at_many(&[space.head_key()], &None).await?[0].as_ref())?;
     let centroids = Centroids::read(txn, space, &head).await?;
-    each(txn, space, Part::Notes, &mut |key, value| visit(Found::Note(&space.numbered(key)?.1, value))).await?;
+    each(txn, space, VectorKeyKind::Notes, &mut |key, value| visit(FoundRecord::Note(&space.numbered(key)?.1, value)))
+        .await?;
     let (mut sums, mut homes, mut flaws) = (BTreeMap::<u64, u64>::new(), 0, Vec::new());
-    each(txn, space, Part::Homes, &mut |key, value| {
+    each(txn, space, VectorKeyKind::Homes, &mut |key, value| {
         let (key, home) = (space.rest(key), space.home(value)?);
         let code = centroids.get(home.cell).map(|centroid| code(&home.sketch, centroid)).unwrap_or_default();
         let sum = sums.entry(home.cell).or_default();
         *sum = sum.wrapping_add(hash(&[&key, &code]));
         homes += 1;
-        visit(Found::Home(&key, &value[8..]))
+        visit(FoundRecord::Home(&key, &value[8..]))
     })
     .await?;
     if homes != head.homes {
-        flaws.push(Flaw { key: space.head_key(), what: "has another count of rows than the index" });
+        flaws.push(IndexInconsistency { key: space.head_key(), what: "has another count of rows than the index" });
     }
-    each(txn, space, Part::Cells, &mut |key, _| {
+    each(txn, space, VectorKeyKind::Cells, &mut |key, _| {
         let (cell, _) = space.numbered(key)?;
         if centroids.get(cell).is_none() {
             sums.entry(cell).or_default();
@@ -72,23 +73,24 @@ pub async fn verify(
             let (size, sum) = summed(&base, &tail.added, &tail.gone);
             let key = space.centroid_key(*cell);
             if sum != sums.remove(cell).unwrap_or_default() {
-                flaws.push(Flaw { key, what: "is a cell with other entries than those of its rows" });
+                flaws.push(IndexInconsistency { key, what: "is a cell with other entries than those of its rows" });
             } else if size != tail.size {
-                flaws.push(Flaw { key, what: "is a cell of another size than recorded" });
+                flaws.push(IndexInconsistency { key, what: "is a cell of another size than recorded" });
             }
         }
     }
     flaws.extend(
-        sums.into_keys().map(|cell| Flaw { key: space.centroid_key(cell), what: "is a cell without a centroid" }),
+        sums.into_keys()
+            .map(|cell| IndexInconsistency { key: space.centroid_key(cell), what: "is a cell without a centroid" }),
     );
     Ok(flaws)
 }
 
 /// The size of a cell, and the sum of the hashes of its entries.
-fn summed(base: &List, added: &List, gone: &List) -> (Size, u64) {
-    let (mut size, mut sum) = (Size::default(), 0_u64);
+fn summed(base: &CodeList, added: &CodeList, gone: &CodeList) -> (CellSize, u64) {
+    let (mut size, mut sum) = (CellSize::default(), 0_u64);
     for (key, code) in base.entries().filter(|(key, _)| !gone.has(key)).chain(added.entries()) {
-        size = Size { entries: size.entries + 1, bytes: size.bytes.wrapping_add((key.len() + code.len()) as u32) };
+        size = CellSize { entries: size.entries + 1, bytes: size.bytes.wrapping_add((key.len() + code.len()) as u32) };
         sum = sum.wrapping_add(hash(&[key, code]));
     }
     (size, sum)
@@ -96,8 +98,8 @@ fn summed(base: &List, added: &List, gone: &List) -> (Size, u64) {
 
 async fn each(
     txn: &mut Transaction,
-    space: &Space,
-    part: Part,
+    space: &VectorSpace,
+    part: VectorKeyKind,
     visit: &mut (dyn FnMut(&Bytes, &Bytes) -> Result<()> + Send),
 ) -> Result<()> {
     let mut rest = Some(space.span(part));

@@ -6,8 +6,8 @@
 //! Invariant: no key is given out twice, and no candidate is dropped for being far.
 
 use super::centroids::Centroids;
-use super::format::{List, Part};
-use super::{Space, VectorIndexes};
+use super::format::{CodeList, VectorKeyKind};
+use super::{VectorIndexes, VectorSpace};
 use ahash::{HashMap, HashSet};
 use bytes::Bytes;
 use quorate_storage::Span;
@@ -15,23 +15,23 @@ use quorate_storage::mutation::planted;
 use quorate_txn::{Page, Scan, Transaction, TxnId};
 use quorate_types::error::Result;
 use quorate_types::{Value, interrupt};
-use quorate_vector::Target;
+use quorate_vector::SearchTarget;
 use std::cmp::Reverse;
 use std::collections::BinaryHeap;
 use std::sync::Arc;
 
 /// With more notes than this, and more than one for so many homes, the exact scan is no slower.
-const MOST_NOTES: u64 = 4_096;
+const MAX_NOTES: u64 = 4_096;
 const HOMES_PER_NOTE: u64 = 8;
 /// Notes, and cells, in one request.
 const NOTES_PER_READ: u64 = 1_024;
 const CELLS_PER_READ: usize = 256;
 /// Centroids that are ranked between two looks at the clock.
-const RANKED: usize = 4_096;
+const CENTROIDS_PER_SLICE: usize = 4_096;
 
 /// The work of a search.
 #[derive(Clone, Copy, Debug, Default, PartialEq, Eq)]
-pub struct Counts {
+pub struct SearchCounts {
     pub cells: u64,
     pub entries: u64,
     pub notes: u64,
@@ -65,8 +65,8 @@ impl Queue {
 struct Opened {
     /// The number of its first candidate.
     first: usize,
-    entries: List,
-    gone: List,
+    entries: CodeList,
+    gone: CodeList,
 }
 
 /// The state of a walk that belongs to one S.
@@ -88,39 +88,39 @@ struct View {
 }
 
 /// One search of a vector index.
-pub struct Walk {
-    space: Space,
+pub struct VectorSearch {
+    space: VectorSpace,
     node: Arc<VectorIndexes>,
-    target: Target,
+    target: SearchTarget,
     view: View,
     taken: HashSet<Bytes>,
-    counts: Counts,
+    counts: SearchCounts,
 }
 
-impl std::fmt::Debug for Walk {
+impl std::fmt::Debug for VectorSearch {
     fn fmt(&self, f: &mut std::fmt::Formatter<'_>) -> std::fmt::Result {
         f.debug_struct("Walk").field("counts", &self.counts).finish_non_exhaustive()
     }
 }
 
-impl Walk {
+impl VectorSearch {
     /// Reads the notes and ranks the cells. A bound lies `margin` standard errors below its estimate. `None` if the table must be
     /// scanned instead: the index could not hold the query as a vector, or too many notes wait.
     pub async fn begin(
         txn: &mut Transaction,
-        space: &Space,
+        space: &VectorSpace,
         node: &Arc<VectorIndexes>,
         query: &Value,
         margin: f32,
-    ) -> Result<Option<Walk>> {
+    ) -> Result<Option<VectorSearch>> {
         let Some(point) = space.point(query) else { return Ok(None) };
-        let mut walk = Walk {
+        let mut walk = VectorSearch {
             space: space.clone(),
             node: node.clone(),
-            target: Target::new(space.key.metric, point, margin),
+            target: SearchTarget::new(space.key.metric, point, margin),
             view: View::default(),
             taken: HashSet::default(),
-            counts: Counts::default(),
+            counts: SearchCounts::default(),
         };
         Ok(walk.look(txn).await?.then_some(walk))
     }
@@ -129,7 +129,7 @@ impl Walk {
     async fn look(&mut self, txn: &mut Transaction) -> Result<bool> {
         let space = &self.space;
         let scan = |span: Span| Scan { limit: Some(NOTES_PER_READ), looks_only: true, ..Scan::all(span) };
-        let scans = [scan(Span::point(&space.head_key())), scan(space.span(Part::Notes))];
+        let scans = [scan(Span::point(&space.head_key())), scan(space.span(VectorKeyKind::Notes))];
         let mut pages = txn.scan_many(&scans, &None).await?.into_iter();
         let head = space.head(pages.next().unwrap_or_default().pairs.first().map(|(_, head)| head))?;
         let mut view = View { read_id: txn.read_id(), homes: head.homes, ..View::default() };
@@ -141,7 +141,7 @@ impl Walk {
             if count >= space.due_notes() {
                 self.node.count(space, count);
             }
-            if count as u64 > MOST_NOTES.max(head.homes / HOMES_PER_NOTE) {
+            if count as u64 > MAX_NOTES.max(head.homes / HOMES_PER_NOTE) {
                 return Ok(false);
             }
             for (key, value) in pairs.iter().filter(|_| !planted("notes-unsearched")) {
@@ -164,9 +164,9 @@ impl Walk {
         view.candidates.extend(0, &bounds);
         view.numbered = bounds.len();
         view.centroids = self.node.centroids(txn, space, &head).await?;
-        for (at, centroids) in view.centroids.sketches.chunks(RANKED).enumerate() {
+        for (at, centroids) in view.centroids.sketches.chunks(CENTROIDS_PER_SLICE).enumerate() {
             interrupt::turn(space.steps(centroids.len())).await?;
-            view.closed.extend(at * RANKED, &self.target.scores(centroids));
+            view.closed.extend(at * CENTROIDS_PER_SLICE, &self.target.scores(centroids));
         }
         self.view = view;
         Ok(true)
@@ -196,7 +196,7 @@ impl Walk {
                     (self.space.base(stored.next().flatten())?, self.space.tail(stored.next().flatten())?);
                 interrupt::turn(self.space.steps(32 + base.len())).await?;
                 let probe = self.target.probe(&view.centroids.sketches[at]);
-                for (entries, gone) in [(base, tail.gone), (tail.added, List::default())] {
+                for (entries, gone) in [(base, tail.gone), (tail.added, CodeList::default())] {
                     probe.bounds(entries.codes(), &mut bounds);
                     view.candidates.extend(view.numbered, &bounds);
                     view.bytes += entries.bytes() + gone.bytes() + 8 * bounds.len() + size_of::<Opened>();
@@ -236,7 +236,7 @@ impl Walk {
         self.view.bytes + 8 * self.closed() + 2 * size_of::<Bytes>() * self.taken.len()
     }
 
-    pub fn counts(&self) -> Counts {
+    pub fn counts(&self) -> SearchCounts {
         self.counts
     }
 }

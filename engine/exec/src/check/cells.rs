@@ -1,9 +1,9 @@
 //! Checks a vector index against the rows: the last note of each row, or else its home, must have the sketch of its vector. As for
 //! other indexes, rows are looked up only if two sums of hashes differ.
 
-use super::index::{Sum, entries};
+use super::index::{EntryChecksum, entries};
 use super::{Checker, finding_of};
-use crate::cells::{Flaw, Found, Space, verify};
+use crate::cells::{FoundRecord, IndexInconsistency, VectorSpace, verify};
 use crate::eval::Context;
 use crate::memory::MemoryCharge;
 use quorate_storage::Span;
@@ -12,11 +12,11 @@ use quorate_types::error::Result;
 use std::collections::BTreeMap;
 
 /// Bytes of an entry of a map, besides those of its key.
-const OVERHEAD: usize = 96;
+const OVERHEAD_BYTES: usize = 96;
 
 /// The entry that a build would write for this sketch; none for a removal.
-fn as_built(space: &Space, key: &[u8], sketch: &[u8]) -> Sum {
-    let mut sum = Sum::default();
+fn as_built(space: &VectorSpace, key: &[u8], sketch: &[u8]) -> EntryChecksum {
+    let mut sum = EntryChecksum::default();
     if !sketch.is_empty() {
         sum.add(&space.note_key(TxnId(0), key), sketch);
     }
@@ -25,7 +25,7 @@ fn as_built(space: &Space, key: &[u8], sketch: &[u8]) -> Sum {
 
 /// Entries by the keys of their rows, without the prefix.
 struct Held {
-    rows: BTreeMap<Vec<u8>, Sum>,
+    rows: BTreeMap<Vec<u8>, EntryChecksum>,
     charge: MemoryCharge,
 }
 
@@ -34,23 +34,28 @@ impl Held {
         Held { rows: BTreeMap::new(), charge: context.env.facts.memory.reserve("the check of a vector index") }
     }
 
-    fn set(&mut self, key: &[u8], entry: Sum) -> Result<()> {
+    fn set(&mut self, key: &[u8], entry: EntryChecksum) -> Result<()> {
         match self.rows.insert(key.to_vec(), entry) {
             Some(_) => Ok(()),
-            None => self.charge.grow(key.len() + OVERHEAD),
+            None => self.charge.grow(key.len() + OVERHEAD_BYTES),
         }
     }
 }
 
 impl Checker {
-    pub(super) async fn check_cells(&mut self, context: &mut Context<'_>, place: usize, derived: Sum) -> Result<()> {
+    pub(super) async fn check_cells(
+        &mut self,
+        context: &mut Context<'_>,
+        place: usize,
+        derived: EntryChecksum,
+    ) -> Result<()> {
         let Some(space) = self.layout.secondary[place].space.clone() else { return Ok(()) };
         let subject = format!("index {}", self.layout.table.indexes[place].name);
-        let (mut noted, mut stored) = (Held::new(context), Sum::default());
+        let (mut noted, mut stored) = (Held::new(context), EntryChecksum::default());
         let verified = verify(context.txn, &space, &mut |found| match found {
-            Found::Note(key, sketch) => noted.set(key, as_built(&space, key, sketch)),
-            Found::Home(key, _) if noted.rows.contains_key(key) => Ok(()),
-            Found::Home(key, sketch) => {
+            FoundRecord::Note(key, sketch) => noted.set(key, as_built(&space, key, sketch)),
+            FoundRecord::Home(key, _) if noted.rows.contains_key(key) => Ok(()),
+            FoundRecord::Home(key, sketch) => {
                 stored.join(as_built(&space, key, sketch));
                 Ok(())
             }
@@ -64,7 +69,7 @@ impl Checker {
                 return Ok(());
             }
         };
-        flaws.into_iter().for_each(|Flaw { key, what }| self.fail(&subject, &key, what));
+        flaws.into_iter().for_each(|IndexInconsistency { key, what }| self.fail(&subject, &key, what));
         noted.rows.values().for_each(|entry| stored.join(*entry));
         if stored != derived {
             drop(noted);
@@ -77,16 +82,18 @@ impl Checker {
     async fn find_differing(
         &mut self,
         context: &mut Context<'_>,
-        (place, space): (usize, &Space),
+        (place, space): (usize, &VectorSpace),
         subject: &str,
     ) -> Result<()> {
         let (mut held, prefix) = (Held::new(context), self.layout.primary.prefix.clone());
         verify(context.txn, space, &mut |found| match found {
-            Found::Home(key, _) if held.rows.contains_key(key) => Ok(()),
-            Found::Note(key, sketch) | Found::Home(key, sketch) => held.set(key, as_built(space, key, sketch)),
+            FoundRecord::Home(key, _) if held.rows.contains_key(key) => Ok(()),
+            FoundRecord::Note(key, sketch) | FoundRecord::Home(key, sketch) => {
+                held.set(key, as_built(space, key, sketch))
+            }
         })
         .await?;
-        let (none, mut rest) = (Sum::default(), Some(Span::prefix(&prefix)));
+        let (none, mut rest) = (EntryChecksum::default(), Some(Span::prefix(&prefix)));
         while let Some(span) = rest {
             let page = context.txn.scan(Scan::all(span)).await?;
             rest = page.resume;

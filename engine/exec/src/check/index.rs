@@ -11,21 +11,21 @@ use quorate_types::{Value, interrupt};
 use std::hash::{DefaultHasher, Hash, Hasher};
 
 /// Keys that one request looks up.
-const LOOKUPS: usize = 2048;
+const KEYS_PER_REQUEST: usize = 2048;
 
 /// The number of entries and the sum of their hashes, which does not depend on their order.
 #[derive(Clone, Copy, Debug, Default, PartialEq, Eq)]
-pub(super) struct Sum(u64, u64);
+pub(super) struct EntryChecksum(u64, u64);
 
-impl Sum {
+impl EntryChecksum {
     pub(super) fn add(&mut self, key: &[u8], value: &[u8]) {
         let mut hasher = DefaultHasher::new();
         (key, value).hash(&mut hasher);
-        self.join(Sum(1, hasher.finish()));
+        self.join(EntryChecksum(1, hasher.finish()));
     }
 
-    pub(super) fn join(&mut self, other: Sum) {
-        *self = Sum(self.0 + other.0, self.1.wrapping_add(other.1));
+    pub(super) fn join(&mut self, other: EntryChecksum) {
+        *self = EntryChecksum(self.0 + other.0, self.1.wrapping_add(other.1));
     }
 }
 
@@ -40,8 +40,14 @@ pub(super) fn entries(
 }
 
 impl Checker {
-    pub(super) async fn check_index(&mut self, context: &mut Context<'_>, place: usize, derived: Sum) -> Result<()> {
-        let (mut stored, mut rest) = (Sum::default(), Some(Span::prefix(&self.layout.secondary[place].prefix)));
+    pub(super) async fn check_index(
+        &mut self,
+        context: &mut Context<'_>,
+        place: usize,
+        derived: EntryChecksum,
+    ) -> Result<()> {
+        let (mut stored, mut rest) =
+            (EntryChecksum::default(), Some(Span::prefix(&self.layout.secondary[place].prefix)));
         while let Some(span) = rest {
             let page = context.txn.scan(Scan::all(span)).await?;
             interrupt::turn(page.pairs.len()).await?;
@@ -70,7 +76,7 @@ impl Checker {
                     wanted.push((row_key, key.to_vec(), value.to_vec()))
                 })?;
             }
-            for wanted in wanted.chunks(LOOKUPS) {
+            for wanted in wanted.chunks(KEYS_PER_REQUEST) {
                 interrupt::turn(wanted.len()).await?;
                 let keys = wanted.iter().map(|(_, key, _)| key.clone()).collect();
                 for ((row_key, _, value), stored) in wanted.iter().zip(context.txn.get_many(keys, None).await?) {
@@ -91,7 +97,7 @@ impl Checker {
         let primary = self.layout.primary.prefix.clone();
         let mut rest = Some(Span::prefix(&index.prefix));
         while let Some(span) = rest {
-            let page = context.txn.scan(Scan { limit: Some(LOOKUPS as u64), ..Scan::all(span) }).await?;
+            let page = context.txn.scan(Scan { limit: Some(KEYS_PER_REQUEST as u64), ..Scan::all(span) }).await?;
             interrupt::turn(page.pairs.len()).await?;
             rest = page.resume;
             let row_key = |key: &[u8], entry: &[u8]| match index.is_inverted() {

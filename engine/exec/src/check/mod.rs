@@ -12,12 +12,12 @@ mod index;
 
 use crate::Row;
 use crate::ddl;
-use crate::dml::{Exclusion, TableLayout, belongs, check_children};
+use crate::dml::{ExclusionConstraint, TableLayout, belongs, check_children};
 use crate::eval::Context;
-use index::Sum;
+use index::EntryChecksum;
 use quorate_planner::binder::{bind_indexes, bind_row_rules, splits_above};
 use quorate_planner::catalog::{CatalogView, Table};
-use quorate_planner::plan::partition::Split;
+use quorate_planner::plan::partition::PartitionedTable;
 use quorate_planner::plan::{BoundIndex, Expr, ForeignKeyLink, TableCheck};
 use quorate_sort::IndirectSort;
 use quorate_storage::Span;
@@ -28,11 +28,11 @@ use std::collections::BTreeMap;
 use std::sync::Arc;
 
 /// Findings of one kind that are listed for an object; the rest is counted.
-const MOST_LISTED: u64 = 10;
+const MAX_LISTED: u64 = 10;
 
-/// The verdict of a [`Finding`].
+/// The verdict of a [`CheckFinding`].
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
-pub enum Verdict {
+pub enum CheckVerdict {
     Passed,
     Failed,
     /// A node did not answer.
@@ -41,11 +41,11 @@ pub enum Verdict {
 
 /// A row of the result of CHECK.
 #[derive(Clone, Debug)]
-pub struct Finding {
+pub struct CheckFinding {
     pub object: String,
     /// The rule that was checked, such as an index or a constraint.
     pub subject: String,
-    pub verdict: Verdict,
+    pub verdict: CheckVerdict,
     pub detail: String,
 }
 
@@ -58,15 +58,15 @@ struct Checker {
     checks: Vec<TableCheck>,
     generated: Vec<(usize, Expr)>,
     links: Vec<ForeignKeyLink>,
-    above: Vec<Split>,
-    findings: Vec<Finding>,
+    above: Vec<PartitionedTable>,
+    findings: Vec<CheckFinding>,
     /// The number of failures by subject.
     counts: BTreeMap<String, u64>,
 }
 
 /// Checks a table that stores rows. The result has at least one finding.
 #[crate::boxed]
-pub async fn check_table(context: &mut Context<'_>, table: &Table) -> Result<Vec<Finding>> {
+pub async fn check_table(context: &mut Context<'_>, table: &Table) -> Result<Vec<CheckFinding>> {
     let catalog = context.env.facts.catalog.clone();
     let context = &mut *crate::eval::as_table_owner(context, &catalog, table)?;
     Checker::new(&catalog, table)?.run(context).await
@@ -100,8 +100,8 @@ impl Checker {
         })
     }
 
-    async fn run(mut self, context: &mut Context<'_>) -> Result<Vec<Finding>> {
-        let (mut sums, mut count) = (vec![Sum::default(); self.layout.secondary.len()], 0);
+    async fn run(mut self, context: &mut Context<'_>) -> Result<Vec<CheckFinding>> {
+        let (mut sums, mut count) = (vec![EntryChecksum::default(); self.layout.secondary.len()], 0);
         let mut rest = Some(Span::prefix(&self.layout.primary.prefix));
         while let Some(span) = rest {
             let page = context.txn.scan(Scan::all(span)).await?;
@@ -211,7 +211,7 @@ impl Checker {
 
     async fn check_exclusions(&mut self, context: &mut Context<'_>, rows: &[Row]) -> Result<()> {
         for place in 0..self.layout.secondary.len() {
-            let Some(exclusion) = Exclusion::of(&self.layout, place, &self.bound) else { continue };
+            let Some(exclusion) = ExclusionConstraint::of(&self.layout, place, &self.bound) else { continue };
             let subject = format!("constraint {}", self.layout.table.indexes[place].name);
             let breaches = match exclusion.breaches(context.txn, rows, true).await {
                 // The check of the index reports an entry that cannot be read.
@@ -229,23 +229,28 @@ impl Checker {
     fn fail(&mut self, subject: &str, key: &[u8], failure: &str) {
         let count = self.counts.entry(subject.to_owned()).or_default();
         *count += 1;
-        if *count <= MOST_LISTED {
+        if *count <= MAX_LISTED {
             let detail = format!("{} {failure}", crate::cluster::key_text(&self.catalog, key));
             let (object, subject) = (self.object.clone(), subject.to_owned());
-            self.findings.push(Finding { object, subject, verdict: Verdict::Failed, detail });
+            self.findings.push(CheckFinding { object, subject, verdict: CheckVerdict::Failed, detail });
         }
     }
 
-    fn report(mut self, rows: usize) -> Vec<Finding> {
+    fn report(mut self, rows: usize) -> Vec<CheckFinding> {
         let object = self.object;
-        for (subject, count) in self.counts.into_iter().filter(|(_, count)| *count > MOST_LISTED) {
-            let detail = format!("and {} more", count - MOST_LISTED);
-            self.findings.push(Finding { object: object.clone(), subject, verdict: Verdict::Failed, detail });
+        for (subject, count) in self.counts.into_iter().filter(|(_, count)| *count > MAX_LISTED) {
+            let detail = format!("and {} more", count - MAX_LISTED);
+            self.findings.push(CheckFinding { object: object.clone(), subject, verdict: CheckVerdict::Failed, detail });
         }
         if self.findings.is_empty() {
             let (indexes, constraints) = (self.layout.secondary.len() + 1, self.checks.len() + self.links.len());
             let detail = format!("rows: {rows}, indexes: {indexes}, constraints: {constraints}");
-            self.findings.push(Finding { object, subject: "rows".to_owned(), verdict: Verdict::Passed, detail });
+            self.findings.push(CheckFinding {
+                object,
+                subject: "rows".to_owned(),
+                verdict: CheckVerdict::Passed,
+                detail,
+            });
         }
         self.findings.indirect_sort_by(|one, other| one.subject.cmp(&other.subject));
         self.findings

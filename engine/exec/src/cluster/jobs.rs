@@ -3,37 +3,37 @@
 //!
 //! Invariant: a role without `pg_read_all_stats` sees only the sessions of users whose rights it has.
 
-use super::{Layout, number};
+use super::{ClusterTableColumns, number};
 use crate::Row;
 use crate::backup::records;
-use crate::eval::Facts;
+use crate::eval::SessionFacts;
 use quorate_sort::IndirectSort;
 use quorate_storage::NodeId;
 use quorate_txn::Client;
-use quorate_txn::jobs::{JobStatus, Unit};
+use quorate_txn::jobs::{JobStatus, StageUnit};
 use quorate_types::error::Result;
 use quorate_types::{Interval, Value};
 use std::cmp::Reverse;
 
 /// The rows: the durable jobs, then the statements, each with the oldest first.
-pub async fn rows(client: &Client, facts: &Facts) -> Result<Vec<Row>> {
+pub async fn rows(client: &Client, facts: &SessionFacts) -> Result<Vec<Row>> {
     let is_own = |user: &str| facts.catalog.role_named(user).is_some_and(|role| facts.actor.holds(role.id));
     let mut jobs = client.jobs().await;
     jobs.retain(|(_, job)| job.session != facts.process_id && (facts.actor.sees_others() || is_own(&job.user)));
     jobs.indirect_sort_by_key(|(_, job)| Reverse(job.elapsed));
-    let layout = Layout::of("jobs");
+    let layout = ClusterTableColumns::of("jobs");
     let mut durable = records::jobs(client).await?;
     durable.retain(|(job, _)| facts.actor.sees_others() || is_own(&job.user));
     let now = facts.runtime.wall();
-    let durable = durable.into_iter().map(|(job, pulse)| records::job_row(&layout, now, job, pulse));
+    let durable = durable.into_iter().map(|(job, heartbeat)| records::job_row(&layout, now, job, heartbeat));
     Ok(durable.chain(jobs.into_iter().map(|(node, job)| row(&layout, node, job))).collect())
 }
 
-fn row(layout: &Layout, node: NodeId, job: JobStatus) -> Row {
+fn row(layout: &ClusterTableColumns, node: NodeId, job: JobStatus) -> Row {
     let micros = i64::try_from(job.elapsed.as_millis() * 1_000).unwrap_or(i64::MAX);
     let unit = job.stage.map(|stage| match stage.unit {
-        Unit::Ranges => "ranges",
-        Unit::Writes => "writes",
+        StageUnit::Ranges => "ranges",
+        StageUnit::Writes => "writes",
     });
     layout.row([
         ("node_id", number(node.0)),

@@ -4,7 +4,7 @@
 
 use crate::catalog::{index_span, table_of_key};
 use quorate_planner::catalog::acl::{ObjectClass, Rights};
-use quorate_planner::catalog::{Actor, CatalogView, FIRST_USER_OID, Index, IndexId, Table};
+use quorate_planner::catalog::{ActingRole, CatalogView, FIRST_USER_OID, Index, IndexId, Table};
 use quorate_storage::Span;
 use quorate_storage::keys::{ARBITER_PREFIX, USER_PREFIX};
 use quorate_types::row::{TableKey, decode_key};
@@ -12,24 +12,24 @@ use std::sync::Arc;
 
 /// A role that looks at keys without reading their rows.
 #[derive(Clone, Copy)]
-pub struct Viewer<'a> {
-    pub actor: &'a Actor,
+pub struct KeyViewer<'a> {
+    pub actor: &'a ActingRole,
     /// The source of names and types.
     pub catalog: &'a CatalogView,
     /// The catalog whose rights and policies count.
     pub rights: &'a CatalogView,
 }
 
-impl<'a> Viewer<'a> {
+impl<'a> KeyViewer<'a> {
     /// The role of a statement.
-    pub fn of(facts: &'a crate::eval::Facts) -> Viewer<'a> {
-        Viewer { actor: &facts.actor, catalog: &facts.catalog, rights: &facts.rights }
+    pub fn of(facts: &'a crate::eval::SessionFacts) -> KeyViewer<'a> {
+        KeyViewer { actor: &facts.actor, catalog: &facts.catalog, rights: &facts.rights }
     }
 
     /// Whether the role may see the values in a key: it is a monitor or may read the table, and no policy applies to
     /// it.
     pub fn sees_values(self, key: &[u8]) -> bool {
-        let Viewer { actor, rights, .. } = self;
+        let KeyViewer { actor, rights, .. } = self;
         if actor.superuser || !is_of_user(key) {
             return true;
         }

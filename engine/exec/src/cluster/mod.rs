@@ -17,14 +17,14 @@
 pub(crate) mod jobs;
 mod keys;
 
-pub use keys::{Viewer, key_text, recorded_key_text};
+pub use keys::{KeyViewer, key_text, recorded_key_text};
 
 use crate::Row;
 use crate::catalog::detached::PreparedTransaction;
 use crate::catalog::table_spans;
 use crate::eval::{Context, Env, wall_to_pg};
 use crate::monitor::call::MonitorCall;
-use crate::monitor::{Answers, HIDDEN, Monitor, Question, SessionStatus, ask_all};
+use crate::monitor::{HIDDEN, Monitor, MonitorReplies, MonitorRequest, SessionStatus, ask_all};
 use crate::session_call::SessionCall;
 use async_trait::async_trait;
 use keys::tables_of;
@@ -34,7 +34,7 @@ use quorate_sort::IndirectSort;
 use quorate_storage::Span;
 use quorate_storage::keys::{DIRECTORY_PREFIX, END_PREFIX};
 use quorate_txn::api::RegisterState;
-use quorate_txn::inspect::{InDoubt, Inspection, Locked, Work};
+use quorate_txn::inspect::{CurrentStatement, InDoubt, Inspection, LockEntry};
 use quorate_txn::{Attempt, Client, CommitToken, LockMode, TxnStatus};
 use quorate_types::error::{Error, Result, SqlState};
 use quorate_types::{Array, Interval, Text, Type, Value};
@@ -71,7 +71,7 @@ pub struct NodeStatus {
 
 /// A row of `quorate.warnings`.
 #[derive(Clone, Debug, PartialEq, Eq)]
-pub struct Warning {
+pub struct ClusterWarning {
     /// A stable keyword that programs can filter on.
     pub kind: &'static str,
     /// The condition and its remedy, without a final period.
@@ -80,7 +80,7 @@ pub struct Warning {
 
 /// When a listener admits clients without a password. The numbers are stored.
 #[derive(Clone, Copy, Debug, PartialEq, Eq, PartialOrd, Ord)]
-pub enum Trust {
+pub enum TrustPolicy {
     Never = 0,
     /// Unless the setting `require_password` is on.
     AsTheCluster = 1,
@@ -119,7 +119,7 @@ pub struct RangeStatus {
 
 /// The request of SPLIT AT or UNSPLIT.
 #[derive(Clone, Debug, PartialEq, Eq)]
-pub enum Boundary {
+pub enum SplitRequest {
     /// This key becomes the first of a range, and stays so.
     Pin(Vec<u8>),
     /// Ranges that begin in this span may be merged into their left neighbours.
@@ -148,7 +148,7 @@ pub trait ClusterInfo: Send + Sync {
     /// The error with which this node stopped itself, if it did.
     fn failure(&self) -> Option<Error>;
     /// Makes a boundary between ranges, or lets merges remove some.
-    async fn set_boundary(&self, boundary: Boundary) -> Result<()>;
+    async fn set_boundary(&self, boundary: SplitRequest) -> Result<()>;
     /// Makes a one-time token with which a node can join.
     async fn create_join_token(&self) -> Result<String>;
     /// Id (hexadecimal), state and expiry (Unix time, microseconds) of every token.
@@ -169,8 +169,8 @@ pub trait ClusterInfo: Send + Sync {
     }
     /// Sends a question to all nodes, and waits at most a second for the answers.
     #[doc(hidden)]
-    async fn ask(&self, _question: &Question) -> Answers {
-        Answers { answers: Vec::new(), silent: vec![self.node_id()] }
+    async fn ask(&self, _question: &MonitorRequest) -> MonitorReplies {
+        MonitorReplies { answers: Vec::new(), silent: vec![self.node_id()] }
     }
     /// Starts moving a node's replicas to other nodes, or cancels that.
     async fn decommission(&self, _node: u64, _leaves: bool) -> Result<()> {
@@ -191,7 +191,7 @@ pub trait ClusterInfo: Send + Sync {
     fn outage(&self) -> Option<String>;
     /// Compares the replicas of the ranges that share a key with `span`.
     #[doc(hidden)]
-    async fn check_replicas(&self, _span: &Span) -> Result<Vec<crate::check::Finding>> {
+    async fn check_replicas(&self, _span: &Span) -> Result<Vec<crate::check::CheckFinding>> {
         Err(no_authority())
     }
     /// Revokes a join token. Returns `false` if there is none with this id.
@@ -221,9 +221,9 @@ pub trait ClusterInfo: Send + Sync {
         Ok(None)
     }
     /// Records whether a listener of this node admits clients without a password.
-    fn note_listener(&self, _trust: Trust) {}
+    fn note_listener(&self, _trust: TrustPolicy) {}
     /// The conditions that need an operator.
-    async fn warnings(&self) -> Result<Vec<Warning>> {
+    async fn warnings(&self) -> Result<Vec<ClusterWarning>> {
         Ok(Vec::new())
     }
     /// A secret that all nodes have and clients never see.
@@ -315,21 +315,21 @@ pub(crate) fn every_key() -> Span {
 /// Those of the cluster; 0A000 for a table without rows of its own.
 pub async fn rows(name: &str, env: &mut Env) -> Result<Vec<Row>> {
     let facts = env.facts.clone();
-    let (cluster, viewer) = (facts.cluster.as_ref(), Viewer::of(&facts));
+    let (cluster, viewer) = (facts.cluster.as_ref(), KeyViewer::of(&facts));
     match name {
         "nodes" => node_rows(cluster).await,
         "ranges" => range_rows(cluster, viewer, None).await,
         "cluster_settings" => setting_rows(cluster).await,
         "warnings" => {
-            let layout = Layout::of("warnings");
-            let row = |it: Warning| layout.row([("kind", text(it.kind)), ("message", text(it.message))]);
+            let layout = ClusterTableColumns::of("warnings");
+            let row = |it: ClusterWarning| layout.row([("kind", text(it.kind)), ("message", text(it.message))]);
             Ok(cluster.warnings().await?.into_iter().map(row).collect())
         }
         "join_tokens" => token_rows(cluster).await,
         "locks" => {
             let all = cluster.inspect().await?;
             let sessions = all.iter().flat_map(|(_, shown)| &shown.sessions);
-            let sessions: BTreeMap<Attempt, &Work> = sessions.map(|work| (work.attempt, work)).collect();
+            let sessions: BTreeMap<Attempt, &CurrentStatement> = sessions.map(|work| (work.attempt, work)).collect();
             let own = if viewer.actor.sees_others() { None } else { Some(own_sessions(env).await) };
             Ok(all.iter().flat_map(|(_, shown)| lock_rows(shown, viewer, &sessions, own.as_ref())).collect())
         }
@@ -345,20 +345,24 @@ pub async fn rows(name: &str, env: &mut Env) -> Result<Vec<Row>> {
 
 /// The process ids of the sessions of roles whose rights the current role has.
 async fn own_sessions(env: &mut Env) -> BTreeSet<i32> {
-    let sessions = ask_all::<SessionStatus>(env, Question::Sessions).await.into_iter().map(|(_, session)| session);
+    let sessions =
+        ask_all::<SessionStatus>(env, MonitorRequest::Sessions).await.into_iter().map(|(_, session)| session);
     sessions.filter(|session| env.facts.actor.holds(RoleId(session.role))).map(|session| session.pid).collect()
 }
 
 /// The columns of a table of the schema `quorate`, in the order of the catalog.
-pub(super) struct Layout {
+pub(super) struct ClusterTableColumns {
     table: &'static str,
     columns: Vec<&'static str>,
 }
 
-impl Layout {
-    pub(super) fn of(table: &'static str) -> Layout {
+impl ClusterTableColumns {
+    pub(super) fn of(table: &'static str) -> ClusterTableColumns {
         let defined = system::by_name(system::QUORATE_ID, table);
-        Layout { table, columns: defined.iter().flat_map(|table| &table.columns).map(|(name, _)| *name).collect() }
+        ClusterTableColumns {
+            table,
+            columns: defined.iter().flat_map(|table| &table.columns).map(|(name, _)| *name).collect(),
+        }
     }
 
     /// A row from one value for each column, in any order.
@@ -379,7 +383,7 @@ impl Layout {
 /// # Errors
 /// Those of the cluster.
 pub async fn node_rows(cluster: &dyn ClusterInfo) -> Result<Vec<Row>> {
-    let layout = Layout::of("nodes");
+    let layout = ClusterTableColumns::of("nodes");
     let row = |node: NodeStatus| {
         layout.row([
             ("node_id", number(node.id)),
@@ -402,13 +406,13 @@ pub async fn node_rows(cluster: &dyn ClusterInfo) -> Result<Vec<Row>> {
 ///
 /// # Errors
 /// Those of the cluster.
-pub async fn range_rows(cluster: &dyn ClusterInfo, viewer: Viewer<'_>, table: Option<&Table>) -> Result<Vec<Row>> {
+pub async fn range_rows(cluster: &dyn ClusterInfo, viewer: KeyViewer<'_>, table: Option<&Table>) -> Result<Vec<Row>> {
     let leaves = |table| viewer.catalog.table(table).map(|table| viewer.catalog.leaves_of(table)).unwrap_or_default();
     let spans = match table {
         Some(table) => leaves(table.id).iter().flat_map(|leaf| table_spans(leaf)).collect(),
         None => vec![every_key()],
     };
-    let layout = Layout::of("ranges");
+    let layout = ClusterTableColumns::of("ranges");
     let (start, end) = (spans.iter().map(|span| &span.start).min(), spans.iter().map(|span| &span.end).max());
     let Some((start, end)) = start.zip(end) else { return Ok(Vec::new()) };
     let mut ranges = cluster.ranges(&Span::new(start.clone(), end.clone())).await?;
@@ -442,20 +446,21 @@ pub async fn range_rows(cluster: &dyn ClusterInfo, viewer: Viewer<'_>, table: Op
 /// given, only those sessions show their statements.
 fn lock_rows(
     shown: &Inspection,
-    viewer: Viewer<'_>,
-    sessions: &BTreeMap<Attempt, &Work>,
+    viewer: KeyViewer<'_>,
+    sessions: &BTreeMap<Attempt, &CurrentStatement>,
     own: Option<&BTreeSet<i32>>,
 ) -> Vec<Row> {
-    let statement =
-        |work: &Work| text(if own.is_none_or(|own| own.contains(&work.session)) { &work.statement } else { HIDDEN });
+    let statement = |work: &CurrentStatement| {
+        text(if own.is_none_or(|own| own.contains(&work.session)) { &work.statement } else { HIDDEN })
+    };
     let mut holders: BTreeMap<&[u8], Vec<Attempt>> = BTreeMap::new();
     for lock in shown.locks.iter().filter(|lock| lock.granted) {
         holders.entry(&lock.key).or_default().push(lock.attempt);
     }
-    let mut locks: Vec<&Locked> = shown.locks.iter().collect();
+    let mut locks: Vec<&LockEntry> = shown.locks.iter().collect();
     locks.indirect_sort_by_key(|lock| (lock.range, &lock.key, !lock.granted));
-    let layout = Layout::of("locks");
-    let row = |lock: &Locked| {
+    let layout = ClusterTableColumns::of("locks");
+    let row = |lock: &LockEntry| {
         let mode = match (lock.mode, lock.granted) {
             (Some(LockMode::KeyShare), _) => "key share",
             (Some(LockMode::Share), _) => "share",
@@ -483,8 +488,8 @@ fn lock_rows(
 }
 
 /// Rows of `quorate.in_doubt` of one node; `named` are the prepared transactions.
-fn in_doubt_rows(shown: &Inspection, viewer: Viewer<'_>, named: &BTreeMap<Attempt, String>) -> Vec<Row> {
-    let layout = Layout::of("in_doubt");
+fn in_doubt_rows(shown: &Inspection, viewer: KeyViewer<'_>, named: &BTreeMap<Attempt, String>) -> Vec<Row> {
+    let layout = ClusterTableColumns::of("in_doubt");
     let row = |txn: &InDoubt| {
         let state = match (txn.state, txn.commit_id) {
             (RegisterState::Pending, _) => "laying intents",
@@ -532,7 +537,7 @@ pub async fn prepared_rows(cluster: &dyn ClusterInfo) -> Result<Vec<Row>> {
 
 /// Rows of `quorate.commits` of one node.
 fn commit_rows((node, shown): (u64, Inspection)) -> Vec<Row> {
-    let layout = Layout::of("commits");
+    let layout = ClusterTableColumns::of("commits");
     let row = move |(path, reason, count): (String, Option<String>, u64)| {
         layout.row([
             ("node_id", number(node)),
@@ -546,7 +551,7 @@ fn commit_rows((node, shown): (u64, Inspection)) -> Vec<Row> {
 
 /// Rows of `quorate.cluster_settings`.
 async fn setting_rows(cluster: &dyn ClusterInfo) -> Result<Vec<Row>> {
-    let layout = Layout::of("cluster_settings");
+    let layout = ClusterTableColumns::of("cluster_settings");
     let row = |setting: SettingStatus| {
         layout.row([
             ("name", text(setting.name)),
@@ -560,7 +565,7 @@ async fn setting_rows(cluster: &dyn ClusterInfo) -> Result<Vec<Row>> {
 
 /// Rows of `quorate.join_tokens`.
 async fn token_rows(cluster: &dyn ClusterInfo) -> Result<Vec<Row>> {
-    let layout = Layout::of("join_tokens");
+    let layout = ClusterTableColumns::of("join_tokens");
     let row = |(id, state, expires_at)| {
         layout.row([
             ("id", text(id)),

@@ -1,21 +1,21 @@
 //! `ColumnBatch`: some rows as one vector for each column. A selection is a list of ascending row numbers.
 
-use super::vector::Vector;
+use super::vector::ColumnVector;
 use crate::Row;
 use std::borrow::Cow;
 use std::cell::OnceCell;
 
 /// A set of rows that can be read column by column.
-pub trait Columns {
+pub trait ColumnSource {
     /// The number of rows.
     fn count(&self) -> usize;
 
     /// The values of the selected `rows` in a slot; `None` if they cannot be read.
-    fn column(&self, slot: usize, rows: &[u32]) -> Option<Cow<'_, Vector>>;
+    fn column(&self, slot: usize, rows: &[u32]) -> Option<Cow<'_, ColumnVector>>;
 
     /// Computes `->>` with a key on a `jsonb` column without parsing the documents. `None` if the source cannot do
     /// that.
-    fn json_member(&self, _slot: usize, _key: &str, _rows: &[u32]) -> Option<Vector> {
+    fn json_member(&self, _slot: usize, _key: &str, _rows: &[u32]) -> Option<ColumnVector> {
         None
     }
 
@@ -34,15 +34,15 @@ pub fn all_rows(count: usize) -> Vec<u32> {
 #[derive(Clone, Debug, Default)]
 pub struct ColumnBatch {
     pub count: usize,
-    pub columns: Vec<Vector>,
+    pub columns: Vec<ColumnVector>,
 }
 
-impl Columns for ColumnBatch {
+impl ColumnSource for ColumnBatch {
     fn count(&self) -> usize {
         self.count
     }
 
-    fn column(&self, slot: usize, rows: &[u32]) -> Option<Cow<'_, Vector>> {
+    fn column(&self, slot: usize, rows: &[u32]) -> Option<Cow<'_, ColumnVector>> {
         let column = self.columns.get(slot)?;
         Some(if rows.len() == self.count { Cow::Borrowed(column) } else { Cow::Owned(column.gather(rows)) })
     }
@@ -51,14 +51,14 @@ impl Columns for ColumnBatch {
 impl ColumnBatch {
     /// An empty batch with `width` columns.
     pub fn empty(width: usize) -> ColumnBatch {
-        ColumnBatch { count: 0, columns: vec![Vector::default(); width] }
+        ColumnBatch { count: 0, columns: vec![ColumnVector::default(); width] }
     }
 
     /// The selected `rows` of those columns of `source` that are `needed`.
-    pub fn read(source: &dyn Columns, needed: &[bool], rows: &[u32]) -> Option<ColumnBatch> {
+    pub fn read(source: &dyn ColumnSource, needed: &[bool], rows: &[u32]) -> Option<ColumnBatch> {
         let column = |(slot, is_needed): (usize, &bool)| match is_needed {
             true => source.column(slot, rows).map(Cow::into_owned),
-            false => Some(Vector::nulls(rows.len())),
+            false => Some(ColumnVector::nulls(rows.len())),
         };
         Some(ColumnBatch { count: rows.len(), columns: needed.iter().enumerate().map(column).collect::<Option<_>>()? })
     }
@@ -67,7 +67,7 @@ impl ColumnBatch {
         let count = rows.len();
         let column = |(slot, is_needed): (usize, &bool)| match is_needed {
             true => rows.iter_mut().map(|row| row.get_mut(slot).map(std::mem::take).unwrap_or_default()).collect(),
-            false => Vector::nulls(count),
+            false => ColumnVector::nulls(count),
         };
         ColumnBatch { count, columns: needed.iter().enumerate().map(column).collect() }
     }
@@ -79,9 +79,9 @@ impl ColumnBatch {
 
     /// Copies of `rows`, in any order, of the columns that are `needed`; those beyond that list are left out.
     pub fn gather(&self, needed: &[bool], rows: &[u32]) -> ColumnBatch {
-        let column = |(column, is_needed): (&Vector, &bool)| match is_needed {
+        let column = |(column, is_needed): (&ColumnVector, &bool)| match is_needed {
             true => column.gather(rows),
-            false => Vector::nulls(rows.len()),
+            false => ColumnVector::nulls(rows.len()),
         };
         ColumnBatch { count: rows.len(), columns: self.columns.iter().zip(needed).map(column).collect() }
     }
@@ -106,28 +106,28 @@ impl ColumnBatch {
 
     /// Bytes in memory.
     pub fn size(&self) -> usize {
-        self.columns.iter().map(Vector::size).sum()
+        self.columns.iter().map(ColumnVector::size).sum()
     }
 }
 
 /// The selected rows of a source, numbered from 0. Each column is read once, when it is first asked for.
-pub struct Selected<'s> {
-    source: &'s dyn Columns,
+pub struct SelectedRows<'s> {
+    source: &'s dyn ColumnSource,
     rows: &'s [u32],
-    columns: Vec<OnceCell<Option<Cow<'s, Vector>>>>,
+    columns: Vec<OnceCell<Option<Cow<'s, ColumnVector>>>>,
 }
 
-impl<'s> Selected<'s> {
+impl<'s> SelectedRows<'s> {
     /// For the slots below `width`.
-    pub fn new(source: &'s dyn Columns, rows: &'s [u32], width: usize) -> Selected<'s> {
-        Selected { source, rows, columns: vec![OnceCell::new(); width] }
+    pub fn new(source: &'s dyn ColumnSource, rows: &'s [u32], width: usize) -> SelectedRows<'s> {
+        SelectedRows { source, rows, columns: vec![OnceCell::new(); width] }
     }
 
     /// Like [`ColumnBatch::read`], for the last use. A column that has not been asked for is read in these `rows` alone.
     pub fn into_batch(mut self, needed: &[bool], rows: &[u32]) -> Option<ColumnBatch> {
         let in_source = self.in_source(rows);
         let column = |(slot, is_needed): (usize, &bool)| match self.columns.get_mut(slot).and_then(OnceCell::take) {
-            _ if !is_needed => Some(Vector::nulls(rows.len())),
+            _ if !is_needed => Some(ColumnVector::nulls(rows.len())),
             Some(read) if rows.len() == self.rows.len() => read.map(Cow::into_owned),
             Some(read) => Some(read?.gather(rows)),
             None => self.source.column(slot, &in_source).map(Cow::into_owned),
@@ -140,17 +140,17 @@ impl<'s> Selected<'s> {
     }
 }
 
-impl Columns for Selected<'_> {
+impl ColumnSource for SelectedRows<'_> {
     fn count(&self) -> usize {
         self.rows.len()
     }
 
-    fn column(&self, slot: usize, rows: &[u32]) -> Option<Cow<'_, Vector>> {
+    fn column(&self, slot: usize, rows: &[u32]) -> Option<Cow<'_, ColumnVector>> {
         let column = self.columns.get(slot)?.get_or_init(|| self.source.column(slot, self.rows)).as_deref()?;
         Some(if rows.len() == self.rows.len() { Cow::Borrowed(column) } else { Cow::Owned(column.gather(rows)) })
     }
 
-    fn json_member(&self, slot: usize, key: &str, rows: &[u32]) -> Option<Vector> {
+    fn json_member(&self, slot: usize, key: &str, rows: &[u32]) -> Option<ColumnVector> {
         self.source.json_member(slot, key, &self.in_source(rows))
     }
 

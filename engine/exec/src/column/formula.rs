@@ -1,19 +1,19 @@
-//! `Formula`: an expression over batches at the gateway. Its kernel runs if it has one; if it has none, or the kernel gives up,
+//! `CompiledExpr`: an expression over batches at the gateway. Its kernel runs if it has one; if it has none, or the kernel gives up,
 //! the row evaluator takes the batch.
 
 use super::batch::ColumnBatch;
 use super::kernel::{Kernel, KernelReader, member};
-use super::vector::Vector;
+use super::vector::ColumnVector;
 use crate::eval::{Context, Env};
 use quorate_planner::plan::Expr;
-use quorate_planner::plan::fragment::Compiler;
+use quorate_planner::plan::fragment::FragmentCompiler;
 use quorate_types::error::Result;
 use quorate_types::{Type, Value};
 use std::borrow::Cow;
 
 /// The compiled form of an expression. Each call takes the expression again: an execution identifies the parts of its
 /// program by address (`eval/kept.rs`), so they are never copied.
-pub struct Formula {
+pub struct CompiledExpr {
     kernel: Option<Kernel>,
     slots: Vec<usize>,
 }
@@ -29,9 +29,9 @@ pub fn mark_slots(expr: &Expr, slots: &mut [bool]) {
     });
 }
 
-impl Formula {
+impl CompiledExpr {
     /// Evaluates the constant parts, so the result serves one run of an operator.
-    pub fn new(expr: &Expr, context: &Context<'_>) -> Formula {
+    pub fn new(expr: &Expr, context: &Context<'_>) -> CompiledExpr {
         context.program.plan.room.provide(|| {
             let mut slots = Vec::new();
             expr.walk(&mut |part| {
@@ -41,7 +41,7 @@ impl Formula {
             });
             slots.sort_unstable();
             slots.dedup();
-            Formula { kernel: compile(expr, context.env), slots }
+            CompiledExpr { kernel: compile(expr, context.env), slots }
         })
     }
 
@@ -52,11 +52,11 @@ impl Formula {
         batch: &'b ColumnBatch,
         rows: &[u32],
         context: &mut Context<'_>,
-    ) -> Result<Cow<'b, Vector>> {
+    ) -> Result<Cow<'b, ColumnVector>> {
         if let Some(values) = self.kernel.as_ref().and_then(|kernel| kernel.values(batch, rows)) {
             return Ok(values);
         }
-        let (mut row, mut values) = (vec![Value::Null; batch.columns.len()], Vector::default());
+        let (mut row, mut values) = (vec![Value::Null; batch.columns.len()], ColumnVector::default());
         // A batch has a bounded number of rows, but each computed value may be of any size.
         let mut memory = context.reserve("computed values");
         for number in rows {
@@ -102,12 +102,12 @@ impl Formula {
 
 /// The values of several expressions in the selected `rows`.
 pub async fn values_of<'b>(
-    formulas: &[Formula],
+    formulas: &[CompiledExpr],
     exprs: &[Expr],
     batch: &'b ColumnBatch,
     rows: &[u32],
     context: &mut Context<'_>,
-) -> Result<Vec<Cow<'b, Vector>>> {
+) -> Result<Vec<Cow<'b, ColumnVector>>> {
     let mut values = Vec::with_capacity(exprs.len());
     for (formula, expr) in formulas.iter().zip(exprs) {
         values.push(formula.values(expr, batch, rows, context).await?);
@@ -115,8 +115,8 @@ pub async fn values_of<'b>(
     Ok(values)
 }
 
-pub fn formulas_of(exprs: &[Expr], context: &Context<'_>) -> Vec<Formula> {
-    exprs.iter().map(|expr| Formula::new(expr, context)).collect()
+pub fn formulas_of(exprs: &[Expr], context: &Context<'_>) -> Vec<CompiledExpr> {
+    exprs.iter().map(|expr| CompiledExpr::new(expr, context)).collect()
 }
 
 fn compile(expr: &Expr, env: &Env) -> Option<Kernel> {
@@ -144,7 +144,7 @@ fn of_long_list(expr: &Expr, env: &Env) -> Option<Kernel> {
 }
 
 fn of_code(expr: &Expr, env: &Env) -> Option<Kernel> {
-    let mut compiler = Compiler::extended();
+    let mut compiler = FragmentCompiler::extended();
     let code = compiler.code(expr)?;
     // The error of a constant counts only if a row needs its value.
     let constants = compiler.constants().iter().map(|constant| env.eval(constant, &[]).ok());

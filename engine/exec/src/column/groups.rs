@@ -3,7 +3,7 @@
 //! Keys are stored in vectors. The table itself uses open addressing; a slot holds 32 bits of the hash and the key's
 //! number.
 
-use super::vector::{NO_ROW, Vector};
+use super::vector::{ColumnVector, NO_ROW};
 use quorate_types::Value;
 use std::hash::{Hash, Hasher};
 
@@ -13,7 +13,7 @@ const SLOT_BYTES: usize = 4 * size_of::<u64>();
 
 /// Distinct keys. NULL is a key like others.
 pub struct GroupTable {
-    keys: Vec<Vector>,
+    keys: Vec<ColumnVector>,
     count: usize,
     slots: Vec<u64>,
     bytes: usize,
@@ -22,7 +22,7 @@ pub struct GroupTable {
 impl GroupTable {
     /// A table for keys of `width` values.
     pub fn new(width: usize) -> GroupTable {
-        GroupTable { keys: vec![Vector::default(); width], count: 0, slots: vec![EMPTY; 16], bytes: 0 }
+        GroupTable { keys: vec![ColumnVector::default(); width], count: 0, slots: vec![EMPTY; 16], bytes: 0 }
     }
 
     /// The number of keys.
@@ -31,7 +31,7 @@ impl GroupTable {
     }
 
     /// The keys, by their numbers.
-    pub fn keys(&self) -> &[Vector] {
+    pub fn keys(&self) -> &[ColumnVector] {
         &self.keys
     }
 
@@ -41,7 +41,7 @@ impl GroupTable {
     }
 
     /// The number of the key in each of `count` rows; new keys are added.
-    pub fn insert(&mut self, keys: &[&Vector], count: usize) -> Vec<u32> {
+    pub fn insert(&mut self, keys: &[&ColumnVector], count: usize) -> Vec<u32> {
         if keys.is_empty() {
             self.count = self.count.max(count.min(1));
             return vec![0; count];
@@ -55,7 +55,7 @@ impl GroupTable {
     }
 
     /// The number of the key in each row; [`NO_ROW`] if it is not here, or holds a NULL.
-    pub fn find(&self, keys: &[&Vector], count: usize) -> Vec<u32> {
+    pub fn find(&self, keys: &[&ColumnVector], count: usize) -> Vec<u32> {
         if keys.is_empty() {
             return vec![if self.count > 0 { 0 } else { NO_ROW }; count];
         }
@@ -71,7 +71,7 @@ impl GroupTable {
 
     /// The number of a key, or the free slot for it.
     #[inline]
-    fn search(&self, keys: &[&Vector], row: usize, hash: u32) -> Result<u32, usize> {
+    fn search(&self, keys: &[&ColumnVector], row: usize, hash: u32) -> Result<u32, usize> {
         let mask = self.slots.len() - 1;
         let mut place = hash as usize & mask;
         loop {
@@ -89,12 +89,14 @@ impl GroupTable {
         }
     }
 
-    fn add(&mut self, keys: &[&Vector], row: usize, hash: u32, free: usize) -> u32 {
+    fn add(&mut self, keys: &[&ColumnVector], row: usize, hash: u32, free: usize) -> u32 {
         let number = self.count as u32;
         self.slots[free] = u64::from(hash) << 32 | u64::from(number);
         for (own, key) in self.keys.iter_mut().zip(keys) {
             match (own, key) {
-                (Vector::Words(own), Vector::Words(key)) if own.kind == key.kind && key.nulls.is_empty() => {
+                (ColumnVector::Words(own), ColumnVector::Words(key))
+                    if own.kind == key.kind && key.nulls.is_empty() =>
+                {
                     own.words.push(key.words[row]);
                 }
                 (own, _) => own.extend_from(key, &[row as u32]),
@@ -124,15 +126,15 @@ impl GroupTable {
 }
 
 /// The hash of each row's key. Every form of a vector feeds the hasher as [`Value`] does.
-fn hashes(keys: &[&Vector], count: usize) -> Vec<u32> {
+fn hashes(keys: &[&ColumnVector], count: usize) -> Vec<u32> {
     let mut hashers = vec![Mixer(0x243f_6a88_85a3_08d3); count];
     for key in keys {
         let rows = hashers.iter_mut().enumerate();
         match key {
-            Vector::Words(words) if words.kind.is_integer() && words.nulls.is_empty() => {
+            ColumnVector::Words(words) if words.kind.is_integer() && words.nulls.is_empty() => {
                 rows.zip(&words.words).for_each(|((_, hasher), word)| word.hash(hasher));
             }
-            Vector::Texts(texts) => rows.for_each(|(row, hasher)| match texts.nulls.contains(row) {
+            ColumnVector::Texts(texts) => rows.for_each(|(row, hasher)| match texts.nulls.contains(row) {
                 true => Value::Null.hash(hasher),
                 false => texts.bytes(row).hash(hasher),
             }),

@@ -3,13 +3,13 @@
 //! A key sets the bit at its distance from the smallest key. If the keys spread wider than the bitmap, distances wrap
 //! around and some rows without a match pass. The join drops those.
 
-use super::batch::Columns;
-use super::vector::Vector;
+use super::batch::ColumnSource;
+use super::vector::ColumnVector;
 use bincode::{Decode, Encode};
-use quorate_types::row::{Field, locate_fields};
+use quorate_types::row::{FieldLocation, locate_fields};
 
 /// Maximum bits of a filter: 256 KiB. It is sent with each piece of a scan.
-const MOST_BITS: u64 = 1 << 21;
+const MAX_BITS: u64 = 1 << 21;
 /// Maximum bits per key.
 const BITS_PER_KEY: u64 = 256;
 
@@ -24,19 +24,19 @@ pub struct KeyFilter {
 
 impl KeyFilter {
     /// The filter for these keys; `None` if they are not integers, or too many for it to drop much.
-    pub fn of(keys: &Vector) -> Option<KeyFilter> {
-        if let Vector::Repeated(quorate_types::Value::Null, _) = keys {
+    pub fn of(keys: &ColumnVector) -> Option<KeyFilter> {
+        if let ColumnVector::Repeated(quorate_types::Value::Null, _) = keys {
             return Some(KeyFilter { least: 0, greatest: 0, bits: vec![0] });
         }
-        let Vector::Words(keys) = keys else { return None };
+        let ColumnVector::Words(keys) = keys else { return None };
         let count = keys.words.len() as u64;
-        if !keys.kind.is_integer() || count > MOST_BITS / 2 {
+        if !keys.kind.is_integer() || count > MAX_BITS / 2 {
             return None;
         }
         let words =
             || keys.words.iter().enumerate().filter(|(row, _)| !keys.nulls.contains(*row)).map(|(_, word)| *word);
         let (least, greatest) = (words().min()?, words().max()?);
-        let bits = greatest.abs_diff(least).saturating_add(1).min(count * BITS_PER_KEY).clamp(8, MOST_BITS);
+        let bits = greatest.abs_diff(least).saturating_add(1).min(count * BITS_PER_KEY).clamp(8, MAX_BITS);
         let mut filter = KeyFilter { least, greatest, bits: vec![0; bits.next_power_of_two() as usize / 8] };
         for word in words() {
             let (byte, bit) = filter.place(word);
@@ -71,15 +71,15 @@ impl KeyFilter {
     /// column.
     #[inline]
     pub fn excludes(&self, row: &[u8], id: u32) -> bool {
-        let mut field = [Field::ABSENT];
+        let mut field = [FieldLocation::ABSENT];
         let word = locate_fields(row, 0, &[id], &mut field).and_then(|_| field[0].integer(row));
         word.is_some_and(|word| !self.may_contain(word))
     }
 
     /// Keeps the `rows` whose value in `slot` may be a key.
-    pub fn select(&self, columns: &dyn Columns, slot: usize, mut rows: Vec<u32>) -> Option<Vec<u32>> {
+    pub fn select(&self, columns: &dyn ColumnSource, slot: usize, mut rows: Vec<u32>) -> Option<Vec<u32>> {
         let column = columns.column(slot, &rows)?;
-        let Vector::Words(values) = &*column else { return Some(rows) };
+        let ColumnVector::Words(values) = &*column else { return Some(rows) };
         if !values.kind.is_integer() {
             return Some(rows);
         }

@@ -23,13 +23,13 @@ mod stored;
 mod texts;
 pub(crate) mod vector;
 
-pub use batch::{ColumnBatch, Columns, Selected, all_rows};
+pub use batch::{ColumnBatch, ColumnSource, SelectedRows, all_rows};
 pub use formula::mark_slots;
 pub use groups::GroupTable;
 pub use kernel::{Kernel, KernelReader, type_of};
 pub use key_filter::KeyFilter;
-pub use partial::Partials;
-pub use ranking::{Direction, MOST_RANKED, Ranking};
+pub use partial::PartialAggregates;
+pub use ranking::{ColumnSorter, MAX_RANKED, SortDirection};
 pub use stored::{StoredColumn, StoredPairs};
-pub use texts::Texts;
-pub use vector::{Vector, Words};
+pub use texts::TextColumn;
+pub use vector::{ColumnVector, WordColumn};

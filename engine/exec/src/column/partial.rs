@@ -2,15 +2,15 @@
 //!
 //! A piece of a scan sends each as a count and a value, which the gateway adds to its own with the count as a weight.
 
-use super::vector::{Kind, Vector, Words};
+use super::vector::{ColumnVector, WordColumn, WordKind};
 use quorate_function::aggregate::keep_best;
-use quorate_planner::plan::fragment::Fold;
+use quorate_planner::plan::fragment::FoldKind;
 use quorate_types::error::{Error, Result};
 use quorate_types::{Numeric, Value};
 
 /// One aggregate call over all groups.
-pub struct Partials {
-    fold: Fold,
+pub struct PartialAggregates {
+    fold: FoldKind,
     /// The number of non-NULL values, or of rows, in each group.
     counts: Vec<i64>,
     /// Sums of the words of one scale. They cannot overflow: there are fewer than 2^64 words.
@@ -21,23 +21,30 @@ pub struct Partials {
     heap_bytes: usize,
 }
 
-impl Partials {
-    pub fn new(fold: Fold) -> Partials {
-        Partials { fold, counts: Vec::new(), totals: Vec::new(), scale: None, others: Vec::new(), heap_bytes: 0 }
+impl PartialAggregates {
+    pub fn new(fold: FoldKind) -> PartialAggregates {
+        PartialAggregates {
+            fold,
+            counts: Vec::new(),
+            totals: Vec::new(),
+            scale: None,
+            others: Vec::new(),
+            heap_bytes: 0,
+        }
     }
 
     /// Makes room for so many groups.
     pub fn resize(&mut self, groups: usize) {
         self.counts.resize(groups, 0);
-        if self.fold == Fold::Sum {
+        if self.fold == FoldKind::Sum {
             self.totals.resize(groups, 0);
         }
     }
 
     /// Adds one value to each of `groups`; without `values`, counts one row each.
-    pub fn add(&mut self, groups: &[u32], values: Option<&Vector>) -> Result<()> {
+    pub fn add(&mut self, groups: &[u32], values: Option<&ColumnVector>) -> Result<()> {
         match values {
-            Some(values) if self.fold != Fold::Count => return self.fold_values(groups, values, None),
+            Some(values) if self.fold != FoldKind::Count => return self.fold_values(groups, values, None),
             Some(values) if values.may_have_nulls() => {
                 for (row, group) in groups.iter().enumerate() {
                     self.counts[*group as usize] += i64::from(!values.is_null(row));
@@ -48,10 +55,10 @@ impl Partials {
         Ok(())
     }
 
-    /// Merges the [`Partials::columns`] of later rows.
-    pub fn merge(&mut self, groups: &[u32], counts: &Vector, values: &Vector) -> Result<()> {
+    /// Merges the [`PartialAggregates::columns`] of later rows.
+    pub fn merge(&mut self, groups: &[u32], counts: &ColumnVector, values: &ColumnVector) -> Result<()> {
         let counts = counts.words().ok_or_else(misfit)?;
-        if self.fold != Fold::Count {
+        if self.fold != FoldKind::Count {
             return self.fold_values(groups, values, Some(&counts.words));
         }
         for (group, count) in groups.iter().zip(&counts.words) {
@@ -60,9 +67,9 @@ impl Partials {
         Ok(())
     }
 
-    fn fold_values(&mut self, groups: &[u32], values: &Vector, weights: Option<&[i64]>) -> Result<()> {
+    fn fold_values(&mut self, groups: &[u32], values: &ColumnVector, weights: Option<&[i64]>) -> Result<()> {
         let weight = |row: usize| weights.map_or(1, |weights| weights[row]);
-        if self.fold == Fold::Sum
+        if self.fold == FoldKind::Sum
             && let Some(words) = values.words()
             && let Some(scale) = words.kind.scale()
             && *self.scale.get_or_insert(scale) == scale
@@ -80,8 +87,8 @@ impl Partials {
             let (kept, count) = &mut self.others[*group as usize];
             let (value, before) = (values.value(row), kept.as_ref().map_or(0, Value::heap_size));
             match self.fold {
-                Fold::Sum => *kept = Some(sum(kept.as_ref(), &value)?),
-                fold => keep_best(kept, &value, fold == Fold::Min),
+                FoldKind::Sum => *kept = Some(sum(kept.as_ref(), &value)?),
+                fold => keep_best(kept, &value, fold == FoldKind::Min),
             }
             self.heap_bytes = self.heap_bytes + kept.as_ref().map_or(0, Value::heap_size) - before;
             *count = count.wrapping_add(weight(row));
@@ -109,9 +116,9 @@ impl Partials {
     }
 
     /// The count and the value of every group.
-    pub fn columns(self) -> Result<[Vector; 2]> {
-        let values = (0..self.counts.len()).map(|group| self.value(group)).collect::<Result<Vector>>()?;
-        Ok([Vector::Words(Words::new(Kind::Int8, self.counts)), values])
+    pub fn columns(self) -> Result<[ColumnVector; 2]> {
+        let values = (0..self.counts.len()).map(|group| self.value(group)).collect::<Result<ColumnVector>>()?;
+        Ok([ColumnVector::Words(WordColumn::new(WordKind::Int8, self.counts)), values])
     }
 
     /// Bytes in memory.

@@ -1,9 +1,9 @@
-//! `Ranking`: rows in columns and their order. Only row numbers are sorted, each with two words that abbreviate its keys.
+//! `ColumnSorter`: rows in columns and their order. Only row numbers are sorted, each with two words that abbreviate its keys.
 //!
 //! With a small limit it keeps only rows that may come out. Rows with equal keys stay in the order in which they came.
 
 use super::batch::{ColumnBatch, all_rows};
-use super::vector::{Kind, Vector};
+use super::vector::{ColumnVector, WordKind};
 use bincode::{Decode, Encode};
 use quorate_planner::plan::SortKey;
 use quorate_types::error::Result;
@@ -11,24 +11,24 @@ use quorate_types::interrupt;
 use std::cmp::Ordering;
 
 /// The greatest limit for which rows are dropped as they arrive.
-pub const MOST_RANKED: usize = 16_384;
+pub const MAX_RANKED: usize = 16_384;
 /// Rows that are sorted without yielding to other tasks.
-const RUN: usize = 65_536;
+const SORT_SLICE_ROWS: usize = 65_536;
 /// Rows that are merged without yielding to other tasks.
-const MERGED: usize = 4_096;
+const MERGE_SLICE_ROWS: usize = 4_096;
 /// The minimum number of rows kept before any are dropped.
-const LEAST_KEPT: usize = 64;
+const MIN_KEPT: usize = 64;
 
 /// The order of one key.
 #[derive(Clone, Copy, Debug, Encode, Decode)]
-pub struct Direction {
+pub struct SortDirection {
     pub descending: bool,
     pub nulls_first: bool,
 }
 
-impl Direction {
-    pub fn of(key: &SortKey) -> Direction {
-        Direction { descending: key.descending, nulls_first: key.nulls_first }
+impl SortDirection {
+    pub fn of(key: &SortKey) -> SortDirection {
+        SortDirection { descending: key.descending, nulls_first: key.nulls_first }
     }
 }
 
@@ -36,9 +36,9 @@ impl Direction {
 type Entry = ([u64; 2], u32);
 
 /// Rows to be sorted.
-pub struct Ranking {
+pub struct ColumnSorter {
     /// The column and the direction of each key.
-    keys: Vec<(usize, Direction)>,
+    keys: Vec<(usize, SortDirection)>,
     limit: Option<usize>,
     rows: ColumnBatch,
     /// The row that a new one must precede to be kept.
@@ -46,9 +46,9 @@ pub struct Ranking {
     bytes: usize,
 }
 
-impl Ranking {
-    pub fn new(keys: Vec<(usize, Direction)>, limit: Option<usize>) -> Ranking {
-        Ranking { keys, limit, rows: ColumnBatch::default(), last_kept: None, bytes: 0 }
+impl ColumnSorter {
+    pub fn new(keys: Vec<(usize, SortDirection)>, limit: Option<usize>) -> ColumnSorter {
+        ColumnSorter { keys, limit, rows: ColumnBatch::default(), last_kept: None, bytes: 0 }
     }
 
     pub fn rows(&self) -> &ColumnBatch {
@@ -83,7 +83,7 @@ impl Ranking {
     pub fn append(&mut self, batch: &ColumnBatch, rows: &[u32]) {
         self.rows.extend_from(batch, rows);
         self.bytes += batch.size() * rows.len() / batch.count.max(1);
-        if self.limit.is_some_and(|limit| limit <= MOST_RANKED && self.rows.count > LEAST_KEPT.max(2 * limit)) {
+        if self.limit.is_some_and(|limit| limit <= MAX_RANKED && self.rows.count > MIN_KEPT.max(2 * limit)) {
             self.trim();
         }
     }
@@ -101,19 +101,19 @@ impl Ranking {
     /// The numbers of the rows within the limit, in order. Yields to other tasks regularly.
     pub async fn sorted(&self) -> Result<Vec<u32>> {
         let mut entries = self.entries();
-        for run in entries.chunks_mut(RUN) {
+        for run in entries.chunks_mut(SORT_SLICE_ROWS) {
             #[expect(clippy::disallowed_methods, reason = "a hot sort")]
             run.sort_unstable_by(|one, other| self.compare_entries(one, other));
             interrupt::turn(run.len()).await?;
         }
-        let mut run = RUN;
+        let mut run = SORT_SLICE_ROWS;
         while run < entries.len() {
             let mut merged = Vec::with_capacity(entries.len());
             for pair in entries.chunks(2 * run) {
                 let (mut left, mut right) = pair.split_at(run.min(pair.len()));
                 while !left.is_empty() && !right.is_empty() {
                     self.merge_some(&mut left, &mut right, &mut merged);
-                    interrupt::turn(MERGED).await?;
+                    interrupt::turn(MERGE_SLICE_ROWS).await?;
                 }
                 merged.extend_from_slice(left);
                 merged.extend_from_slice(right);
@@ -124,7 +124,7 @@ impl Ranking {
     }
 
     fn merge_some<'e>(&self, left: &mut &'e [Entry], right: &mut &'e [Entry], merged: &mut Vec<Entry>) {
-        for _ in 0..MERGED {
+        for _ in 0..MERGE_SLICE_ROWS {
             let (Some(one), Some(other)) = (left.first(), right.first()) else { return };
             let from = if self.compare_entries(one, other).is_lt() { &mut *left } else { &mut *right };
             merged.extend(from.split_off_first().copied());
@@ -141,8 +141,9 @@ impl Ranking {
             Some((self.rows.columns.get(*column)?, *direction))
         };
         // The second word is compared whenever the first ones are equal, so those must then stand for equal keys.
-        let is_exact =
-            |(column, _): (&Vector, Direction)| matches!(column, Vector::Words(_)) && !column.may_have_nulls();
+        let is_exact = |(column, _): (&ColumnVector, SortDirection)| {
+            matches!(column, ColumnVector::Words(_)) && !column.may_have_nulls()
+        };
         let keys = [key(0), key(1).filter(|_| key(0).is_some_and(is_exact))];
         let words = |row| keys.map(|key| key.map_or(0, |(column, direction)| abbreviate(column, row, direction)));
         (0..self.rows.count).map(|row| (words(row), row as u32)).collect()
@@ -172,11 +173,11 @@ impl Ranking {
 }
 
 /// A word that is less for a row that comes earlier, or equal.
-fn abbreviate(column: &Vector, row: usize, direction: Direction) -> u64 {
+fn abbreviate(column: &ColumnVector, row: usize, direction: SortDirection) -> u64 {
     const SIGN: u64 = 1 << 63;
     let word = match column {
         _ if column.is_null(row) => return if direction.nulls_first { 0 } else { u64::MAX },
-        Vector::Words(words) if words.kind == Kind::Float8 => {
+        ColumnVector::Words(words) if words.kind == WordKind::Float8 => {
             // Adding zero turns -0.0 into 0.0.
             let number = f64::from_bits(words.words[row].cast_unsigned()) + 0.0;
             match number.to_bits() {
@@ -185,13 +186,13 @@ fn abbreviate(column: &Vector, row: usize, direction: Direction) -> u64 {
                 bits => !bits,
             }
         }
-        Vector::Words(words) => words.words[row].cast_unsigned() ^ SIGN,
-        Vector::Texts(texts) => {
+        ColumnVector::Words(words) => words.words[row].cast_unsigned() ^ SIGN,
+        ColumnVector::Texts(texts) => {
             let mut first = [0; 8];
             first.iter_mut().zip(texts.bytes(row)).for_each(|(into, byte)| *into = *byte);
             u64::from_be_bytes(first)
         }
-        Vector::Repeated(..) | Vector::Values(_) => SIGN,
+        ColumnVector::Repeated(..) | ColumnVector::Values(_) => SIGN,
     };
     if direction.descending { !word } else { word }
 }

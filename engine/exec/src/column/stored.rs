@@ -1,12 +1,12 @@
 //! Stored pairs as columns. The fields of a batch are first only located; a column is decoded when a kernel asks for it,
 //! and only in the rows that have passed the conditions so far.
 
-use super::batch::{ColumnBatch, Columns};
-use super::texts::Texts;
-use super::vector::{Kind, Vector, Words};
+use super::batch::{ColumnBatch, ColumnSource};
+use super::texts::TextColumn;
+use super::vector::{ColumnVector, WordColumn, WordKind};
 use crate::keys::{KeyPart, decode_parts};
 use quorate_types::json_text::{plain_member, plain_string};
-use quorate_types::row::{Field, TableKey, locate_fields, locate_in_rows};
+use quorate_types::row::{FieldLocation, TableKey, locate_fields, locate_in_rows};
 use quorate_types::{Type, Value};
 use std::borrow::Cow;
 
@@ -42,7 +42,7 @@ pub struct StoredRows {
     bytes: Vec<u8>,
     ends: Vec<u32>,
     /// Row after row, one for each of `columns`.
-    fields: Vec<Field>,
+    fields: Vec<FieldLocation>,
 }
 
 impl StoredPairs {
@@ -65,7 +65,7 @@ impl StoredPairs {
                 let mut used = value.len();
                 if used > SHORT_ROW || rows.ids.is_empty() {
                     let last = rows.ids.last_chunk::<1>().map_or(&[][..], |last| &last[..]);
-                    used = locate_fields(value, 0, last, &mut [Field::ABSENT])?;
+                    used = locate_fields(value, 0, last, &mut [FieldLocation::ABSENT])?;
                 }
                 rows.bytes.extend_from_slice(&value[..used]);
                 rows.ends.push(u32::try_from(rows.bytes.len()).ok()?);
@@ -82,7 +82,7 @@ impl StoredPairs {
     /// Ends the batch, so that its columns can be read. `None` if a row is damaged.
     pub fn seal(&mut self) -> Option<()> {
         let StoredPairs::Rows(rows) = self else { return Some(()) };
-        rows.fields.resize(rows.ends.len() * rows.ids.len(), Field::ABSENT);
+        rows.fields.resize(rows.ends.len() * rows.ids.len(), FieldLocation::ABSENT);
         locate_in_rows(&rows.bytes, &rows.ends, &rows.ids, &mut rows.fields)
     }
 
@@ -98,7 +98,7 @@ impl StoredPairs {
     }
 }
 
-impl Columns for StoredPairs {
+impl ColumnSource for StoredPairs {
     #[inline]
     fn count(&self) -> usize {
         match self {
@@ -107,18 +107,18 @@ impl Columns for StoredPairs {
         }
     }
 
-    fn column(&self, slot: usize, rows: &[u32]) -> Option<Cow<'_, Vector>> {
+    fn column(&self, slot: usize, rows: &[u32]) -> Option<Cow<'_, ColumnVector>> {
         match self {
             StoredPairs::Rows(stored) => stored.decode(slot, rows).map(Cow::Owned),
             StoredPairs::Entries { batch, .. } => batch.column(slot, rows),
         }
     }
 
-    fn json_member(&self, slot: usize, key: &str, rows: &[u32]) -> Option<Vector> {
+    fn json_member(&self, slot: usize, key: &str, rows: &[u32]) -> Option<ColumnVector> {
         let StoredPairs::Rows(stored) = self else { return None };
         let (column, fields) = stored.fields(slot, rows).filter(|(column, _)| column.ty == Type::Jsonb)?;
         // A document is stored in its printed form, and so is each of its members.
-        let member = |field: &Field| {
+        let member = |field: &FieldLocation| {
             if column.is_null(*field) {
                 return Some(None);
             }
@@ -128,29 +128,30 @@ impl Columns for StoredPairs {
                 Some(other) => Some(Some((other.as_bytes(), 0))),
             }
         };
-        Texts::from_stored(false, fields.iter().map(member)).map(Vector::Texts)
+        TextColumn::from_stored(false, fields.iter().map(member)).map(ColumnVector::Texts)
     }
 
     fn byte_strings(&self, slot: usize, rows: &[u32]) -> Option<Vec<Option<&[u8]>>> {
         let StoredPairs::Rows(stored) = self else { return None };
         let (column, fields) = stored.fields(slot, rows).filter(|(column, _)| column.ty == Type::Bytea)?;
-        let string = |field: Field| field.bytes(&stored.bytes).map(Some).or(column.is_null(field).then_some(None));
+        let string =
+            |field: FieldLocation| field.bytes(&stored.bytes).map(Some).or(column.is_null(field).then_some(None));
         fields.into_iter().map(string).collect()
     }
 }
 
 impl StoredRows {
-    fn fields(&self, slot: usize, rows: &[u32]) -> Option<(&StoredColumn, Vec<Field>)> {
+    fn fields(&self, slot: usize, rows: &[u32]) -> Option<(&StoredColumn, Vec<FieldLocation>)> {
         let place = self.columns.iter().position(|column| column.slot == slot)?;
         let fields = rows.iter().map(|row| self.fields[*row as usize * self.ids.len() + place]);
         Some((&self.columns[place], fields.collect()))
     }
 
-    fn decode(&self, slot: usize, rows: &[u32]) -> Option<Vector> {
+    fn decode(&self, slot: usize, rows: &[u32]) -> Option<ColumnVector> {
         let (column, fields) = self.fields(slot, rows)?;
         column.typed(&fields, &self.bytes).or_else(|| {
-            let value = |field: &Field| match *field {
-                Field::ABSENT => Some(column.default.clone()),
+            let value = |field: &FieldLocation| match *field {
+                FieldLocation::ABSENT => Some(column.default.clone()),
                 field => field.value(&self.bytes, &column.ty).ok(),
             };
             fields.iter().map(value).collect()
@@ -160,23 +161,24 @@ impl StoredRows {
 
 impl StoredColumn {
     /// The fields as words or texts, without making values of them; `None` if one has another form.
-    fn typed(&self, fields: &[Field], bytes: &[u8]) -> Option<Vector> {
+    fn typed(&self, fields: &[FieldLocation], bytes: &[u8]) -> Option<ColumnVector> {
         let integers = |kind| self.words(kind, fields, |field| field.integer(bytes));
         let words = |kind| self.words(kind, fields, |field| field.word(bytes));
         match self.ty {
-            Type::Bool => integers(Kind::Bool),
-            Type::Int2 => integers(Kind::Int2),
-            Type::Int4 => integers(Kind::Int4),
-            Type::Int8 => integers(Kind::Int8),
-            Type::Date => integers(Kind::Date),
-            Type::Time(_) => integers(Kind::Time),
-            Type::Timestamp(_) => words(Kind::Timestamp),
-            Type::Timestamptz(_) => words(Kind::Timestamptz),
-            Type::Float8 => words(Kind::Float8),
+            Type::Bool => integers(WordKind::Bool),
+            Type::Int2 => integers(WordKind::Int2),
+            Type::Int4 => integers(WordKind::Int4),
+            Type::Int8 => integers(WordKind::Int8),
+            Type::Date => integers(WordKind::Date),
+            Type::Time(_) => integers(WordKind::Time),
+            Type::Timestamp(_) => words(WordKind::Timestamp),
+            Type::Timestamptz(_) => words(WordKind::Timestamptz),
+            Type::Float8 => words(WordKind::Float8),
             Type::Numeric(_) => {
                 let (_, scale) = fields.iter().find_map(|field| field.decimal(bytes))?;
-                let read = |field: Field| field.decimal(bytes).filter(|(_, own)| *own == scale).map(|(word, _)| word);
-                self.words(Kind::Decimal(scale), fields, read)
+                let read =
+                    |field: FieldLocation| field.decimal(bytes).filter(|(_, own)| *own == scale).map(|(word, _)| word);
+                self.words(WordKind::Decimal(scale), fields, read)
             }
             Type::Text | Type::Varchar(_) => self.texts(false, fields, |field| Some((field.bytes(bytes)?, 0))),
             Type::Char(_) => self.texts(true, fields, |field| field.padded(bytes)),
@@ -184,30 +186,35 @@ impl StoredColumn {
         }
     }
 
-    fn is_null(&self, field: Field) -> bool {
-        field.is_null() || (field == Field::ABSENT && self.default.is_null())
+    fn is_null(&self, field: FieldLocation) -> bool {
+        field.is_null() || (field == FieldLocation::ABSENT && self.default.is_null())
     }
 
-    fn words(&self, kind: Kind, fields: &[Field], read: impl Fn(Field) -> Option<i64>) -> Option<Vector> {
-        let default = Kind::of(&self.default).filter(|(own, _)| *own == kind).map(|(_, word)| word);
-        let mut words = Words::new(kind, vec![0; fields.len()]);
+    fn words(
+        &self,
+        kind: WordKind,
+        fields: &[FieldLocation],
+        read: impl Fn(FieldLocation) -> Option<i64>,
+    ) -> Option<ColumnVector> {
+        let default = WordKind::of(&self.default).filter(|(own, _)| *own == kind).map(|(_, word)| word);
+        let mut words = WordColumn::new(kind, vec![0; fields.len()]);
         for (row, (field, word)) in fields.iter().zip(&mut words.words).enumerate() {
             match read(*field) {
                 Some(read) => *word = read,
                 None if self.is_null(*field) => words.nulls.insert(row),
-                None => *word = default.filter(|_| *field == Field::ABSENT)?,
+                None => *word = default.filter(|_| *field == FieldLocation::ABSENT)?,
             }
         }
-        kind.admits(&words.words).then_some(Vector::Words(words))
+        kind.admits(&words.words).then_some(ColumnVector::Words(words))
     }
 
     fn texts<'b>(
         &self,
         is_padded: bool,
-        fields: &[Field],
-        read: impl Fn(Field) -> Option<(&'b [u8], u64)>,
-    ) -> Option<Vector> {
-        let string = |field: &Field| read(*field).map(Some).or_else(|| self.is_null(*field).then_some(None));
-        Texts::from_stored(is_padded, fields.iter().map(string)).map(Vector::Texts)
+        fields: &[FieldLocation],
+        read: impl Fn(FieldLocation) -> Option<(&'b [u8], u64)>,
+    ) -> Option<ColumnVector> {
+        let string = |field: &FieldLocation| read(*field).map(Some).or_else(|| self.is_null(*field).then_some(None));
+        TextColumn::from_stored(is_padded, fields.iter().map(string)).map(ColumnVector::Texts)
     }
 }

@@ -1,40 +1,45 @@
-//! `Texts`: the short strings of a column in one buffer.
+//! `TextColumn`: the short strings of a column in one buffer.
 //!
 //! ```text
 //!   text     "MAILSHIP"      bounds  0 4 4 8      blanks  6 0 6      nulls  row 1
 //! ```
 //! A `char(n)` is stored without its trailing blanks, as it is compared. A NULL is an empty string.
 
-use super::vector::{NO_ROW, Nulls};
+use super::vector::{NO_ROW, NullMask};
 use bincode::{Decode, Encode};
 use quorate_types::{Text, Value};
 use std::borrow::Cow;
 
 /// Longer strings stay values, which a join repeats without copying them.
-const LONGEST: usize = 1_024;
+const MAX_PACKED_BYTES: usize = 1_024;
 
 /// Strings that are all `text`, or all `char(n)`.
 #[derive(Clone, Debug, Encode, Decode)]
-pub struct Texts {
+pub struct TextColumn {
     text: String,
     /// Where each string begins, and where the last one ends.
     bounds: Vec<usize>,
     /// The trailing blanks of each `char(n)`; `None` for `text`.
     blanks: Option<Vec<u16>>,
-    pub nulls: Nulls,
+    pub nulls: NullMask,
 }
 
-impl Texts {
-    pub fn new(is_padded: bool) -> Texts {
-        Texts { text: String::new(), bounds: vec![0], blanks: is_padded.then(Vec::new), nulls: Nulls::default() }
+impl TextColumn {
+    pub fn new(is_padded: bool) -> TextColumn {
+        TextColumn {
+            text: String::new(),
+            bounds: vec![0],
+            blanks: is_padded.then(Vec::new),
+            nulls: NullMask::default(),
+        }
     }
 
     /// Stored strings with the number of their blanks; the inner `None` is NULL. `None` if one is missing, too long or no UTF-8.
     pub fn from_stored<'s>(
         is_padded: bool,
         strings: impl ExactSizeIterator<Item = Option<Option<(&'s [u8], u64)>>>,
-    ) -> Option<Texts> {
-        let (mut texts, mut bytes) = (Texts::new(is_padded), Vec::with_capacity(16 * strings.len()));
+    ) -> Option<TextColumn> {
+        let (mut texts, mut bytes) = (TextColumn::new(is_padded), Vec::with_capacity(16 * strings.len()));
         texts.bounds.reserve(strings.len());
         texts.blanks.iter_mut().for_each(|blanks| blanks.reserve(strings.len()));
         for (row, string) in strings.enumerate() {
@@ -114,8 +119,8 @@ impl Texts {
     }
 
     /// Converts the strings to `text`, which drops the padding.
-    pub fn unpadded(self) -> Texts {
-        Texts { blanks: None, ..self }
+    pub fn unpadded(self) -> TextColumn {
+        TextColumn { blanks: None, ..self }
     }
 
     /// Appends a value; `false` if it is of another form.
@@ -141,7 +146,7 @@ impl Texts {
     }
 
     /// Appends `rows` of `other`, which is padded if this is.
-    pub fn extend_from(&mut self, other: &Texts, rows: &[u32]) {
+    pub fn extend_from(&mut self, other: &TextColumn, rows: &[u32]) {
         self.nulls.extend_from(self.count(), &other.nulls, rows);
         self.bounds.reserve(rows.len());
         self.text.reserve(rows.len() * (other.text.len() / other.bounds.len()));
@@ -168,5 +173,5 @@ impl Texts {
 /// A string that ends with a zero byte is a `citext`, which is not compared by all its bytes.
 #[inline]
 fn fits(string: &[u8], blanks: usize) -> bool {
-    string.len().saturating_add(blanks) <= LONGEST && string.last() != Some(&0)
+    string.len().saturating_add(blanks) <= MAX_PACKED_BYTES && string.last() != Some(&0)
 }

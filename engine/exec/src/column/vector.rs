@@ -1,4 +1,4 @@
-//! `Vector`: the values of one column in a batch.
+//! `ColumnVector`: the values of one column in a batch.
 //!
 //! ```text
 //!   Repeated   one value for all rows: a constant, or NULL for a column that is not needed
@@ -11,7 +11,7 @@
 //! Invariant: a value comes out as it went in, with its scale and its padding.
 //! Invariant: order, equality and hashes are those of [`Value`], whatever the forms are.
 
-use super::texts::Texts;
+use super::texts::TextColumn;
 use bincode::{Decode, Encode};
 use quorate_types::numeric::View;
 use quorate_types::{Numeric, Value};
@@ -23,7 +23,7 @@ pub const NO_ROW: u32 = u32::MAX;
 
 /// The meaning of a word. Nodes exchange it, so variants are only appended.
 #[derive(Clone, Copy, Debug, PartialEq, Eq, Encode, Decode)]
-pub enum Kind {
+pub enum WordKind {
     Bool,
     Int2,
     Int4,
@@ -38,22 +38,22 @@ pub enum Kind {
     Decimal(u16),
 }
 
-impl Kind {
+impl WordKind {
     /// A value as a word, if it fits one.
     #[inline]
-    pub fn of(value: &Value) -> Option<(Kind, i64)> {
+    pub fn of(value: &Value) -> Option<(WordKind, i64)> {
         Some(match value {
-            Value::Bool(value) => (Kind::Bool, i64::from(*value)),
-            Value::Int2(value) => (Kind::Int2, i64::from(*value)),
-            Value::Int4(value) => (Kind::Int4, i64::from(*value)),
-            Value::Int8(value) => (Kind::Int8, *value),
-            Value::Date(days) => (Kind::Date, i64::from(*days)),
-            Value::Time(micros) => (Kind::Time, *micros),
-            Value::Timestamp(micros) => (Kind::Timestamp, *micros),
-            Value::Timestamptz(micros) => (Kind::Timestamptz, *micros),
-            Value::Float8(value) => (Kind::Float8, value.to_bits().cast_signed()),
+            Value::Bool(value) => (WordKind::Bool, i64::from(*value)),
+            Value::Int2(value) => (WordKind::Int2, i64::from(*value)),
+            Value::Int4(value) => (WordKind::Int4, i64::from(*value)),
+            Value::Int8(value) => (WordKind::Int8, *value),
+            Value::Date(days) => (WordKind::Date, i64::from(*days)),
+            Value::Time(micros) => (WordKind::Time, *micros),
+            Value::Timestamp(micros) => (WordKind::Timestamp, *micros),
+            Value::Timestamptz(micros) => (WordKind::Timestamptz, *micros),
+            Value::Float8(value) => (WordKind::Float8, value.to_bits().cast_signed()),
             Value::Numeric(number) => match number.view() {
-                View::Small(coefficient, scale) => (Kind::Decimal(scale), i64::try_from(coefficient).ok()?),
+                View::Small(coefficient, scale) => (WordKind::Decimal(scale), i64::try_from(coefficient).ok()?),
                 _ => return None,
             },
             _ => return None,
@@ -63,27 +63,27 @@ impl Kind {
     #[inline]
     pub fn value(self, word: i64) -> Value {
         match self {
-            Kind::Bool => Value::Bool(word != 0),
-            Kind::Int2 => Value::Int2(word as i16),
-            Kind::Int4 => Value::Int4(word as i32),
-            Kind::Int8 => Value::Int8(word),
-            Kind::Date => Value::Date(word as i32),
-            Kind::Time => Value::Time(word),
-            Kind::Timestamp => Value::Timestamp(word),
-            Kind::Timestamptz => Value::Timestamptz(word),
-            Kind::Float8 => Value::Float8(f64::from_bits(word.cast_unsigned())),
-            Kind::Decimal(scale) => Value::Numeric(Numeric::new(word.into(), scale)),
+            WordKind::Bool => Value::Bool(word != 0),
+            WordKind::Int2 => Value::Int2(word as i16),
+            WordKind::Int4 => Value::Int4(word as i32),
+            WordKind::Int8 => Value::Int8(word),
+            WordKind::Date => Value::Date(word as i32),
+            WordKind::Time => Value::Time(word),
+            WordKind::Timestamp => Value::Timestamp(word),
+            WordKind::Timestamptz => Value::Timestamptz(word),
+            WordKind::Float8 => Value::Float8(f64::from_bits(word.cast_unsigned())),
+            WordKind::Decimal(scale) => Value::Numeric(Numeric::new(word.into(), scale)),
         }
     }
 
     pub fn is_integer(self) -> bool {
-        matches!(self, Kind::Int2 | Kind::Int4 | Kind::Int8)
+        matches!(self, WordKind::Int2 | WordKind::Int4 | WordKind::Int8)
     }
 
     /// The scale of an exact number.
     pub fn scale(self) -> Option<u16> {
         match self {
-            Kind::Decimal(scale) => Some(scale),
+            WordKind::Decimal(scale) => Some(scale),
             other => other.is_integer().then_some(0),
         }
     }
@@ -91,9 +91,9 @@ impl Kind {
     /// Whether all `words` lie in the range of this kind.
     pub fn admits(self, words: &[i64]) -> bool {
         let (least, greatest): (i64, i64) = match self {
-            Kind::Bool => (0, 1),
-            Kind::Int2 => (i16::MIN.into(), i16::MAX.into()),
-            Kind::Int4 | Kind::Date => (i32::MIN.into(), i32::MAX.into()),
+            WordKind::Bool => (0, 1),
+            WordKind::Int2 => (i16::MIN.into(), i16::MAX.into()),
+            WordKind::Int4 | WordKind::Date => (i32::MIN.into(), i32::MAX.into()),
             _ => return true,
         };
         // No early exit, so that the loop is vectorized.
@@ -103,9 +103,9 @@ impl Kind {
 
 /// The rows that are NULL. The list ends with the last of them, so a column without NULLs has an empty one.
 #[derive(Clone, Debug, Default, Encode, Decode)]
-pub struct Nulls(Vec<bool>);
+pub struct NullMask(Vec<bool>);
 
-impl Nulls {
+impl NullMask {
     pub fn is_empty(&self) -> bool {
         self.0.is_empty()
     }
@@ -130,7 +130,7 @@ impl Nulls {
     }
 
     /// Notes the NULLs among `rows` of `other`, which are appended at `start`.
-    pub fn extend_from(&mut self, start: usize, other: &Nulls, rows: &[u32]) {
+    pub fn extend_from(&mut self, start: usize, other: &NullMask, rows: &[u32]) {
         if !other.is_empty() || rows.contains(&NO_ROW) {
             for (at, row) in rows.iter().enumerate() {
                 if *row == NO_ROW || other.contains(*row as usize) {
@@ -143,159 +143,161 @@ impl Nulls {
 
 /// Values of one kind. The word of a NULL means nothing.
 #[derive(Clone, Debug, Encode, Decode)]
-pub struct Words {
-    pub kind: Kind,
+pub struct WordColumn {
+    pub kind: WordKind,
     pub words: Vec<i64>,
-    pub nulls: Nulls,
+    pub nulls: NullMask,
 }
 
-impl Words {
+impl WordColumn {
     /// Words without NULLs.
-    pub fn new(kind: Kind, words: Vec<i64>) -> Words {
-        Words { kind, words, nulls: Nulls::default() }
+    pub fn new(kind: WordKind, words: Vec<i64>) -> WordColumn {
+        WordColumn { kind, words, nulls: NullMask::default() }
     }
 }
 
 /// The values of one column.
 #[derive(Clone, Debug)]
-pub enum Vector {
+pub enum ColumnVector {
     /// A value, and the number of rows.
     Repeated(Value, usize),
-    Words(Words),
-    Texts(Texts),
+    Words(WordColumn),
+    Texts(TextColumn),
     Values(Vec<Value>),
 }
 
-impl Default for Vector {
-    fn default() -> Vector {
-        Vector::nulls(0)
+impl Default for ColumnVector {
+    fn default() -> ColumnVector {
+        ColumnVector::nulls(0)
     }
 }
 
-impl FromIterator<Value> for Vector {
-    fn from_iter<I: IntoIterator<Item = Value>>(values: I) -> Vector {
-        let mut vector = Vector::default();
+impl FromIterator<Value> for ColumnVector {
+    fn from_iter<I: IntoIterator<Item = Value>>(values: I) -> ColumnVector {
+        let mut vector = ColumnVector::default();
         values.into_iter().for_each(|value| vector.push(value));
         vector
     }
 }
 
-impl Vector {
-    pub fn nulls(rows: usize) -> Vector {
-        Vector::Repeated(Value::Null, rows)
+impl ColumnVector {
+    pub fn nulls(rows: usize) -> ColumnVector {
+        ColumnVector::Repeated(Value::Null, rows)
     }
 
     /// The number of rows.
     pub fn count(&self) -> usize {
         match self {
-            Vector::Repeated(_, rows) => *rows,
-            Vector::Words(words) => words.words.len(),
-            Vector::Texts(texts) => texts.count(),
-            Vector::Values(values) => values.len(),
+            ColumnVector::Repeated(_, rows) => *rows,
+            ColumnVector::Words(words) => words.words.len(),
+            ColumnVector::Texts(texts) => texts.count(),
+            ColumnVector::Values(values) => values.len(),
         }
     }
 
     #[inline]
     pub fn is_null(&self, row: usize) -> bool {
         match self {
-            Vector::Repeated(value, _) => value.is_null(),
-            Vector::Words(words) => words.nulls.contains(row),
-            Vector::Texts(texts) => texts.nulls.contains(row),
-            Vector::Values(values) => values[row].is_null(),
+            ColumnVector::Repeated(value, _) => value.is_null(),
+            ColumnVector::Words(words) => words.nulls.contains(row),
+            ColumnVector::Texts(texts) => texts.nulls.contains(row),
+            ColumnVector::Values(values) => values[row].is_null(),
         }
     }
 
     /// `false` only if no row is NULL.
     pub fn may_have_nulls(&self) -> bool {
         match self {
-            Vector::Repeated(value, _) => value.is_null(),
-            Vector::Words(words) => !words.nulls.is_empty(),
-            Vector::Texts(texts) => !texts.nulls.is_empty(),
-            Vector::Values(_) => true,
+            ColumnVector::Repeated(value, _) => value.is_null(),
+            ColumnVector::Words(words) => !words.nulls.is_empty(),
+            ColumnVector::Texts(texts) => !texts.nulls.is_empty(),
+            ColumnVector::Values(_) => true,
         }
     }
 
     #[inline]
     pub fn value(&self, row: usize) -> Cow<'_, Value> {
         match self {
-            Vector::Repeated(value, _) => Cow::Borrowed(value),
-            Vector::Values(values) => Cow::Borrowed(&values[row]),
+            ColumnVector::Repeated(value, _) => Cow::Borrowed(value),
+            ColumnVector::Values(values) => Cow::Borrowed(&values[row]),
             _ if self.is_null(row) => Cow::Owned(Value::Null),
-            Vector::Words(words) => Cow::Owned(words.kind.value(words.words[row])),
-            Vector::Texts(texts) => Cow::Owned(texts.value(row)),
+            ColumnVector::Words(words) => Cow::Owned(words.kind.value(words.words[row])),
+            ColumnVector::Texts(texts) => Cow::Owned(texts.value(row)),
         }
     }
 
     /// The rows as words, if they are words or a constant that fits one.
-    pub fn words(&self) -> Option<Cow<'_, Words>> {
+    pub fn words(&self) -> Option<Cow<'_, WordColumn>> {
         match self {
-            Vector::Words(words) => Some(Cow::Borrowed(words)),
-            Vector::Repeated(value, rows) => {
-                Kind::of(value).map(|(kind, word)| Cow::Owned(Words::new(kind, vec![word; *rows])))
+            ColumnVector::Words(words) => Some(Cow::Borrowed(words)),
+            ColumnVector::Repeated(value, rows) => {
+                WordKind::of(value).map(|(kind, word)| Cow::Owned(WordColumn::new(kind, vec![word; *rows])))
             }
             _ => None,
         }
     }
 
     pub fn push(&mut self, value: Value) {
-        if let Vector::Repeated(Value::Null, rows) = self {
+        if let ColumnVector::Repeated(Value::Null, rows) = self {
             if value.is_null() {
                 *rows += 1;
                 return;
             }
             let rows = *rows;
-            *self = Vector::empty_for(&value);
+            *self = ColumnVector::empty_for(&value);
             (0..rows).for_each(|_| self.push(Value::Null));
         }
         match self {
-            Vector::Values(values) => return values.push(value),
-            Vector::Words(words) if value.is_null() => {
+            ColumnVector::Values(values) => return values.push(value),
+            ColumnVector::Words(words) if value.is_null() => {
                 words.nulls.insert(words.words.len());
                 return words.words.push(0);
             }
-            Vector::Words(words) => {
-                if let Some((_, word)) = Kind::of(&value).filter(|(kind, _)| *kind == words.kind) {
+            ColumnVector::Words(words) => {
+                if let Some((_, word)) = WordKind::of(&value).filter(|(kind, _)| *kind == words.kind) {
                     return words.words.push(word);
                 }
             }
-            Vector::Texts(texts) => {
+            ColumnVector::Texts(texts) => {
                 if texts.try_push(&value) {
                     return;
                 }
             }
-            Vector::Repeated(..) => {}
+            ColumnVector::Repeated(..) => {}
         }
         let values = (0..self.count()).map(|row| self.value(row).into_owned()).chain([value]).collect();
-        *self = Vector::Values(values);
+        *self = ColumnVector::Values(values);
     }
 
-    fn empty_for(value: &Value) -> Vector {
-        match (Kind::of(value), value) {
-            (Some((kind, _)), _) => Vector::Words(Words::new(kind, Vec::new())),
-            (None, Value::Text(_)) => Vector::Texts(Texts::new(false)),
-            (None, Value::Bpchar(_)) => Vector::Texts(Texts::new(true)),
-            _ => Vector::Values(Vec::new()),
+    fn empty_for(value: &Value) -> ColumnVector {
+        match (WordKind::of(value), value) {
+            (Some((kind, _)), _) => ColumnVector::Words(WordColumn::new(kind, Vec::new())),
+            (None, Value::Text(_)) => ColumnVector::Texts(TextColumn::new(false)),
+            (None, Value::Bpchar(_)) => ColumnVector::Texts(TextColumn::new(true)),
+            _ => ColumnVector::Values(Vec::new()),
         }
     }
 
     /// Appends `rows` of `other`.
-    pub fn extend_from(&mut self, other: &Vector, rows: &[u32]) {
+    pub fn extend_from(&mut self, other: &ColumnVector, rows: &[u32]) {
         if self.count() == 0 {
             *self = match other {
-                Vector::Words(words) => Vector::Words(Words::new(words.kind, Vec::new())),
-                Vector::Texts(texts) => Vector::Texts(Texts::new(texts.is_padded())),
-                Vector::Repeated(..) | Vector::Values(_) => Vector::default(),
+                ColumnVector::Words(words) => ColumnVector::Words(WordColumn::new(words.kind, Vec::new())),
+                ColumnVector::Texts(texts) => ColumnVector::Texts(TextColumn::new(texts.is_padded())),
+                ColumnVector::Repeated(..) | ColumnVector::Values(_) => ColumnVector::default(),
             };
         }
         match (&mut *self, other) {
-            (Vector::Words(own), Vector::Words(other)) if own.kind == other.kind => {
+            (ColumnVector::Words(own), ColumnVector::Words(other)) if own.kind == other.kind => {
                 own.nulls.extend_from(own.words.len(), &other.nulls, rows);
                 own.words.extend(rows.iter().map(|row| other.words.get(*row as usize).copied().unwrap_or(0)));
             }
-            (Vector::Texts(own), Vector::Texts(other)) if own.is_padded() == other.is_padded() => {
+            (ColumnVector::Texts(own), ColumnVector::Texts(other)) if own.is_padded() == other.is_padded() => {
                 own.extend_from(other, rows);
             }
-            (Vector::Repeated(Value::Null, count), Vector::Repeated(Value::Null, _)) => *count += rows.len(),
+            (ColumnVector::Repeated(Value::Null, count), ColumnVector::Repeated(Value::Null, _)) => {
+                *count += rows.len()
+            }
             _ => {
                 for row in rows {
                     self.push(if *row == NO_ROW { Value::Null } else { other.value(*row as usize).into_owned() });
@@ -305,37 +307,41 @@ impl Vector {
     }
 
     /// A copy of `rows`, in their order.
-    pub fn gather(&self, rows: &[u32]) -> Vector {
-        let mut gathered = Vector::default();
+    pub fn gather(&self, rows: &[u32]) -> ColumnVector {
+        let mut gathered = ColumnVector::default();
         gathered.extend_from(self, rows);
         gathered
     }
 
     /// The order of a value here and one in `other`, neither of which is NULL.
     #[inline]
-    pub fn compare(&self, row: usize, other: &Vector, other_row: usize) -> Ordering {
+    pub fn compare(&self, row: usize, other: &ColumnVector, other_row: usize) -> Ordering {
         match (self, other) {
-            (Vector::Words(own), Vector::Words(other)) if own.kind == other.kind && own.kind != Kind::Float8 => {
+            (ColumnVector::Words(own), ColumnVector::Words(other))
+                if own.kind == other.kind && own.kind != WordKind::Float8 =>
+            {
                 own.words[row].cmp(&other.words[other_row])
             }
-            (Vector::Texts(own), Vector::Texts(other)) => own.bytes(row).cmp(other.bytes(other_row)),
+            (ColumnVector::Texts(own), ColumnVector::Texts(other)) => own.bytes(row).cmp(other.bytes(other_row)),
             _ => self.compare_values(row, other, other_row),
         }
     }
 
-    fn compare_values(&self, row: usize, other: &Vector, other_row: usize) -> Ordering {
+    fn compare_values(&self, row: usize, other: &ColumnVector, other_row: usize) -> Ordering {
         self.value(row).compare(&other.value(other_row))
     }
 
     /// Whether two values are one group: NULL equals NULL.
     #[inline]
-    pub fn same(&self, row: usize, other: &Vector, other_row: usize) -> bool {
+    pub fn same(&self, row: usize, other: &ColumnVector, other_row: usize) -> bool {
         match (self, other) {
-            (Vector::Words(own), Vector::Words(other)) if own.kind == other.kind && own.kind != Kind::Float8 => {
+            (ColumnVector::Words(own), ColumnVector::Words(other))
+                if own.kind == other.kind && own.kind != WordKind::Float8 =>
+            {
                 let is_null = own.nulls.contains(row);
                 is_null == other.nulls.contains(other_row) && (is_null || own.words[row] == other.words[other_row])
             }
-            (Vector::Texts(own), Vector::Texts(other)) => {
+            (ColumnVector::Texts(own), ColumnVector::Texts(other)) => {
                 own.nulls.contains(row) == other.nulls.contains(other_row) && own.equals(row, other.bytes(other_row))
             }
             _ => self.compare_values(row, other, other_row).is_eq(),
@@ -345,18 +351,18 @@ impl Vector {
     /// Bytes of one row in memory.
     pub fn size_of_row(&self, row: usize) -> usize {
         match self {
-            Vector::Repeated(Value::Null, _) => 0,
-            Vector::Repeated(value, _) => value.size(),
-            Vector::Words(_) => size_of::<i64>(),
-            Vector::Texts(texts) => texts.bytes(row).len() + size_of::<usize>() + size_of::<u16>(),
-            Vector::Values(values) => values[row].size(),
+            ColumnVector::Repeated(Value::Null, _) => 0,
+            ColumnVector::Repeated(value, _) => value.size(),
+            ColumnVector::Words(_) => size_of::<i64>(),
+            ColumnVector::Texts(texts) => texts.bytes(row).len() + size_of::<usize>() + size_of::<u16>(),
+            ColumnVector::Values(values) => values[row].size(),
         }
     }
 
     /// Bytes of all rows.
     pub fn size(&self) -> usize {
         match self {
-            Vector::Repeated(..) | Vector::Words(_) => self.count() * self.size_of_row(0),
+            ColumnVector::Repeated(..) | ColumnVector::Words(_) => self.count() * self.size_of_row(0),
             _ => (0..self.count()).map(|row| self.size_of_row(row)).sum(),
         }
     }

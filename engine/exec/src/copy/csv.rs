@@ -1,11 +1,11 @@
 //! COPY's CSV layout.
 
 use super::diagnose::BYTE_ORDER_MARK;
-use super::{Fields, Layout, bad, decoded};
+use super::{CopyFields, Layout, bad, decoded};
 use quorate_types::error::Error;
 
 /// Cuts a line (whose quoted newlines are inside) into fields.
-pub fn split(line: &[u8], layout: &Layout) -> Result<Fields, Error> {
+pub fn split(line: &[u8], layout: &Layout) -> Result<CopyFields, Error> {
     let mut fields = Vec::new();
     let mut field = Vec::new();
     let mut was_quoted = false;

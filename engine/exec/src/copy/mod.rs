@@ -26,20 +26,20 @@ const MAX_LINE: usize = 64 << 20;
 const MAX_SHOWN: usize = 100;
 
 /// One line's fields; `None` is NULL.
-pub type Fields = Vec<Option<String>>;
+pub type CopyFields = Vec<Option<String>>;
 
 /// A line that was read.
 #[derive(Clone, Debug, PartialEq)]
-pub struct Line {
+pub struct CopyLine {
     /// The line number in the data, from 1.
     pub number: u64,
     /// A field per column.
-    pub fields: Fields,
+    pub fields: CopyFields,
 }
 
 /// Cuts incoming bytes into lines and lines into fields.
 #[derive(Debug)]
-pub struct Decoder {
+pub struct CopyDecoder {
     layout: Layout,
     /// The table and its columns, for messages and HEADER MATCH.
     table: String,
@@ -57,11 +57,11 @@ pub struct Decoder {
     number: u64,
 }
 
-impl Decoder {
+impl CopyDecoder {
     /// A decoder at the beginning of the data for these columns of a table.
-    pub fn new(layout: Layout, table: &str, names: &[String]) -> Decoder {
+    pub fn new(layout: Layout, table: &str, names: &[String]) -> CopyDecoder {
         let among = |list: &[String]| names.iter().map(|name| list.contains(name)).collect();
-        Decoder {
+        CopyDecoder {
             table: table.to_owned(),
             names: names.to_vec(),
             never_null: among(&layout.force_not_null),
@@ -78,7 +78,7 @@ impl Decoder {
     }
 
     /// Consumes a chunk of data, and appends the completed lines to `out`.
-    pub fn feed(&mut self, data: &[u8], out: &mut Vec<Line>) -> Result<(), Error> {
+    pub fn feed(&mut self, data: &[u8], out: &mut Vec<CopyLine>) -> Result<(), Error> {
         self.take(data, false, out)?;
         if self.buffer.len() > MAX_LINE {
             return Err(Error::new(SqlState::PROGRAM_LIMIT_EXCEEDED, "line of COPY data is too long"));
@@ -87,7 +87,7 @@ impl Decoder {
     }
 
     /// Ends the input. The last line may lack its newline.
-    pub fn finish(&mut self, out: &mut Vec<Line>) -> Result<(), Error> {
+    pub fn finish(&mut self, out: &mut Vec<CopyLine>) -> Result<(), Error> {
         self.take(&[], true, out)?;
         let line = std::mem::take(&mut self.buffer);
         if line.is_empty() || self.ended {
@@ -108,7 +108,7 @@ impl Decoder {
         })
     }
 
-    fn take(&mut self, data: &[u8], is_all: bool, out: &mut Vec<Line>) -> Result<(), Error> {
+    fn take(&mut self, data: &[u8], is_all: bool, out: &mut Vec<CopyLine>) -> Result<(), Error> {
         if self.ended {
             self.ignored |= !data.trim_ascii().is_empty();
             return Ok(());
@@ -132,7 +132,7 @@ impl Decoder {
         Ok(())
     }
 
-    fn take_line(&mut self, line: &[u8], out: &mut Vec<Line>) -> Result<(), Error> {
+    fn take_line(&mut self, line: &[u8], out: &mut Vec<CopyLine>) -> Result<(), Error> {
         let line = match self.number {
             0 => diagnose::first_line(line, &self.layout).map_err(|error| self.located(error, 1, None))?,
             _ => line,
@@ -154,7 +154,7 @@ impl Decoder {
             false => self.complete(fields).map(Some),
         });
         match fields {
-            Ok(Some(fields)) => out.push(Line { number, fields }),
+            Ok(Some(fields)) => out.push(CopyLine { number, fields }),
             Ok(None) => {}
             Err(error) => {
                 // The bytes of another encoding cannot be shown.
@@ -167,7 +167,7 @@ impl Decoder {
     }
 
     /// Checks that there is one field per column, and applies the NULL options.
-    fn complete(&self, mut fields: Fields) -> Result<Fields, Error> {
+    fn complete(&self, mut fields: CopyFields) -> Result<CopyFields, Error> {
         if let Some(missing) = self.names.get(fields.len()) {
             let message = format!("missing data for column \"{missing}\"");
             return Err(Error::new(SqlState::BAD_COPY_FILE_FORMAT, message));
@@ -185,7 +185,7 @@ impl Decoder {
         Ok(fields)
     }
 
-    fn check_header(&self, fields: Fields) -> Result<(), Error> {
+    fn check_header(&self, fields: CopyFields) -> Result<(), Error> {
         let wrong = |message: String| Err(Error::new(SqlState::BAD_COPY_FILE_FORMAT, message));
         if fields.len() != self.names.len() {
             let (got, expected) = (fields.len(), self.names.len());
@@ -217,7 +217,7 @@ impl Decoder {
     }
 
     /// Adds the line number to an error, and the line's content if that explains it.
-    pub fn at_line(&self, error: Error, number: u64, fields: Option<&Fields>) -> Error {
+    pub fn at_line(&self, error: Error, number: u64, fields: Option<&CopyFields>) -> Error {
         let mut text = Vec::new();
         let is_shown = fields.is_some_and(|fields| encode_line(&self.layout, fields, &[], &mut text).is_ok());
         let text = text.strip_suffix(b"\n").unwrap_or(&text);
@@ -288,7 +288,7 @@ mod tests {
     use super::*;
     use proptest::prelude::*;
 
-    fn decode(layout: Layout, pieces: &[&str]) -> Vec<Fields> {
+    fn decode(layout: Layout, pieces: &[&str]) -> Vec<CopyFields> {
         let mut lines = Vec::new();
         let mut decoder = of_columns(layout, pieces.concat().lines().next().map_or(1, fields_in));
         for piece in pieces {
@@ -302,9 +302,9 @@ mod tests {
         1 + line.matches(['\t', ',']).count()
     }
 
-    fn of_columns(layout: Layout, count: usize) -> Decoder {
+    fn of_columns(layout: Layout, count: usize) -> CopyDecoder {
         let names: Vec<String> = (0..count).map(|at| char::from(b'a' + at as u8).to_string()).collect();
-        Decoder::new(layout, "t", &names)
+        CopyDecoder::new(layout, "t", &names)
     }
 
     proptest! {
@@ -360,7 +360,7 @@ mod tests {
             encode_line(&layout, &fields, &[], &mut out).unwrap();
             let mut lines = Vec::new();
             of_columns(layout.clone(), 5).feed(&out, &mut lines).unwrap();
-            assert_eq!(lines, [Line { number: 1, fields }]);
+            assert_eq!(lines, [CopyLine { number: 1, fields }]);
         }
     }
 

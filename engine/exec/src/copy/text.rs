@@ -1,11 +1,11 @@
 //! COPY's text layout.
 
 use super::diagnose::BYTE_ORDER_MARK;
-use super::{Fields, Layout, decoded};
+use super::{CopyFields, Layout, decoded};
 use quorate_types::error::Error;
 
 /// Cuts a line into fields.
-pub fn split(line: &[u8], layout: &Layout) -> Result<Fields, Error> {
+pub fn split(line: &[u8], layout: &Layout) -> Result<CopyFields, Error> {
     let mut fields = Vec::new();
     let mut start = 0;
     let mut at = 0;

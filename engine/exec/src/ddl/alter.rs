@@ -1,10 +1,10 @@
 //! ALTER TABLE and ALTER INDEX.
 
-use super::build::{self, Rows};
+use super::build::{self, TablePager};
 use super::bulk::BulkWriter;
 use super::closing::is_constant;
 use super::constraint::contains_null;
-use super::writer::Writer;
+use super::writer::CatalogWriter;
 use super::{constraint, create, definition, drop, object, owner, publication};
 use crate::Row;
 use crate::dml::{TableLayout, check_children, check_parents, refuse_newer_values, stamp_of};
@@ -12,17 +12,22 @@ use crate::eval::Context;
 use crate::sequence::SequenceState;
 use quorate_planner::catalog::acl::ObjectClass;
 use quorate_planner::catalog::{
-    Column, ColumnId, Described, MissingValue, Object, Part, Relation, Sequence, SequenceOptions, Table, TableId,
+    CatalogObject, Column, ColumnId, MissingValue, Object, ObjectPart, Relation, Sequence, SequenceOptions, Table,
+    TableId,
 };
 use quorate_planner::plan::Expr;
-use quorate_planner::plan::ddl::{AlterAction, Conversion, NewIndex};
+use quorate_planner::plan::ddl::{AlterAction, ColumnConversion, NewIndex};
 use quorate_types::error::{Error, Result, SqlState};
 use quorate_types::row::is_readable_as;
 use quorate_types::{CastKind, Type, Value, cast};
 use std::sync::Arc;
 
 /// ALTER TABLE: the actions, in order.
-pub async fn alter_table(writer: &mut Writer<'_, '_>, table: &Arc<Table>, actions: &[AlterAction]) -> Result<()> {
+pub async fn alter_table(
+    writer: &mut CatalogWriter<'_, '_>,
+    table: &Arc<Table>,
+    actions: &[AlterAction],
+) -> Result<()> {
     let id = table.id;
     // Later actions read the rows that earlier ones wrote.
     writer.in_block |= actions.len() > 1;
@@ -110,7 +115,7 @@ pub async fn alter_table(writer: &mut Writer<'_, '_>, table: &Arc<Table>, action
 }
 
 /// Actions that only change the descriptor.
-async fn change(writer: &mut Writer<'_, '_>, id: TableId, action: &AlterAction) -> Result<()> {
+async fn change(writer: &mut CatalogWriter<'_, '_>, id: TableId, action: &AlterAction) -> Result<()> {
     let mut table = writer.table(id)?.as_ref().clone();
     match action {
         AlterAction::SetDefault { column, default } => column_mut(&mut table, *column)?.set_default(default.clone()),
@@ -165,7 +170,7 @@ fn no_constraint(table: &Table, name: &str) -> Error {
 
 /// RENAME TO of a table, index or sequence.
 pub async fn rename_relation(
-    writer: &mut Writer<'_, '_>,
+    writer: &mut CatalogWriter<'_, '_>,
     relation: &Relation,
     name: &str,
     checks: &[(String, String)],
@@ -191,7 +196,7 @@ pub async fn rename_relation(
 }
 
 async fn add_column(
-    writer: &mut Writer<'_, '_>,
+    writer: &mut CatalogWriter<'_, '_>,
     id: TableId,
     column: &Column,
     serial: Option<&(String, SequenceOptions)>,
@@ -235,7 +240,7 @@ async fn add_column(
     } else {
         writer
     };
-    let mut rows = Rows::new(writer, &before);
+    let mut rows = TablePager::new(writer, &before);
     let mut conversion = writer.begin_conversion([&before, &after], vec![table.columns[place].id]);
     while let Some(page) = rows.next(writer).await? {
         for mut row in page {
@@ -275,14 +280,14 @@ async fn add_column(
 }
 
 /// The next value of a sequence that no other transaction sees yet.
-fn number(writer: &Writer<'_, '_>, state: &mut SequenceState, sequence: &Sequence, ty: &Type) -> Result<Value> {
+fn number(writer: &CatalogWriter<'_, '_>, state: &mut SequenceState, sequence: &Sequence, ty: &Type) -> Result<Value> {
     let next = state.next(sequence)?;
     *state = SequenceState { last: next, called: true };
     cast(&Value::Int8(next), &Type::Int8, ty, CastKind::Assignment, &writer.context.env.types)
 }
 
 async fn drop_column(
-    writer: &mut Writer<'_, '_>,
+    writer: &mut CatalogWriter<'_, '_>,
     id: TableId,
     column: ColumnId,
     checks: &[String],
@@ -295,12 +300,13 @@ async fn drop_column(
 }
 
 /// The query of a view is bound to the types of the columns that it reads.
-fn refuse_viewed(writer: &Writer<'_, '_>, id: TableId, types: &[(ColumnId, Type)]) -> Result<()> {
+fn refuse_viewed(writer: &CatalogWriter<'_, '_>, id: TableId, types: &[(ColumnId, Type)]) -> Result<()> {
     let mut edges = types.iter().flat_map(|(column, _)| writer.view.users_of(Object::column(id.0, *column)));
     let is_policy = |user: Object| super::policy::describe(writer, user.id).is_some();
     let is_routine = |user: Object| writer.view.routine(user.id).is_some();
-    let is_view =
-        |user: Object| user.part == Part::Whole && (writer.view.table(TableId(user.id)).is_some() || is_routine(user));
+    let is_view = |user: Object| {
+        user.part == ObjectPart::Whole && (writer.view.table(TableId(user.id)).is_some() || is_routine(user))
+    };
     let is_trigger = |user: Object| writer.view.trigger(user.id).is_some();
     let is_entry = |user: Object| writer.view.publication_of_entry(user.id).is_some();
     let needs_type = |user: Object| is_view(user) || is_policy(user) || is_trigger(user) || is_entry(user);
@@ -332,7 +338,7 @@ fn refuse_viewed(writer: &Writer<'_, '_>, id: TableId, types: &[(ColumnId, Type)
 }
 
 /// Rewrites the table under its new primary key.
-pub async fn add_primary_key(writer: &mut Writer<'_, '_>, id: TableId, index: &NewIndex) -> Result<()> {
+pub async fn add_primary_key(writer: &mut CatalogWriter<'_, '_>, id: TableId, index: &NewIndex) -> Result<()> {
     let before = writer.table(id)?;
     if before.has_primary_key() {
         return Err(Error::new(
@@ -367,7 +373,7 @@ pub async fn add_primary_key(writer: &mut Writer<'_, '_>, id: TableId, index: &N
 }
 
 /// Rewrites the table under a hidden row id.
-pub async fn drop_primary_key(writer: &mut Writer<'_, '_>, id: TableId) -> Result<()> {
+pub async fn drop_primary_key(writer: &mut CatalogWriter<'_, '_>, id: TableId) -> Result<()> {
     let before = writer.table(id)?;
     let mut table = before.as_ref().clone();
     table.primary = create::add_rowid(writer, &mut table).await?;
@@ -381,7 +387,7 @@ pub async fn drop_primary_key(writer: &mut Writer<'_, '_>, id: TableId) -> Resul
     writer.put_table(table).await
 }
 
-async fn drop_constraint(writer: &mut Writer<'_, '_>, id: TableId, name: &str, cascade: bool) -> Result<()> {
+async fn drop_constraint(writer: &mut CatalogWriter<'_, '_>, id: TableId, name: &str, cascade: bool) -> Result<()> {
     let table = writer.table(id)?;
     let keys = table.all_indexes().filter(|index| index.constraint).map(|index| (index.id.0, index.name.as_str()));
     let found = keys.chain(table.constraints()).find(|(_, known)| *known == name);
@@ -391,7 +397,7 @@ async fn drop_constraint(writer: &mut Writer<'_, '_>, id: TableId, name: &str, c
 
 /// SET NOT NULL, which checks the rows that exist.
 pub async fn set_not_null(
-    writer: &mut Writer<'_, '_>,
+    writer: &mut CatalogWriter<'_, '_>,
     id: TableId,
     column: ColumnId,
     name: Option<&str>,
@@ -407,10 +413,10 @@ pub async fn set_not_null(
 
 /// ALTER COLUMN ... TYPE where stored values change.
 async fn convert_rows(
-    writer: &mut Writer<'_, '_>,
+    writer: &mut CatalogWriter<'_, '_>,
     id: TableId,
     types: &[(ColumnId, Type)],
-    convert: &Conversion,
+    convert: &ColumnConversion,
 ) -> Result<()> {
     let before = writer.table(id)?;
     let mut table = before.as_ref().clone();
@@ -431,7 +437,7 @@ async fn convert_rows(
     publication::before_rewrite(writer, &before).await?;
     build::renew_index_ids(writer, &mut table).await?;
     let (old, new) = (TableLayout::new(before.clone()), TableLayout::new(Arc::new(table.clone())));
-    let (mut rows, mut bulk) = (Rows::new(writer, &old), BulkWriter::new(&new));
+    let (mut rows, mut bulk) = (TablePager::new(writer, &old), BulkWriter::new(&new));
     let mut conversion = writer.begin_conversion([&old, &new], convert.values.iter().map(|(id, _)| *id).collect());
     while let Some(page) = rows.next(writer).await? {
         let mut changes: Vec<(Row, Row)> = page.into_iter().map(|row| (row.clone(), row)).collect();

@@ -10,7 +10,7 @@ use quorate_types::error::wants_restart;
 use quorate_types::error::{Error, Result};
 
 /// Attempts before a conflict is reported.
-const ATTEMPTS: u32 = 100;
+const MAX_ATTEMPTS: u32 = 100;
 
 /// Changes a table; does nothing if it is gone.
 ///
@@ -43,7 +43,7 @@ pub async fn change_with_comments(
     mut change: impl FnMut(&mut Table) -> Result<()> + Send,
 ) -> Result<()> {
     let mut options = TxnOptions::default();
-    for _ in 0..ATTEMPTS {
+    for _ in 0..MAX_ATTEMPTS {
         let mut txn = client.begin(options).await?;
         for (part, text) in moved.comments {
             txn.delete(comment_key(moved.from, *part));

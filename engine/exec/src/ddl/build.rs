@@ -1,15 +1,17 @@
 //! Builds indexes and rewrites tables from the existing rows, and checks the constraints of the new indexes. `bulk` writes them.
 
 use super::bulk::BulkWriter;
-use super::writer::Writer;
+use super::writer::CatalogWriter;
 use crate::Row;
-use crate::dml::{Exclusion, TableLayout, are_new, clashing_keys, duplicated_key, find_keys, refuse_newer_values};
+use crate::dml::{
+    ExclusionConstraint, TableLayout, are_new, clashing_keys, duplicated_key, find_keys, refuse_newer_values,
+};
 use crate::eval::{Authority, Env, as_owner};
 use crate::keys::{IndexLayout, UniqueKey};
-use crate::monitor::Command;
+use crate::monitor::ProgressCommand;
 use quorate_planner::binder::bind_indexes;
 use quorate_planner::catalog::acl::ObjectClass;
-use quorate_planner::catalog::stored::Used;
+use quorate_planner::catalog::stored::UsedObject;
 use quorate_planner::catalog::{CatalogView, Index, IndexId, Table};
 use quorate_planner::plan::BoundIndex;
 use quorate_storage::{Feature, Span};
@@ -22,38 +24,38 @@ use std::sync::Arc;
 /// The bytes of decoded rows that are converted and written together.
 const PAGE_BYTES: usize = 4 << 20;
 /// Keys that one request looks up.
-pub const LOOKUPS: usize = 2048;
+pub const KEYS_PER_REQUEST: usize = 2048;
 
 /// Visits all rows of a table, page by page, so that the transaction's commit fails if one is changed meanwhile.
-pub struct Rows<'t> {
+pub struct TablePager<'t> {
     layout: &'t TableLayout,
     next: Option<Span>,
     looks_only: bool,
 }
 
-impl<'t> Rows<'t> {
+impl<'t> TablePager<'t> {
     /// All rows of the table of `layout`.
-    pub fn new(writer: &mut Writer<'_, '_>, layout: &'t TableLayout) -> Rows<'t> {
+    pub fn new(writer: &mut CatalogWriter<'_, '_>, layout: &'t TableLayout) -> TablePager<'t> {
         let span = Span::prefix(&layout.primary.prefix);
         if writer.context.txn.isolation() != Isolation::Serializable {
             writer.context.txn.must_stay_valid(span.clone(), &None);
         }
-        Rows { layout, next: Some(span), looks_only: false }
+        TablePager { layout, next: Some(span), looks_only: false }
     }
 
-    /// Like [`Rows::new`], but other transactions may change the rows before this one commits.
-    pub fn unvalidated(layout: &'t TableLayout) -> Rows<'t> {
-        Rows { layout, next: Some(Span::prefix(&layout.primary.prefix)), looks_only: true }
+    /// Like [`TablePager::new`], but other transactions may change the rows before this one commits.
+    pub fn unvalidated(layout: &'t TableLayout) -> TablePager<'t> {
+        TablePager { layout, next: Some(Span::prefix(&layout.primary.prefix)), looks_only: true }
     }
 
     /// The next rows; `None` at the end.
-    pub async fn next(&mut self, writer: &mut Writer<'_, '_>) -> Result<Option<Vec<Row>>> {
+    pub async fn next(&mut self, writer: &mut CatalogWriter<'_, '_>) -> Result<Option<Vec<Row>>> {
         let rows = self.next_in(writer.context.txn).await?;
         writer.context.env.facts.job.read(rows.as_ref().map_or(0, Vec::len));
         Ok(rows)
     }
 
-    /// Like [`Rows::next`], in another transaction than the statement's.
+    /// Like [`TablePager::next`], in another transaction than the statement's.
     pub async fn next_in(&mut self, txn: &mut Transaction) -> Result<Option<Vec<Row>>> {
         let (mut rows, mut bytes) = (Vec::new(), 0);
         while let Some(span) = self.next.take_if(|_| bytes < PAGE_BYTES) {
@@ -72,11 +74,11 @@ impl<'t> Rows<'t> {
 }
 
 /// Writes the entries of a new index of `table`.
-pub async fn build_index(writer: &mut Writer<'_, '_>, table: &Table, index: &Index) -> Result<()> {
+pub async fn build_index(writer: &mut CatalogWriter<'_, '_>, table: &Table, index: &Index) -> Result<()> {
     let layout = TableLayout::of_index(table, index);
     let bound = bind_indexes(&writer.view, &layout.table)?;
-    let (mut rows, mut bulk) = (Rows::new(writer, &layout), BulkWriter::new(&layout));
-    let tracker = writer.context.env.facts.state.activity.track(Command::CreateIndex, table.id.0);
+    let (mut rows, mut bulk) = (TablePager::new(writer, &layout), BulkWriter::new(&layout));
+    let tracker = writer.context.env.facts.state.activity.track(ProgressCommand::CreateIndex, table.id.0);
     tracker.update(|progress| progress.index = index.id.0);
     while let Some(mut page) = rows.next(writer).await? {
         writer.context.env.facts.job.wrote(page.len());
@@ -100,7 +102,7 @@ pub async fn compute(
     }
     let env = &mut *as_owner(env, catalog.owner(ObjectClass::Table, layout.table.id.0), Authority::Restricted)?;
     for used in layout.table.indexes.iter().flat_map(Index::texts).flat_map(|text| text.uses()) {
-        if let Used::Routine(id) = used {
+        if let UsedObject::Routine(id) = used {
             env.may_call(id)?;
         }
     }
@@ -118,14 +120,14 @@ pub async fn compute_again(env: &mut Env, layout: &TableLayout, bound: &[BoundIn
 
 /// Writes all rows of `old` as rows of `new`, whose indexes have ids of their own; `convert` makes the new row.
 pub async fn rebuild(
-    writer: &mut Writer<'_, '_>,
+    writer: &mut CatalogWriter<'_, '_>,
     old: &Table,
     new: &Table,
     mut convert: impl FnMut(&Env, Row) -> Result<Row>,
 ) -> Result<()> {
     let old_layout = TableLayout::new(Arc::new(old.clone()));
     let layout = TableLayout::new(Arc::new(new.clone()));
-    let (mut rows, mut bulk) = (Rows::new(writer, &old_layout), BulkWriter::new(&layout));
+    let (mut rows, mut bulk) = (TablePager::new(writer, &old_layout), BulkWriter::new(&layout));
     while let Some(page) = rows.next(writer).await? {
         let converted = page.into_iter().map(|row| convert(writer.context.env, row)).collect::<Result<Vec<Row>>>()?;
         write_rows(writer, &mut bulk, converted).await?;
@@ -134,7 +136,11 @@ pub async fn rebuild(
 }
 
 /// Writes rows into all indexes of a table that is being rewritten.
-pub async fn write_rows(writer: &mut Writer<'_, '_>, bulk: &mut BulkWriter<'_>, mut rows: Vec<Row>) -> Result<()> {
+pub async fn write_rows(
+    writer: &mut CatalogWriter<'_, '_>,
+    bulk: &mut BulkWriter<'_>,
+    mut rows: Vec<Row>,
+) -> Result<()> {
     let layout = bulk.layout;
     refuse_newer_values(writer.context.client, &layout.table, rows.iter().map(Vec::as_slice))?;
     writer.context.env.facts.job.wrote(rows.len());
@@ -147,7 +153,11 @@ pub async fn write_rows(writer: &mut Writer<'_, '_>, bulk: &mut BulkWriter<'_>, 
 }
 
 /// Writes the secondary index entries of restored rows. The writer must have the authority of the table's owner.
-pub async fn write_secondary(writer: &mut Writer<'_, '_>, bulk: &mut BulkWriter<'_>, mut rows: Vec<Row>) -> Result<()> {
+pub async fn write_secondary(
+    writer: &mut CatalogWriter<'_, '_>,
+    bulk: &mut BulkWriter<'_>,
+    mut rows: Vec<Row>,
+) -> Result<()> {
     let layout = bulk.layout;
     let bound = bind_indexes(&writer.view, &layout.table)?;
     compute_again(writer.context.env, layout, &bound, &mut rows).await?;
@@ -158,7 +168,7 @@ pub async fn write_secondary(writer: &mut Writer<'_, '_>, bulk: &mut BulkWriter<
 }
 
 /// Gives every index of the table a new id, so that its data can be written beside the old.
-pub async fn renew_index_ids(writer: &mut Writer<'_, '_>, table: &mut Table) -> Result<()> {
+pub async fn renew_index_ids(writer: &mut CatalogWriter<'_, '_>, table: &mut Table) -> Result<()> {
     if table.partitioning.is_some() {
         // A partitioned table has no entries, and its partitions refer to its indexes by id.
         return Ok(());
@@ -181,7 +191,7 @@ pub async fn must_not_clash(
     rows: &[Row],
 ) -> Result<()> {
     let (table, index) = (&layout.table, &layout.table.indexes[place]);
-    let Some(exclusion) = Exclusion::of(layout, place, &bind_indexes(catalog, table)?) else { return Ok(()) };
+    let Some(exclusion) = ExclusionConstraint::of(layout, place, &bind_indexes(catalog, table)?) else { return Ok(()) };
     let breaches = exclusion.breaches(txn, rows, false).await?;
     let Some(breach) = breaches.first() else { return Ok(()) };
     let detail = clashing_keys(env, table, index, breach, "key");
@@ -204,7 +214,7 @@ pub async fn write_unless_taken(
         let unique = rows.iter().enumerate().filter_map(|(place, row)| Some((place, index.unique_key(row)?)));
         let (places, keys): (Vec<usize>, Vec<UniqueKey>) = unique.unzip();
         let mut seen = BTreeSet::new();
-        for (places, keys) in places.chunks(LOOKUPS).zip(keys.chunks(LOOKUPS)) {
+        for (places, keys) in places.chunks(KEYS_PER_REQUEST).zip(keys.chunks(KEYS_PER_REQUEST)) {
             interrupt::turn(keys.len()).await?;
             let present = find_keys(txn, keys, None).await?;
             if let Some(at) = keys.iter().zip(present).position(|(key, present)| present.is_some() || !seen.insert(key))

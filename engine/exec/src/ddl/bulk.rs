@@ -7,12 +7,12 @@
 //! The staging transaction never commits. It sorts the entries, on disk if they are many, and shows them to the checks of later
 //! rows. So each chunk goes to one range, and the engine need not merge it with the others.
 //!
-//! An online build must commit each batch together with the validation of its rows, so it uses only [`Entries`] and [`chunk_bytes`].
+//! An online build must commit each batch together with the validation of its rows, so it uses only [`IndexEntryBatch`] and [`chunk_bytes`].
 //!
 //! Invariant: chunks go only into indexes that no other transaction can name yet.
 
 use super::build::{must_not_clash, not_unique, write_unless_taken};
-use super::writer::Writer;
+use super::writer::CatalogWriter;
 use crate::Row;
 use crate::dml::{TableLayout, detached};
 use quorate_storage::Span;
@@ -38,7 +38,7 @@ pub fn chunk_bytes(client: &Client) -> usize {
 }
 
 /// A batch of entries of one index.
-pub struct Entries<'l> {
+pub struct IndexEntryBatch<'l> {
     client: Client,
     layout: &'l TableLayout,
     place: Option<usize>,
@@ -47,10 +47,17 @@ pub struct Entries<'l> {
     pub batch: WriteBatch,
 }
 
-impl<'l> Entries<'l> {
-    pub fn new(client: &Client, layout: &'l TableLayout, place: Option<usize>) -> Entries<'l> {
+impl<'l> IndexEntryBatch<'l> {
+    pub fn new(client: &Client, layout: &'l TableLayout, place: Option<usize>) -> IndexEntryBatch<'l> {
         let limit = MAX_BATCH_BYTES.min(chunk_bytes(client) / 2);
-        Entries { client: client.clone(), layout, place, limit, pair: Default::default(), batch: WriteBatch::default() }
+        IndexEntryBatch {
+            client: client.clone(),
+            layout,
+            place,
+            limit,
+            pair: Default::default(),
+            batch: WriteBatch::default(),
+        }
     }
 
     pub fn is_full(&self) -> bool {
@@ -84,8 +91,13 @@ impl<'l> BulkWriter<'l> {
     }
 
     /// Writes the entries of rows, which have their index values, into the index at position `place`.
-    pub async fn write(&mut self, writer: &mut Writer<'_, '_>, place: Option<usize>, rows: &[Row]) -> Result<()> {
-        let (mut entries, mut first) = (Entries::new(writer.context.client, self.layout, place), 0);
+    pub async fn write(
+        &mut self,
+        writer: &mut CatalogWriter<'_, '_>,
+        place: Option<usize>,
+        rows: &[Row],
+    ) -> Result<()> {
+        let (mut entries, mut first) = (IndexEntryBatch::new(writer.context.client, self.layout, place), 0);
         for (at, row) in rows.iter().enumerate() {
             entries.add(row).await?;
             if entries.is_full() || at + 1 == rows.len() && entries.batch.count() > 0 {
@@ -98,7 +110,7 @@ impl<'l> BulkWriter<'l> {
 
     async fn write_batch(
         &mut self,
-        writer: &mut Writer<'_, '_>,
+        writer: &mut CatalogWriter<'_, '_>,
         place: Option<usize>,
         rows: &[Row],
         batch: &mut WriteBatch,

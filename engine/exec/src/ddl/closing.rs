@@ -28,7 +28,7 @@ use std::collections::BTreeSet;
 use std::sync::Arc;
 
 /// Up to this many rows, a table is changed without closing it, if no writer interferes.
-const FEW: u64 = 2_000;
+const SMALL_TABLE_ROWS: u64 = 2_000;
 
 /// Whether a statement is VALIDATE CONSTRAINT and nothing else. Writers check such constraints themselves, so they may go on.
 pub fn only_validates(ddl: &Ddl) -> bool {
@@ -135,8 +135,9 @@ pub async fn is_quick(context: &mut Context<'_>, table: &Table) -> Result<bool> 
 
 async fn has_few_rows(context: &mut Context<'_>, table: &Table) -> Result<bool> {
     let span = Span::prefix(&crate::keys::IndexLayout::new(table, &table.primary).prefix);
-    let page = context.txn.scan(Scan { limit: Some(FEW + 1), looks_only: true, ..Scan::all(span) }).await?;
-    Ok(page.pairs.len() as u64 <= FEW && page.resume.is_none())
+    let page =
+        context.txn.scan(Scan { limit: Some(SMALL_TABLE_ROWS + 1), looks_only: true, ..Scan::all(span) }).await?;
+    Ok(page.pairs.len() as u64 <= SMALL_TABLE_ROWS && page.resume.is_none())
 }
 
 /// Reopens a table in the background, after the statement that closed it has failed.

@@ -1,8 +1,8 @@
 //! Foreign keys, CHECK and NOT NULL constraints of existing tables.
 
-use super::build::Rows;
+use super::build::TablePager;
 use super::definition;
-use super::writer::Writer;
+use super::writer::CatalogWriter;
 use crate::Row;
 use crate::catalog::gate_of_change;
 use crate::catalog::store::descriptor_key;
@@ -10,7 +10,7 @@ use crate::dml::{TableLayout, check_children_in};
 use crate::eval::Context;
 use quorate_planner::binder::bind_value;
 use quorate_planner::catalog::acl::ObjectClass;
-use quorate_planner::catalog::{Descriptor, ForeignKey, Reference, Table, TableId};
+use quorate_planner::catalog::{Descriptor, ForeignKey, IncomingForeignKey, Table, TableId};
 use quorate_planner::plan::ddl::{NewCheck, NewForeignKey};
 use quorate_planner::plan::{Expr, ForeignKeyLink};
 use quorate_storage::Feature;
@@ -20,7 +20,7 @@ use std::sync::Arc;
 
 /// Adds a foreign key. Existing rows are checked, unless there can be none or `validate` is false.
 pub async fn add_foreign_key(
-    writer: &mut Writer<'_, '_>,
+    writer: &mut CatalogWriter<'_, '_>,
     child: TableId,
     key: &NewForeignKey,
     validate: bool,
@@ -38,19 +38,19 @@ pub async fn add_foreign_key(
     table.foreign_keys.push(foreign_key);
     writer.put_table(table).await?;
     let mut parent = writer.table(parent)?.as_ref().clone();
-    parent.referenced_by.push(Reference { child, foreign_key: id, suspended: false });
+    parent.referenced_by.push(IncomingForeignKey { child, foreign_key: id, suspended: false });
     writer.put_table(parent).await
 }
 
 /// Fails if a row of the table has no parent.
-pub async fn validate_foreign_key(writer: &mut Writer<'_, '_>, child: TableId, key: &ForeignKey) -> Result<()> {
+pub async fn validate_foreign_key(writer: &mut CatalogWriter<'_, '_>, child: TableId, key: &ForeignKey) -> Result<()> {
     let child = writer.table(child)?;
     let catalog = writer.view.clone();
     let link = ForeignKeyLink::of_child(&catalog, &child, key)?;
     let layout = TableLayout::new(child.clone()).loading(|place, _| link.child_columns.contains(&place));
     let is_suspended = key.suspended || link.parent.referenced_by.iter().any(|it| it.suspended);
     let is_enforced = !is_suspended && is_enforced(writer, &child).await?;
-    let mut rows = if is_enforced { Rows::unvalidated(&layout) } else { Rows::new(writer, &layout) };
+    let mut rows = if is_enforced { TablePager::unvalidated(&layout) } else { TablePager::new(writer, &layout) };
     while let Some(page) = rows.next(writer).await? {
         if is_enforced {
             let Context { txn, client, env, ctes, program } = &mut *writer.context;
@@ -66,7 +66,7 @@ pub async fn validate_foreign_key(writer: &mut Writer<'_, '_>, child: TableId, k
 
 /// Whether the statement validates constraints that were committed before its snapshot. Every later commit has checked them, so the
 /// rows of the snapshot decide, and need neither locks nor a second look at the commit.
-async fn is_enforced(writer: &mut Writer<'_, '_>, table: &Table) -> Result<bool> {
+async fn is_enforced(writer: &mut CatalogWriter<'_, '_>, table: &Table) -> Result<bool> {
     if !writer.only_validates {
         return Ok(false);
     }
@@ -77,7 +77,12 @@ async fn is_enforced(writer: &mut Writer<'_, '_>, table: &Table) -> Result<bool>
 }
 
 /// Adds a CHECK constraint.
-pub async fn add_check(writer: &mut Writer<'_, '_>, table: TableId, check: &NewCheck, not_valid: bool) -> Result<()> {
+pub async fn add_check(
+    writer: &mut CatalogWriter<'_, '_>,
+    table: TableId,
+    check: &NewCheck,
+    not_valid: bool,
+) -> Result<()> {
     if !not_valid {
         validate_check(writer, table, &check.name, &check.condition).await?;
     }
@@ -87,13 +92,21 @@ pub async fn add_check(writer: &mut Writer<'_, '_>, table: TableId, check: &NewC
     writer.put_table(table).await
 }
 
-async fn validate_check(writer: &mut Writer<'_, '_>, table: TableId, name: &str, condition: &Expr) -> Result<()> {
+async fn validate_check(
+    writer: &mut CatalogWriter<'_, '_>,
+    table: TableId,
+    name: &str,
+    condition: &Expr,
+) -> Result<()> {
     let table = writer.table(table)?;
     let read = quorate_planner::plan::logical::columns_of(condition);
     let layout = TableLayout::new(table.clone()).loading(|place, _| read.contains(&place));
     let writer = &mut *writer.as_owner(ObjectClass::Table, table.id.0)?;
-    let mut rows =
-        if is_enforced(writer, &table).await? { Rows::unvalidated(&layout) } else { Rows::new(writer, &layout) };
+    let mut rows = if is_enforced(writer, &table).await? {
+        TablePager::unvalidated(&layout)
+    } else {
+        TablePager::new(writer, &layout)
+    };
     while let Some(page) = rows.next(writer).await? {
         for row in &page {
             must_hold(writer.context, &table, name, condition, row).await?;
@@ -103,7 +116,12 @@ async fn validate_check(writer: &mut Writer<'_, '_>, table: TableId, name: &str,
 }
 
 /// VALIDATE CONSTRAINT, for a CHECK constraint with its condition or for a foreign key.
-pub async fn validate(writer: &mut Writer<'_, '_>, id: TableId, name: &str, condition: Option<&Expr>) -> Result<()> {
+pub async fn validate(
+    writer: &mut CatalogWriter<'_, '_>,
+    id: TableId,
+    name: &str,
+    condition: Option<&Expr>,
+) -> Result<()> {
     match condition {
         Some(condition) => validate_check(writer, id, name, condition).await?,
         None => {
@@ -135,14 +153,14 @@ pub async fn must_hold(
 }
 
 /// Fails if a row of the table has NULL in the column at position `place`.
-pub async fn validate_not_null(writer: &mut Writer<'_, '_>, id: TableId, place: usize) -> Result<()> {
+pub async fn validate_not_null(writer: &mut CatalogWriter<'_, '_>, id: TableId, place: usize) -> Result<()> {
     let table = writer.table(id)?;
     let column = &table.columns[place];
     // A large value is not NULL, so only the inputs of a virtual column are loaded.
     let inputs = column.default.iter().filter(|_| column.is_virtual).flat_map(|expression| expression.columns());
     let inputs: Vec<usize> = inputs.filter_map(|input| table.place(input)).collect();
     let layout = TableLayout::new(table.clone()).loading(|place, _| inputs.contains(&place));
-    let mut rows = Rows::new(writer, &layout);
+    let mut rows = TablePager::new(writer, &layout);
     while let Some(page) = rows.next(writer).await? {
         refuse_nulls(writer, &table, place, &page)?;
     }
@@ -150,7 +168,7 @@ pub async fn validate_not_null(writer: &mut Writer<'_, '_>, id: TableId, place: 
 }
 
 /// Fails if one of these rows has NULL in the column at position `place`.
-pub fn refuse_nulls(writer: &Writer<'_, '_>, table: &Table, place: usize, rows: &[Row]) -> Result<()> {
+pub fn refuse_nulls(writer: &CatalogWriter<'_, '_>, table: &Table, place: usize, rows: &[Row]) -> Result<()> {
     let value = bind_value(&writer.view, table, place)?;
     for row in rows {
         let is_null = match table.columns[place].is_virtual {
@@ -182,7 +200,7 @@ fn violated(table: &Table, name: &str) -> Error {
 }
 
 /// Removes a foreign key from its table and from its parent.
-pub async fn drop_foreign_key(writer: &mut Writer<'_, '_>, child: TableId, id: u32) -> Result<()> {
+pub async fn drop_foreign_key(writer: &mut CatalogWriter<'_, '_>, child: TableId, id: u32) -> Result<()> {
     let mut table = writer.table(child)?.as_ref().clone();
     let Some(place) = table.foreign_keys.iter().position(|key| key.id == id) else { return Ok(()) };
     let key = table.foreign_keys.remove(place);

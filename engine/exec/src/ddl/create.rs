@@ -1,8 +1,8 @@
 //! CREATE TABLE and CREATE INDEX.
 
-use super::writer::Writer;
+use super::writer::CatalogWriter;
 use super::{build, constraint, definition};
-use crate::change::Change;
+use crate::change::RowChange;
 use crate::dml::{TableLayout, TableWriter};
 use crate::operator::Operator;
 use crate::sequence::SequenceState;
@@ -10,18 +10,18 @@ use quorate_planner::binder::bind_indexes;
 use quorate_planner::catalog::definition::for_all;
 use quorate_planner::catalog::quote_ident;
 use quorate_planner::catalog::{
-    ColumnId, Index, IndexColumn, IndexId, ROWID, SchemaId, Sequence, SequenceId, SequenceOptions, Stored, Table,
+    ColumnId, Index, IndexColumn, IndexId, ROWID, SchemaId, Sequence, SequenceId, SequenceOptions, StoredSql, Table,
     TableId,
 };
 use quorate_planner::plan::WriteRules;
-use quorate_planner::plan::ddl::{CommentOn, Copied, CreateTable, NewIndex, sequence_default};
+use quorate_planner::plan::ddl::{CommentOn, CreateTable, LikeParts, NewIndex, sequence_default};
 use quorate_storage::Feature;
 use quorate_txn::Client;
 use quorate_types::error::{Error, Result};
 use std::sync::Arc;
 
 /// CREATE TABLE. Returns the number of rows for CREATE TABLE AS.
-pub async fn create_table(writer: &mut Writer<'_, '_>, create: &CreateTable) -> Result<Option<u64>> {
+pub async fn create_table(writer: &mut CatalogWriter<'_, '_>, create: &CreateTable) -> Result<Option<u64>> {
     let id = make_table(writer, create).await?;
     match &create.source {
         Some(_) => fill(writer, id).await.map(Some),
@@ -30,7 +30,7 @@ pub async fn create_table(writer: &mut Writer<'_, '_>, create: &CreateTable) -> 
 }
 
 /// Makes an empty table.
-pub async fn make_table(writer: &mut Writer<'_, '_>, create: &CreateTable) -> Result<TableId> {
+pub async fn make_table(writer: &mut CatalogWriter<'_, '_>, create: &CreateTable) -> Result<TableId> {
     let schema = writer.schema(create.schema).await?;
     let id = TableId(writer.id().await?);
     let mut columns = Vec::with_capacity(create.columns.len());
@@ -91,7 +91,7 @@ pub async fn make_table(writer: &mut Writer<'_, '_>, create: &CreateTable) -> Re
 }
 
 /// Gives a new table the indexes and comments that LIKE has copied.
-async fn add_copied(writer: &mut Writer<'_, '_>, table: &mut Table, copied: &Copied) -> Result<()> {
+async fn add_copied(writer: &mut CatalogWriter<'_, '_>, table: &mut Table, copied: &LikeParts) -> Result<()> {
     if let Some(primary) = &copied.primary {
         table.columns.retain(|column| !column.is_rowid());
         table.primary = Index { id: table.primary.id, ..for_cluster(writer.context.client, primary) };
@@ -116,12 +116,12 @@ async fn add_copied(writer: &mut Writer<'_, '_>, table: &mut Table, copied: &Cop
 
 /// The sequence of a serial or identity column, and the default expression that uses it.
 pub async fn create_serial(
-    writer: &mut Writer<'_, '_>,
+    writer: &mut CatalogWriter<'_, '_>,
     schema: SchemaId,
     name: &str,
     options: &SequenceOptions,
     owner: (TableId, ColumnId),
-) -> Result<(Sequence, Stored)> {
+) -> Result<(Sequence, StoredSql)> {
     let id = SequenceId(writer.id().await?);
     let sequence =
         Sequence { id, schema, name: name.to_owned(), options: options.clone(), owned_by: Some(owner), renewed: None };
@@ -137,7 +137,7 @@ pub async fn create_serial(
 }
 
 /// An index with a new id.
-pub async fn new_index(writer: &mut Writer<'_, '_>, index: &NewIndex) -> Result<Index> {
+pub async fn new_index(writer: &mut CatalogWriter<'_, '_>, index: &NewIndex) -> Result<Index> {
     let mut index = Index { id: IndexId(writer.id().await?), ready: true, ..for_cluster(writer.context.client, index) };
     for text in Vec::from_iter(index.texts_mut()) {
         *text = definition::settled(writer, text).await?;
@@ -158,7 +158,7 @@ pub fn for_cluster(client: &Client, index: &NewIndex) -> NewIndex {
 }
 
 /// Adds the hidden row id and returns the index over it.
-pub async fn add_rowid(writer: &mut Writer<'_, '_>, table: &mut Table) -> Result<Index> {
+pub async fn add_rowid(writer: &mut CatalogWriter<'_, '_>, table: &mut Table) -> Result<Index> {
     let column = table.add_rowid();
     let name = format!("{}_{ROWID}", table.name);
     let columns = vec![IndexColumn::ascending(column)];
@@ -166,7 +166,7 @@ pub async fn add_rowid(writer: &mut Writer<'_, '_>, table: &mut Table) -> Result
 }
 
 /// CREATE INDEX.
-pub async fn create_index(writer: &mut Writer<'_, '_>, table: TableId, index: &NewIndex) -> Result<()> {
+pub async fn create_index(writer: &mut CatalogWriter<'_, '_>, table: TableId, index: &NewIndex) -> Result<()> {
     let (interrupted, index) = (index.id, new_index(writer, index).await?);
     let mut table = writer.table(table)?.as_ref().clone();
     table.indexes.retain(|known| known.id != interrupted);
@@ -177,7 +177,7 @@ pub async fn create_index(writer: &mut Writer<'_, '_>, table: TableId, index: &N
 }
 
 /// Fills a new table with the rows of a query.
-pub async fn fill(writer: &mut Writer<'_, '_>, id: TableId) -> Result<u64> {
+pub async fn fill(writer: &mut CatalogWriter<'_, '_>, id: TableId) -> Result<u64> {
     let table = writer.table(id)?;
     let tree = writer.context.program.source.clone();
     let tree = tree.ok_or_else(|| Error::internal("CREATE TABLE AS without a query"))?;
@@ -190,7 +190,7 @@ pub async fn fill(writer: &mut Writer<'_, '_>, id: TableId) -> Result<u64> {
             row.resize(table.columns.len(), quorate_types::Value::Null);
         }
         count += rows.len() as u64;
-        let mut changes: Vec<Change> = rows.into_iter().map(Change::Insert).collect();
+        let mut changes: Vec<RowChange> = rows.into_iter().map(RowChange::Insert).collect();
         table_writer.apply(writer.context, &mut changes).await?;
     }
     writer.context.env.snapshot = None;

@@ -1,10 +1,12 @@
 //! Prepares the SQL text of definitions for storage, and updates it after renames. See `catalog::definition` for the
 //! format.
 
-use super::writer::Writer;
+use super::writer::CatalogWriter;
 use quorate_planner::catalog::definition::{for_all, retold_where_known};
-use quorate_planner::catalog::stored::Used;
-use quorate_planner::catalog::{CatalogView, Check, Column, DatabaseId, Partitioning, Stored, Table, View};
+use quorate_planner::catalog::stored::UsedObject;
+use quorate_planner::catalog::{
+    CatalogView, CheckConstraint, Column, DatabaseId, Partitioning, StoredSql, Table, View,
+};
 use quorate_planner::plan::ddl::NewCheck;
 use quorate_storage::Feature;
 use quorate_txn::Client;
@@ -13,10 +15,10 @@ use std::sync::Arc;
 
 /// The text in its stored form: constants are parsed with this session's settings, and printed independently of any
 /// session. The objects that it refers to cannot be dropped by a concurrent transaction.
-pub async fn settled(writer: &mut Writer<'_, '_>, stored: &Stored) -> Result<Stored> {
+pub async fn settled(writer: &mut CatalogWriter<'_, '_>, stored: &StoredSql) -> Result<StoredSql> {
     let for_all = for_all(&writer.view, writer.context.env.facts.database_id);
     let stored = stored.settled(&writer.context.env.types, &for_all)?;
-    let mut used: Vec<u32> = stored.uses().into_iter().map(Used::id).collect();
+    let mut used: Vec<u32> = stored.uses().into_iter().map(UsedObject::id).collect();
     used.dedup();
     for id in used {
         writer.rely_on(id).await?;
@@ -25,9 +27,9 @@ pub async fn settled(writer: &mut Writer<'_, '_>, stored: &Stored) -> Result<Sto
 }
 
 /// The text in a form that every node reads: those of 0.2.0 know bare text only.
-pub fn for_cluster(client: &Client, mut stored: Stored) -> Stored {
+pub fn for_cluster(client: &Client, mut stored: StoredSql) -> StoredSql {
     if !client.version().has(Feature::TaggedDescriptors) {
-        return Stored::bare(stored.written());
+        return StoredSql::bare(stored.written());
     }
     if !client.version().has(Feature::ResolvedNames) {
         stored.limit_to_version_4();
@@ -36,7 +38,7 @@ pub fn for_cluster(client: &Client, mut stored: Stored) -> Stored {
 }
 
 /// A partition key in its stored form.
-pub async fn settled_key(writer: &mut Writer<'_, '_>, partitioning: &Partitioning) -> Result<Arc<Partitioning>> {
+pub async fn settled_key(writer: &mut CatalogWriter<'_, '_>, partitioning: &Partitioning) -> Result<Arc<Partitioning>> {
     let mut kept = partitioning.clone();
     kept.is_exact = writer.context.client.version().has(Feature::ExactKeys);
     if !writer.context.client.version().has(Feature::NewerSchemas) {
@@ -49,7 +51,7 @@ pub async fn settled_key(writer: &mut Writer<'_, '_>, partitioning: &Partitionin
 }
 
 /// The column with its default in stored form.
-pub async fn settled_column(writer: &mut Writer<'_, '_>, column: &Column) -> Result<Column> {
+pub async fn settled_column(writer: &mut CatalogWriter<'_, '_>, column: &Column) -> Result<Column> {
     let default = match &column.default {
         Some(default) => Some(settled(writer, default).await?),
         None => None,
@@ -62,14 +64,18 @@ pub async fn settled_column(writer: &mut Writer<'_, '_>, column: &Column) -> Res
 }
 
 /// A view with its query in stored form.
-pub async fn settled_view(writer: &mut Writer<'_, '_>, view: &View) -> Result<Arc<View>> {
+pub async fn settled_view(writer: &mut CatalogWriter<'_, '_>, view: &View) -> Result<Arc<View>> {
     Ok(Arc::new(View { query: settled(writer, &view.query).await?, ..view.clone() }))
 }
 
 /// A new CHECK constraint in its stored form.
-pub async fn settled_check(writer: &mut Writer<'_, '_>, check: &NewCheck, validated: bool) -> Result<Check> {
+pub async fn settled_check(
+    writer: &mut CatalogWriter<'_, '_>,
+    check: &NewCheck,
+    validated: bool,
+) -> Result<CheckConstraint> {
     let expression = settled(writer, &check.expression).await?;
-    Ok(Check {
+    Ok(CheckConstraint {
         id: writer.id().await?,
         name: check.name.clone(),
         expression,
@@ -79,11 +85,11 @@ pub async fn settled_check(writer: &mut Writer<'_, '_>, check: &NewCheck, valida
 }
 
 /// Rewrites the bare texts of a database from the object names in `before` to the current ones.
-pub async fn rename(writer: &mut Writer<'_, '_>, before: &Arc<CatalogView>, database: DatabaseId) -> Result<()> {
+pub async fn rename(writer: &mut CatalogWriter<'_, '_>, before: &Arc<CatalogView>, database: DatabaseId) -> Result<()> {
     let (from, to) = (for_all(before, database), for_all(&writer.view, database));
     let has_bare_text = |table: &&Arc<Table>| {
         let defaults = table.columns.iter().filter_map(|column| column.default.as_ref());
-        defaults.chain(table.checks.iter().map(|check| &check.expression)).any(Stored::is_bare)
+        defaults.chain(table.checks.iter().map(|check| &check.expression)).any(StoredSql::is_bare)
     };
     let older = writer.view.unresolved(database).filter_map(|it| writer.view.get::<Table>(it.id()));
     let tables: Vec<Arc<Table>> = older.filter(has_bare_text).cloned().collect();
@@ -93,7 +99,7 @@ pub async fn rename(writer: &mut Writer<'_, '_>, before: &Arc<CatalogView>, data
         let checks = renamed.checks.iter_mut().map(|check| &mut check.expression);
         for text in defaults.chain(checks).filter(|text| text.is_bare()) {
             let named = text.sql(before, database, before.table(table.id).map(Arc::as_ref));
-            *text = Stored::bare(retold_where_known(&named, &from, &to));
+            *text = StoredSql::bare(retold_where_known(&named, &from, &to));
         }
         if renamed != *table {
             writer.put_table(renamed).await?;

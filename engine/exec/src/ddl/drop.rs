@@ -2,16 +2,18 @@
 //!
 //! The walk and its messages follow PostgreSQL's: an object that only a normal edge leads to needs CASCADE.
 
-use super::writer::Writer;
+use super::writer::CatalogWriter;
 use super::{alter, constraint, object, role};
 use crate::eval::Notice;
-use quorate_planner::catalog::{CatalogView, Dependency, NameKind, Object, Part, SequenceId, Shared, TableId, Tie};
+use quorate_planner::catalog::{
+    CatalogView, Dependency, DependencyKind, NameKind, Object, ObjectPart, SequenceId, SharedDescriptor, TableId,
+};
 use quorate_sort::IndirectSort;
 use quorate_types::error::{Error, Result, SqlState};
 use std::collections::{BTreeMap, BTreeSet};
 
 /// The maximum number of dependent objects that a message lists.
-const MOST_LINES: usize = 100;
+const MAX_LINES: usize = 100;
 
 /// The objects that one DROP removes.
 #[derive(Default)]
@@ -44,8 +46,8 @@ impl Removal {
                 continue;
             };
             let is_new = !self.causes.contains_key(&user);
-            if is_new || tie != Tie::Normal {
-                self.causes.insert(user, (tie == Tie::Normal).then_some(object));
+            if is_new || tie != DependencyKind::Normal {
+                self.causes.insert(user, (tie == DependencyKind::Normal).then_some(object));
             }
             if is_new {
                 path.push((user, self.dependents(catalog, user)));
@@ -66,13 +68,14 @@ impl Removal {
 
     /// The objects that need CASCADE, each with its cause.
     fn cascaded(&self) -> Vec<(Object, Object)> {
-        let listed = self.order.iter().rev().filter(|object| object.part == Part::Whole || !self.takes(object.id));
+        let listed =
+            self.order.iter().rev().filter(|object| object.part == ObjectPart::Whole || !self.takes(object.id));
         listed.filter_map(|object| Some((*object, (*self.causes.get(object)?)?))).collect()
     }
 }
 
 /// Drops objects. Their dependents are dropped too with `cascade`, and are an error without it.
-pub async fn drop_objects(writer: &mut Writer<'_, '_>, objects: &[Object], cascade: bool) -> Result<()> {
+pub async fn drop_objects(writer: &mut CatalogWriter<'_, '_>, objects: &[Object], cascade: bool) -> Result<()> {
     let what = match objects {
         [first, rest @ ..] if rest.iter().all(|other| other == first) => Some(*first),
         _ => None,
@@ -82,7 +85,7 @@ pub async fn drop_objects(writer: &mut Writer<'_, '_>, objects: &[Object], casca
 
 /// Like [`drop_objects`], but errors name only `what`.
 pub async fn drop_as(
-    writer: &mut Writer<'_, '_>,
+    writer: &mut CatalogWriter<'_, '_>,
     what: Option<Object>,
     objects: &[Object],
     cascade: bool,
@@ -95,7 +98,7 @@ pub async fn drop_as(
         return Err(still_needed(writer, what, &cascaded));
     }
     let notice = cascade_notice(writer, &cascaded);
-    for object in objects.iter().filter(|object| object.part == Part::Whole) {
+    for object in objects.iter().filter(|object| object.part == ObjectPart::Whole) {
         if writer.view.table(TableId(object.id)).is_some() {
             writer.await_table(TableId(object.id)).await?;
         }
@@ -106,16 +109,17 @@ pub async fn drop_as(
 }
 
 /// Drops objects with all their dependents, without a notice.
-pub async fn drop_silently(writer: &mut Writer<'_, '_>, objects: &[Object]) -> Result<()> {
+pub async fn drop_silently(writer: &mut CatalogWriter<'_, '_>, objects: &[Object]) -> Result<()> {
     let removal = Removal::of(&writer.view, objects);
     remove(writer, &removal).await
 }
 
 /// An internal part of an object can be dropped only with that object.
-fn refuse_internal(writer: &Writer<'_, '_>, removal: &Removal, object: Object) -> Result<()> {
+fn refuse_internal(writer: &CatalogWriter<'_, '_>, removal: &Removal, object: Object) -> Result<()> {
     let stays = |owner: Object| !removal.takes(owner.id) && !removal.causes.contains_key(&owner);
     let mut edges = writer.view.uses_of(object.id).iter();
-    let Some(edge) = edges.find(|edge| edge.user == object && edge.tie == Tie::Internal && stays(edge.used)) else {
+    let Some(edge) = edges.find(|edge| edge.user == object && edge.tie == DependencyKind::Internal && stays(edge.used))
+    else {
         return Ok(());
     };
     let (what, owner) = (writer.describe_object(object), writer.describe_object(edge.used));
@@ -124,14 +128,14 @@ fn refuse_internal(writer: &Writer<'_, '_>, removal: &Removal, object: Object) -
 }
 
 fn listed(cascaded: &[(Object, Object)], line: impl Fn(&(Object, Object)) -> String) -> String {
-    let mut lines: Vec<String> = cascaded.iter().take(MOST_LINES).map(line).collect();
-    if cascaded.len() > MOST_LINES {
-        lines.push(format!("and {} other objects", cascaded.len() - MOST_LINES));
+    let mut lines: Vec<String> = cascaded.iter().take(MAX_LINES).map(line).collect();
+    if cascaded.len() > MAX_LINES {
+        lines.push(format!("and {} other objects", cascaded.len() - MAX_LINES));
     }
     lines.join("\n")
 }
 
-fn cascade_notice(writer: &Writer<'_, '_>, cascaded: &[(Object, Object)]) -> Option<Notice> {
+fn cascade_notice(writer: &CatalogWriter<'_, '_>, cascaded: &[(Object, Object)]) -> Option<Notice> {
     let lines = listed(cascaded, |(object, _)| format!("drop cascades to {}", writer.describe_object(*object)));
     match cascaded.len() {
         0 => None,
@@ -140,14 +144,14 @@ fn cascade_notice(writer: &Writer<'_, '_>, cascaded: &[(Object, Object)]) -> Opt
     }
 }
 
-fn still_needed(writer: &Writer<'_, '_>, what: Option<Object>, cascaded: &[(Object, Object)]) -> Error {
+fn still_needed(writer: &CatalogWriter<'_, '_>, what: Option<Object>, cascaded: &[(Object, Object)]) -> Error {
     let message = match what {
         Some(what) => format!("cannot drop {} because other objects depend on it", writer.describe_object(what)),
         None => "cannot drop desired object(s) because other objects depend on them".to_owned(),
     };
     // A key is used through its index.
     let cause = |cause: Object| match writer.view.relation(cause.id) {
-        Some(_) if cause.part == Part::Whole => writer.describe(cause.id),
+        Some(_) if cause.part == ObjectPart::Whole => writer.describe(cause.id),
         _ => writer.describe_object(cause),
     };
     let line = |edge: &(Object, Object)| format!("{} depends on {}", writer.describe_object(edge.0), cause(edge.1));
@@ -157,12 +161,12 @@ fn still_needed(writer: &Writer<'_, '_>, what: Option<Object>, cascaded: &[(Obje
 }
 
 /// Updates the surviving descriptors, then removes the dropped ones.
-async fn remove(writer: &mut Writer<'_, '_>, removal: &Removal) -> Result<()> {
+async fn remove(writer: &mut CatalogWriter<'_, '_>, removal: &Removal) -> Result<()> {
     let before = writer.view.clone();
     let (mut wholes, mut parts) = (Vec::new(), BTreeMap::<u32, BTreeSet<Object>>::new());
     for object in &removal.order {
         let Some(holder) = before.holder(object.id) else { continue };
-        if let Shared::Table(table) = holder
+        if let SharedDescriptor::Table(table) = holder
             && let Some(key) = table.foreign_keys.iter().find(|key| key.id == object.id)
             && !removal.takes(key.parent.0)
         {
@@ -177,23 +181,24 @@ async fn remove(writer: &mut Writer<'_, '_>, removal: &Removal) -> Result<()> {
         remove_parts(writer, holder, &parts).await?;
     }
     for whole in &wholes {
-        if let Shared::Table(table) = whole
+        if let SharedDescriptor::Table(table) = whole
             && table.partition_of.is_some_and(|parent| !removal.takes(parent.0))
         {
             Box::pin(super::partition::leave_parent(writer, table)).await?;
         }
         remove_whole(writer, whole).await?;
     }
-    let has_places = wholes.iter().any(|whole| matches!(whole, Shared::Database(_) | Shared::Schema(_)));
+    let has_places =
+        wholes.iter().any(|whole| matches!(whole, SharedDescriptor::Database(_) | SharedDescriptor::Schema(_)));
     if has_places { role::forget_places(writer).await } else { Ok(()) }
 }
 
-async fn remove_parts(writer: &mut Writer<'_, '_>, holder: u32, parts: &BTreeSet<Object>) -> Result<()> {
+async fn remove_parts(writer: &mut CatalogWriter<'_, '_>, holder: u32, parts: &BTreeSet<Object>) -> Result<()> {
     let (columns, others): (Vec<&Object>, Vec<&Object>) =
-        parts.iter().partition(|object| matches!(object.part, Part::Column(_)));
+        parts.iter().partition(|object| matches!(object.part, ObjectPart::Column(_)));
     remove_from(writer, holder, &others).await?;
     // The rows are rewritten under a hidden key, which needs the columns of the old key to still exist.
-    if let Some(Shared::Table(table)) = writer.view.descriptor(holder).cloned()
+    if let Some(SharedDescriptor::Table(table)) = writer.view.descriptor(holder).cloned()
         && parts.contains(&Object::whole(table.primary.id.0))
     {
         Box::pin(alter::drop_primary_key(writer, table.id)).await?;
@@ -201,7 +206,7 @@ async fn remove_parts(writer: &mut Writer<'_, '_>, holder: u32, parts: &BTreeSet
     remove_from(writer, holder, &columns).await
 }
 
-async fn remove_from(writer: &mut Writer<'_, '_>, holder: u32, parts: &[&Object]) -> Result<()> {
+async fn remove_from(writer: &mut CatalogWriter<'_, '_>, holder: u32, parts: &[&Object]) -> Result<()> {
     if parts.is_empty() {
         return Ok(());
     }
@@ -209,13 +214,13 @@ async fn remove_from(writer: &mut Writer<'_, '_>, holder: u32, parts: &[&Object]
     writer.change(holder, |descriptor| parts.iter().rev().for_each(|part| descriptor.remove(**part))).await
 }
 
-async fn remove_whole(writer: &mut Writer<'_, '_>, whole: &Shared) -> Result<()> {
+async fn remove_whole(writer: &mut CatalogWriter<'_, '_>, whole: &SharedDescriptor) -> Result<()> {
     let id = whole.id();
     // A concurrent CREATE must not put anything into a database or schema that is being dropped.
     match whole {
-        Shared::Database(_) => writer.rely_on_names(NameKind::Schema, id),
-        Shared::Schema(_) => NameKind::IN_SCHEMA.into_iter().for_each(|kind| writer.rely_on_names(kind, id)),
-        Shared::Sequence(_) => return object::remove_sequence(writer, SequenceId(id)).await,
+        SharedDescriptor::Database(_) => writer.rely_on_names(NameKind::Schema, id),
+        SharedDescriptor::Schema(_) => NameKind::IN_SCHEMA.into_iter().for_each(|kind| writer.rely_on_names(kind, id)),
+        SharedDescriptor::Sequence(_) => return object::remove_sequence(writer, SequenceId(id)).await,
         _ => {}
     }
     writer.remove(id).await

@@ -4,11 +4,11 @@
 //! may grant only some of the privileges gets a warning.
 
 use super::role::{role_of, roles_of};
-use super::writer::Writer;
+use super::writer::CatalogWriter;
 use crate::eval::Notice;
 use quorate_planner::catalog::acl::{Acl, AclChange, GrantRoles, ObjectClass, PUBLIC, Rights};
 use quorate_planner::catalog::{ColumnId, DefaultAcl, Descriptor, Ownership, Relation, RoleId, SchemaId};
-use quorate_planner::parser::{Grant, RoleSpec};
+use quorate_planner::parser::{GrantClauses, RoleSpec};
 use quorate_planner::plan::needs::{denied_object, must_be_member, object_name};
 use quorate_sort::IndirectSort;
 use quorate_storage::Feature;
@@ -38,7 +38,7 @@ fn wrong_grant<T>(message: impl Into<std::borrow::Cow<'static, str>>) -> Result<
 }
 
 /// With `as_tables`, the objects were named without SEQUENCE, so the rights of both tables and sequences are accepted.
-fn wanted(grant: &Grant, class: ObjectClass, as_tables: bool) -> Result<Wanted> {
+fn wanted(grant: &GrantClauses, class: ObjectClass, as_tables: bool) -> Result<Wanted> {
     let both = ObjectClass::Table.every().and(ObjectClass::Sequence.all());
     let (allowed, shown) = if as_tables { (both, "relation") } else { (class.every(), class.name()) };
     let mut wanted = Wanted { all: false, rights: Rights::NONE, columns: Vec::new() };
@@ -73,7 +73,7 @@ fn wanted(grant: &Grant, class: ObjectClass, as_tables: bool) -> Result<Wanted> 
 }
 
 /// The ids of the grantees.
-fn grantees(writer: &Writer<'_, '_>, specs: &[RoleSpec]) -> Result<Vec<RoleId>> {
+fn grantees(writer: &CatalogWriter<'_, '_>, specs: &[RoleSpec]) -> Result<Vec<RoleId>> {
     let id = |spec: &RoleSpec| match spec {
         RoleSpec::Public => Ok(PUBLIC),
         spec => role_of(writer, spec).map(|role| role.id),
@@ -83,8 +83,8 @@ fn grantees(writer: &Writer<'_, '_>, specs: &[RoleSpec]) -> Result<Vec<RoleId>> 
 
 /// GRANT and REVOKE of rights on these objects.
 pub async fn rights(
-    writer: &mut Writer<'_, '_>,
-    grant: &Grant,
+    writer: &mut CatalogWriter<'_, '_>,
+    grant: &GrantClauses,
     objects: &[(ObjectClass, u32)],
     as_tables: bool,
 ) -> Result<()> {
@@ -122,8 +122,8 @@ pub async fn rights(
 
 /// The record of an object with the grant in it.
 fn changed(
-    writer: &Writer<'_, '_>,
-    grant: &Grant,
+    writer: &CatalogWriter<'_, '_>,
+    grant: &GrantClauses,
     wanted: &Wanted,
     class: ObjectClass,
     id: u32,
@@ -164,7 +164,7 @@ fn changed(
     Ok(ownership)
 }
 
-fn column_named(writer: &Writer<'_, '_>, relation: u32, name: &str) -> Result<ColumnId> {
+fn column_named(writer: &CatalogWriter<'_, '_>, relation: u32, name: &str) -> Result<ColumnId> {
     let found = match writer.view.relation(relation) {
         Some(Relation::Table(table)) => table.attribute_named(name).map(|column| column.id),
         Some(Relation::Virtual(table)) => {
@@ -182,8 +182,8 @@ fn column_named(writer: &Writer<'_, '_>, relation: u32, name: &str) -> Result<Co
 
 /// Changes an access list as far as the current role may.
 fn change(
-    writer: &Writer<'_, '_>,
-    grant: &Grant,
+    writer: &CatalogWriter<'_, '_>,
+    grant: &GrantClauses,
     wanted: Rights,
     all: bool,
     acl: &mut Acl,
@@ -215,7 +215,7 @@ fn change(
     })
 }
 
-fn tell(writer: &Writer<'_, '_>, grant: &Grant, nothing: bool, on: &On<'_>) {
+fn tell(writer: &CatalogWriter<'_, '_>, grant: &GrantClauses, nothing: bool, on: &On<'_>) {
     let relation = object_name(&writer.view, on.class, on.id);
     let of = match on.column {
         Some((_, column)) => format!("column \"{column}\" of relation \"{relation}\""),
@@ -232,7 +232,7 @@ fn tell(writer: &Writer<'_, '_>, grant: &Grant, nothing: bool, on: &On<'_>) {
 
 /// The grantor to record, and the rights that it may grant: the owner if the current role has the owner's rights, else the
 /// one of its roles with the most grant options.
-fn best_grantor(writer: &Writer<'_, '_>, wanted: Rights, on: &On<'_>) -> (RoleId, Rights) {
+fn best_grantor(writer: &CatalogWriter<'_, '_>, wanted: Rights, on: &On<'_>) -> (RoleId, Rights) {
     let actor = writer.actor();
     if actor.holds(on.owner) {
         return (on.owner, wanted);
@@ -262,10 +262,10 @@ pub fn default_letter(class: ObjectClass) -> char {
 
 /// ALTER DEFAULT PRIVILEGES.
 pub async fn defaults(
-    writer: &mut Writer<'_, '_>,
+    writer: &mut CatalogWriter<'_, '_>,
     roles: &[RoleSpec],
     schemas: &[String],
-    grant: &Grant,
+    grant: &GrantClauses,
     kind: &str,
 ) -> Result<()> {
     let class = match kind {

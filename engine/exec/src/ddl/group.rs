@@ -1,29 +1,29 @@
-//! Puts tables into their [groups](quorate_planner::catalog::Group): a new one by its schema, a partition by its bounds.
+//! Puts tables into their [groups](quorate_planner::catalog::TableGroup): a new one by its schema, a partition by its bounds.
 
 use super::build::renew_index_ids;
-use super::writer::Writer;
+use super::writer::CatalogWriter;
 use crate::catalog::rows_span;
-use quorate_planner::catalog::{Group, SchemaId, Table};
+use quorate_planner::catalog::{SchemaId, Table, TableGroup};
 use quorate_storage::Feature;
-use quorate_txn::history::{ChangeScan, Interval};
+use quorate_txn::history::{ChangeInterval, ChangeScan};
 use quorate_txn::{Error as TxnError, Scan, TxnId};
 use quorate_types::error::Result;
 use std::sync::Arc;
 
-impl Writer<'_, '_> {
+impl CatalogWriter<'_, '_> {
     fn has_groups(&self, schema: SchemaId) -> bool {
         self.context.client.version().has(Feature::StorageIds) && !self.view.is_temporary(schema)
     }
 
     /// The group of a new table, if its schema is a tenant's.
-    pub(super) fn group_in_schema(&self, schema: SchemaId, name: &str) -> Option<Group> {
+    pub(super) fn group_in_schema(&self, schema: SchemaId, name: &str) -> Option<TableGroup> {
         let is_tenant = || match self.context.env.settings.get("group_by_schema") {
             Some("on") => true,
             Some("off") => false,
             _ => self.view.repeats_in_schemas(self.database(), name),
         };
         let is_public = self.view.schema_name(schema) == Some("public");
-        (self.has_groups(schema) && !is_public && is_tenant()).then(|| Group::of_schema(schema))
+        (self.has_groups(schema) && !is_public && is_tenant()).then(|| TableGroup::of_schema(schema))
     }
 
     /// Moves a table that has just become a partition into its group, unless it has or had rows: UNDO needs the index that held
@@ -64,7 +64,8 @@ impl Writer<'_, '_> {
         }
         let (client, mut after, upto) = (self.context.client, TxnId(0), self.context.txn.read_id());
         loop {
-            let mut changes = ChangeScan::new(Interval { spans: vec![span.clone()], after, upto, old_values: false });
+            let mut changes =
+                ChangeScan::new(ChangeInterval { spans: vec![span.clone()], after, upto, old_values: false });
             match changes.next(client).await {
                 Err(TxnError::TooOld { floor, .. }) if floor > after => after = floor,
                 page => return Ok(page?.is_some()),

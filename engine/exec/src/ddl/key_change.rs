@@ -1,6 +1,6 @@
 //! The actions of ALTER TABLE that change how keys are enforced.
 
-use super::writer::Writer;
+use super::writer::CatalogWriter;
 use super::{alter, create, trigger_switch};
 use crate::eval::Env;
 use quorate_planner::catalog::{Index, Table, TableId};
@@ -10,7 +10,7 @@ use quorate_planner::plan::partition::PartitionDdl;
 use quorate_types::error::{Error, Result, SqlState};
 
 /// Carries out one action.
-pub async fn apply(writer: &mut Writer<'_, '_>, id: TableId, change: &KeyChange) -> Result<()> {
+pub async fn apply(writer: &mut CatalogWriter<'_, '_>, id: TableId, change: &KeyChange) -> Result<()> {
     if let Some((trigger, firing)) = change.switched() {
         trigger_switch::set(writer, id, trigger, firing).await?;
     }
@@ -49,7 +49,7 @@ pub async fn apply(writer: &mut Writer<'_, '_>, id: TableId, change: &KeyChange)
 }
 
 /// Passes DISABLE or ENABLE TRIGGER ALL of a partitioned table on to the foreign keys that its partitions have from it.
-pub async fn suspend_below(writer: &mut Writer<'_, '_>, id: TableId, suspended: bool) -> Result<()> {
+pub async fn suspend_below(writer: &mut CatalogWriter<'_, '_>, id: TableId, suspended: bool) -> Result<()> {
     let (view, table) = (writer.view.clone(), writer.table(id)?);
     for below in view.partition_tree(&table).iter().skip(1) {
         let mut changed = Table::clone(below);
@@ -66,7 +66,7 @@ pub async fn suspend_below(writer: &mut Writer<'_, '_>, id: TableId, suspended: 
 }
 
 /// ADD PRIMARY KEY. One that cannot hold the rows becomes a secondary index.
-pub async fn add_primary_key(writer: &mut Writer<'_, '_>, id: TableId, key: &Index) -> Result<()> {
+pub async fn add_primary_key(writer: &mut CatalogWriter<'_, '_>, id: TableId, key: &Index) -> Result<()> {
     if key.can_hold_rows() {
         return alter::add_primary_key(writer, id, &Index { primary_key: false, ..key.clone() }).await;
     }

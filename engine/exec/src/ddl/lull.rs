@@ -19,14 +19,14 @@ use quorate_planner::plan::Ddl;
 use quorate_planner::plan::ddl::AlterAction;
 use quorate_planner::plan::partition::PartitionDdl;
 use quorate_storage::Feature;
-use quorate_txn::{Error as TxnError, Gate, Isolation, LockMode, LockWait, Sharing};
+use quorate_txn::{Error as TxnError, Gate, Isolation, LockMode, LockSharing, LockWait};
 use quorate_types::error::Result;
 use std::sync::Arc;
 use std::time::Duration;
 
 /// How long the first attempt blocks new writers, and the limit for later attempts.
-const FIRST_PATIENCE: Duration = Duration::from_millis(50);
-const MOST_PATIENCE: Duration = Duration::from_secs(1);
+const FIRST_WAIT_TIMEOUT: Duration = Duration::from_millis(50);
+const MAX_WAIT_TIMEOUT: Duration = Duration::from_secs(1);
 /// Between attempts, the gate stays open this many times as long as it was closed.
 const OPEN_SHARE: u32 = 4;
 
@@ -131,10 +131,10 @@ pub async fn without_writers(
     let (keeper, runtime, gate) =
         (&facts.state.keeper, &facts.runtime, Gate { object: table.0, level: GATE_OF_WRITES });
     let limit = Some(Duration::from_millis(context.env.settings.derived().lock_timeout)).filter(|it| !it.is_zero());
-    let (mark, began, mut patience) = (keeper.mark(), runtime.now(), FIRST_PATIENCE);
+    let (mark, began, mut timeout) = (keeper.mark(), runtime.now(), FIRST_WAIT_TIMEOUT);
     loop {
-        context.txn.set_lock_timeout(Some(patience));
-        let closed = context.txn.close_gate(gate, Sharing::Shared, LockWait::Wait).await;
+        context.txn.set_lock_timeout(Some(timeout));
+        let closed = context.txn.close_gate(gate, LockSharing::Shared, LockWait::Wait).await;
         context.txn.set_lock_timeout(limit);
         match closed {
             Ok(_) => break,
@@ -143,8 +143,8 @@ pub async fn without_writers(
         }
         keeper.give_up_since(mark);
         keeper.settle().await;
-        runtime.sleep(patience * OPEN_SHARE).await;
-        patience = MOST_PATIENCE.min(patience * 2);
+        runtime.sleep(timeout * OPEN_SHARE).await;
+        timeout = MAX_WAIT_TIMEOUT.min(timeout * 2);
     }
     let done = step.await;
     keeper.give_up_since(mark);

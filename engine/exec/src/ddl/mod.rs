@@ -1,7 +1,7 @@
 //! DDL: ordinary transactions on the catalog.
 //!
 //! ```text
-//!   statement ─► Writer: descriptors changed in the transaction and in a copy of the view (the session's overlay)
+//!   statement ─► CatalogWriter: descriptors changed in the transaction and in a copy of the view (the session's overlay)
 //!                  └► data: built under new index ids, which no query reads before the commit
 //! ```
 //! Other transactions may write to the table meanwhile: see `closing` and `online`, and `lull` for those that are
@@ -64,14 +64,14 @@ mod undrop;
 pub(crate) mod user_type;
 pub(crate) mod writer;
 
-use crate::cluster::Boundary;
+use crate::cluster::SplitRequest;
 use crate::eval::{Authority, Context, HasEnv, as_owner};
 use crate::operator::run_init;
 pub(crate) use build::compute_again;
 pub use closing::open_abandoned;
 use quorate_planner::catalog::acl::ObjectClass;
-use quorate_planner::catalog::{CatalogView, RoleId, SchemaId, Shared};
-use quorate_planner::parser::Access;
+use quorate_planner::catalog::{CatalogView, RoleId, SchemaId, SharedDescriptor};
+use quorate_planner::parser::AccessStatement;
 use quorate_planner::plan::Ddl;
 use quorate_planner::plan::ddl::AccessChange;
 use quorate_storage::Feature;
@@ -79,7 +79,7 @@ use quorate_txn::Isolation;
 use quorate_types::error::{Error, Result};
 pub use routine::adopt;
 use std::sync::Arc;
-use writer::Writer;
+use writer::CatalogWriter;
 
 /// The context of a DDL statement.
 pub struct DdlContext<'a> {
@@ -103,7 +103,7 @@ pub struct CatalogChange {
     /// Rows that CREATE TABLE AS filled in, or that UNDO TRANSACTION wrote.
     pub rows: Option<u64>,
     /// Range boundaries to pin or unpin.
-    pub splits: Vec<Boundary>,
+    pub splits: Vec<SplitRequest>,
     /// The temporary schema, if it was made for the session.
     pub temporary: Option<SchemaId>,
 }
@@ -189,7 +189,7 @@ async fn change_in(
     owner: Option<RoleId>,
 ) -> Result<CatalogChange> {
     let database = ddl_context.context.env.facts.database_id;
-    let mut writer = Writer::new(&mut ddl_context.context, view.clone(), ddl_context.in_block);
+    let mut writer = CatalogWriter::new(&mut ddl_context.context, view.clone(), ddl_context.in_block);
     writer.owner = owner;
     writer.only_validates = closing::only_validates(ddl);
     let mut rows = None;
@@ -274,13 +274,18 @@ async fn change_in(
 }
 
 /// Blocks concurrent changes of the objects that the statement names, since they would abort this transaction.
-async fn keep_named(writer: &mut Writer<'_, '_>) -> Result<()> {
+async fn keep_named(writer: &mut CatalogWriter<'_, '_>) -> Result<()> {
     let mut named = crate::catalog::wholly_relied(&writer.context.program.plan);
     // Nearly every statement names a schema, and only a rename or a drop changes that.
     named.retain(|id| {
         matches!(
             writer.view.holder(*id),
-            Some(Shared::Table(_) | Shared::Sequence(_) | Shared::Type(_) | Shared::Collation(_))
+            Some(
+                SharedDescriptor::Table(_)
+                    | SharedDescriptor::Sequence(_)
+                    | SharedDescriptor::Type(_)
+                    | SharedDescriptor::Collation(_)
+            )
         )
     });
     if writer.context.client.version().has(Feature::Reliance) {
@@ -292,7 +297,7 @@ async fn keep_named(writer: &mut Writer<'_, '_>) -> Result<()> {
 }
 
 /// Statements about roles and rights.
-async fn access(writer: &mut Writer<'_, '_>, change: &AccessChange) -> Result<()> {
+async fn access(writer: &mut CatalogWriter<'_, '_>, change: &AccessChange) -> Result<()> {
     let facts = writer.context.env.facts.clone();
     match change {
         AccessChange::Roles(statement) => change_roles(writer, statement).await?,
@@ -307,20 +312,22 @@ async fn access(writer: &mut Writer<'_, '_>, change: &AccessChange) -> Result<()
     Ok(())
 }
 
-async fn change_roles(writer: &mut Writer<'_, '_>, statement: &Access) -> Result<()> {
+async fn change_roles(writer: &mut CatalogWriter<'_, '_>, statement: &AccessStatement) -> Result<()> {
     match statement {
-        Access::CreateRole { name, if_not_exists, options } => {
+        AccessStatement::CreateRole { name, if_not_exists, options } => {
             role::create(writer, name, *if_not_exists, options).await
         }
-        Access::AlterRole { role, options } => role::alter(writer, role, options).await,
-        Access::RenameRole { role, name } => role::rename(writer, role, name).await,
-        Access::DropRoles { roles, if_exists } => role::drop(writer, roles, *if_exists).await,
-        Access::Settings { role, database, change } => {
+        AccessStatement::AlterRole { role, options } => role::alter(writer, role, options).await,
+        AccessStatement::RenameRole { role, name } => role::rename(writer, role, name).await,
+        AccessStatement::DropRoles { roles, if_exists } => role::drop(writer, roles, *if_exists).await,
+        AccessStatement::Settings { role, database, change } => {
             role::set(writer, role.as_ref(), database.as_deref(), change).await
         }
-        Access::Membership(grant) => role::membership(writer, grant).await,
-        Access::Defaults { roles, schemas, grant, kind } => grant::defaults(writer, roles, schemas, grant, kind).await,
-        Access::ReassignOwned { from, to } => owner::reassign(writer, from, to).await,
-        Access::DropOwned { roles, cascade } => owner::drop_owned(writer, roles, *cascade).await,
+        AccessStatement::Membership(grant) => role::membership(writer, grant).await,
+        AccessStatement::Defaults { roles, schemas, grant, kind } => {
+            grant::defaults(writer, roles, schemas, grant, kind).await
+        }
+        AccessStatement::ReassignOwned { from, to } => owner::reassign(writer, from, to).await,
+        AccessStatement::DropOwned { roles, cascade } => owner::drop_owned(writer, roles, *cascade).await,
     }
 }

@@ -1,25 +1,29 @@
 //! Names of objects of any kind: RENAME TO, SET SCHEMA, and their descriptions in messages.
 
-use super::writer::Writer;
-use crate::system::Describer;
-use quorate_planner::catalog::{Descriptor, Name, Object, SchemaId};
+use super::writer::CatalogWriter;
+use crate::system::ObjectDescriber;
+use quorate_planner::catalog::{Descriptor, Object, ObjectName, SchemaId};
 use quorate_types::error::Result;
 
 /// RENAME TO.
-pub async fn rename(writer: &mut Writer<'_, '_>, id: u32, name: &str) -> Result<()> {
-    change_name(writer, id, |old| Name { text: name.to_owned(), ..old }).await
+pub async fn rename(writer: &mut CatalogWriter<'_, '_>, id: u32, name: &str) -> Result<()> {
+    change_name(writer, id, |old| ObjectName { text: name.to_owned(), ..old }).await
 }
 
 /// SET SCHEMA. The sequences of a table's columns move with it.
-pub async fn set_schema(writer: &mut Writer<'_, '_>, id: u32, schema: SchemaId) -> Result<()> {
+pub async fn set_schema(writer: &mut CatalogWriter<'_, '_>, id: u32, schema: SchemaId) -> Result<()> {
     let sequences: Vec<u32> = writer.view.sequences_owned_by(id).map(|sequence| sequence.id.0).collect();
     for id in std::iter::once(id).chain(sequences) {
-        change_name(writer, id, |old| Name { parent: schema.0, ..old }).await?;
+        change_name(writer, id, |old| ObjectName { parent: schema.0, ..old }).await?;
     }
     Ok(())
 }
 
-async fn change_name(writer: &mut Writer<'_, '_>, id: u32, new: impl FnOnce(Name) -> Name) -> Result<()> {
+async fn change_name(
+    writer: &mut CatalogWriter<'_, '_>,
+    id: u32,
+    new: impl FnOnce(ObjectName) -> ObjectName,
+) -> Result<()> {
     let change = |descriptor: &mut Descriptor| {
         let name = new(descriptor.name());
         descriptor.set_name(name);
@@ -27,9 +31,9 @@ async fn change_name(writer: &mut Writer<'_, '_>, id: u32, new: impl FnOnce(Name
     writer.change(id, change).await
 }
 
-impl Writer<'_, '_> {
-    pub fn describer(&self) -> Describer<'_> {
-        Describer { view: &self.view, env: self.context.env }
+impl CatalogWriter<'_, '_> {
+    pub fn describer(&self) -> ObjectDescriber<'_> {
+        ObjectDescriber { view: &self.view, env: self.context.env }
     }
 
     /// The kind and name of a relation or of an object with a descriptor, such as `table app.t`.

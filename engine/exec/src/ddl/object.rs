@@ -2,7 +2,7 @@
 
 use super::drop;
 use super::role::role_of;
-use super::writer::{Writer, name_taken};
+use super::writer::{CatalogWriter, name_taken};
 use crate::broadcast::Broadcast;
 use crate::catalog::store::{self, NameKind};
 use crate::sequence::{self, SequenceState};
@@ -19,7 +19,7 @@ use quorate_storage::Feature;
 use quorate_types::error::{Error, Result, SqlState};
 
 /// CREATE DATABASE, with its schema `public`.
-pub async fn create_database(writer: &mut Writer<'_, '_>, new: &NewDatabase) -> Result<()> {
+pub async fn create_database(writer: &mut CatalogWriter<'_, '_>, new: &NewDatabase) -> Result<()> {
     let NewDatabase { name, owner, locale, is_template, template: None } = new else {
         return Err(Error::internal("a copy of a database is made as an empty one"));
     };
@@ -37,7 +37,7 @@ pub async fn create_database(writer: &mut Writer<'_, '_>, new: &NewDatabase) -> 
 }
 
 /// ALTER DATABASE ... IS_TEMPLATE.
-pub async fn set_template(writer: &mut Writer<'_, '_>, id: DatabaseId, is_template: bool) -> Result<()> {
+pub async fn set_template(writer: &mut CatalogWriter<'_, '_>, id: DatabaseId, is_template: bool) -> Result<()> {
     let change = |descriptor: &mut Descriptor| {
         if let Descriptor::Database(database) = descriptor {
             database.is_template = is_template;
@@ -47,7 +47,7 @@ pub async fn set_template(writer: &mut Writer<'_, '_>, id: DatabaseId, is_templa
 }
 
 /// The owner that the statement names, if any. The current role must be a member of it.
-pub fn owner_of(writer: &Writer<'_, '_>, owner: Option<&RoleSpec>) -> Result<Option<RoleId>> {
+pub fn owner_of(writer: &CatalogWriter<'_, '_>, owner: Option<&RoleSpec>) -> Result<Option<RoleId>> {
     let Some(owner) = owner else { return Ok(None) };
     let owner = role_of(writer, owner)?;
     must_be_member(&writer.view, &writer.actor(), owner.id, writer.database())?;
@@ -55,7 +55,7 @@ pub fn owner_of(writer: &Writer<'_, '_>, owner: Option<&RoleSpec>) -> Result<Opt
 }
 
 /// DROP DATABASE, with everything in it.
-pub async fn drop_database(writer: &mut Writer<'_, '_>, database: &Database, force: bool) -> Result<()> {
+pub async fn drop_database(writer: &mut CatalogWriter<'_, '_>, database: &Database, force: bool) -> Result<()> {
     if database.id == writer.context.env.facts.database_id {
         return Err(Error::new(SqlState::OBJECT_IN_USE, "cannot drop the currently open database"));
     }
@@ -84,7 +84,7 @@ pub async fn drop_database(writer: &mut Writer<'_, '_>, database: &Database, for
 
 /// CREATE SCHEMA.
 pub async fn create_schema(
-    writer: &mut Writer<'_, '_>,
+    writer: &mut CatalogWriter<'_, '_>,
     database: DatabaseId,
     name: Option<&str>,
     owner: Option<&RoleSpec>,
@@ -94,7 +94,7 @@ pub async fn create_schema(
     put_schema(writer, database, name.or(own.as_deref()).unwrap_or_default()).await
 }
 
-async fn put_schema(writer: &mut Writer<'_, '_>, database: DatabaseId, name: &str) -> Result<()> {
+async fn put_schema(writer: &mut CatalogWriter<'_, '_>, database: DatabaseId, name: &str) -> Result<()> {
     if writer.view.schema_named(database, name).is_some() {
         return Err(name_taken(NameKind::Schema, name));
     }
@@ -103,19 +103,19 @@ async fn put_schema(writer: &mut Writer<'_, '_>, database: DatabaseId, name: &st
 }
 
 /// CREATE EXTENSION.
-pub async fn create_extension(writer: &mut Writer<'_, '_>, extension: &Extension) -> Result<()> {
+pub async fn create_extension(writer: &mut CatalogWriter<'_, '_>, extension: &Extension) -> Result<()> {
     let id = writer.id().await?;
     writer.put(Descriptor::Extension(Extension { id, ..extension.clone() })).await
 }
 
 /// CREATE COLLATION.
-pub async fn create_collation(writer: &mut Writer<'_, '_>, collation: &UserCollation) -> Result<()> {
+pub async fn create_collation(writer: &mut CatalogWriter<'_, '_>, collation: &UserCollation) -> Result<()> {
     let (schema, id) = (writer.schema(collation.schema).await?, writer.id().await?);
     writer.put(Descriptor::Collation(UserCollation { id, schema, ..collation.clone() })).await
 }
 
 /// A sequence that is linked to a table is taken for its column's own, so only the table's owner may link one.
-fn check_link(writer: &Writer<'_, '_>, owned_by: Option<(TableId, ColumnId)>) -> Result<()> {
+fn check_link(writer: &CatalogWriter<'_, '_>, owned_by: Option<(TableId, ColumnId)>) -> Result<()> {
     if owned_by.is_none_or(|(table, _)| writer.actor().owns(&writer.view, ObjectClass::Table, table.0)) {
         return Ok(());
     }
@@ -125,7 +125,7 @@ fn check_link(writer: &Writer<'_, '_>, owned_by: Option<(TableId, ColumnId)>) ->
 
 /// CREATE SEQUENCE.
 pub async fn create_sequence(
-    writer: &mut Writer<'_, '_>,
+    writer: &mut CatalogWriter<'_, '_>,
     schema: SchemaId,
     name: &str,
     options: &SequenceOptions,
@@ -140,7 +140,7 @@ pub async fn create_sequence(
 }
 
 /// ALTER SEQUENCE.
-pub async fn alter_sequence(writer: &mut Writer<'_, '_>, change: &SequenceChange) -> Result<()> {
+pub async fn alter_sequence(writer: &mut CatalogWriter<'_, '_>, change: &SequenceChange) -> Result<()> {
     let SequenceChange { sequence, options, restart, owned_by } = change;
     check_link(writer, owned_by.flatten())?;
     let known = writer.view.sequence(*sequence).cloned();
@@ -172,13 +172,13 @@ pub async fn alter_sequence(writer: &mut Writer<'_, '_>, change: &SequenceChange
 }
 
 /// Restarts a sequence.
-pub async fn restart_sequence(writer: &mut Writer<'_, '_>, sequence: &Sequence) -> Result<()> {
+pub async fn restart_sequence(writer: &mut CatalogWriter<'_, '_>, sequence: &Sequence) -> Result<()> {
     hold_sequence(writer, sequence).await?;
     renew_sequence(writer, sequence, SequenceState::start(&sequence.options)).await
 }
 
 /// Keeps other sessions from drawing values. The descriptor is locked first, as by every other change of the sequence.
-async fn hold_sequence(writer: &mut Writer<'_, '_>, sequence: &Sequence) -> Result<()> {
+async fn hold_sequence(writer: &mut CatalogWriter<'_, '_>, sequence: &Sequence) -> Result<()> {
     writer.put_sequence(sequence.clone()).await?;
     let facts = writer.context.env.facts.clone();
     sequence::begin_change(writer.context.txn, &facts, sequence).await
@@ -186,7 +186,11 @@ async fn hold_sequence(writer: &mut Writer<'_, '_>, sequence: &Sequence) -> Resu
 
 /// Resumes a sequence from `state` under a new counter. Nodes then discard their cached values of the old counter, and
 /// a rollback leaves the sequence unchanged.
-pub async fn renew_sequence(writer: &mut Writer<'_, '_>, sequence: &Sequence, state: SequenceState) -> Result<()> {
+pub async fn renew_sequence(
+    writer: &mut CatalogWriter<'_, '_>,
+    sequence: &Sequence,
+    state: SequenceState,
+) -> Result<()> {
     let id = SequenceId(writer.id().await?);
     writer.start_sequence(id, state).await?;
     if !writer.context.client.version().has(Feature::TaggedDescriptors) {
@@ -198,7 +202,7 @@ pub async fn renew_sequence(writer: &mut Writer<'_, '_>, sequence: &Sequence, st
 
 /// Nodes of 0.2.0 use the id of a sequence as that of its counter, so while they may exist the sequence itself gets the
 /// new id.
-async fn replace_sequence(writer: &mut Writer<'_, '_>, sequence: &Sequence, id: SequenceId) -> Result<()> {
+async fn replace_sequence(writer: &mut CatalogWriter<'_, '_>, sequence: &Sequence, id: SequenceId) -> Result<()> {
     {
         let (values, newest) = &mut *writer.context.env.facts.session_sequences.values.lock();
         if let Some(last) = values.get(&sequence.id).copied() {
@@ -225,12 +229,12 @@ async fn replace_sequence(writer: &mut Writer<'_, '_>, sequence: &Sequence, id: 
 }
 
 /// Removes a sequence and its state.
-pub async fn remove_sequence(writer: &mut Writer<'_, '_>, id: SequenceId) -> Result<()> {
+pub async fn remove_sequence(writer: &mut CatalogWriter<'_, '_>, id: SequenceId) -> Result<()> {
     remove_counter(writer, writer.view.sequence(id).map_or(id, |sequence| sequence.counter()));
     writer.remove(id.0).await
 }
 
-fn remove_counter(writer: &mut Writer<'_, '_>, counter: SequenceId) {
+fn remove_counter(writer: &mut CatalogWriter<'_, '_>, counter: SequenceId) {
     writer.context.env.facts.session_sequences.dropped.lock().push(counter);
     // Sessions write the counter in separate transactions, possibly since this one began.
     writer.context.txn.delete_any(store::sequence_key(counter));

@@ -19,14 +19,14 @@
 //! REINDEX builds a second index in the same way, which takes the place of the first in step 3.
 
 use super::apart::{MovedComments, change_table, change_with_comments};
-use super::build::{LOOKUPS, compute, not_unique};
-use super::bulk::{Entries, chunk_bytes};
+use super::build::{KEYS_PER_REQUEST, compute, not_unique};
+use super::bulk::{IndexEntryBatch, chunk_bytes};
 use crate::Row;
 use crate::catalog::{GATE_OF_WRITES, store};
 use crate::dml::{TableLayout, are_new};
 use crate::eval::{Context, Env};
 use crate::keys::IndexLayout;
-use crate::monitor::{Command, Phase, Tracker};
+use crate::monitor::{ProgressCommand, ProgressPhase, ProgressTracker};
 use quorate_net::runtime::Runtime;
 use quorate_planner::binder::bind_indexes;
 use quorate_planner::catalog::definition::for_all;
@@ -36,8 +36,8 @@ use quorate_planner::plan::ddl::NewIndex;
 use quorate_storage::Span;
 use quorate_txn::jobs::Job;
 use quorate_txn::{
-    Client, Columns, Error as TxnError, Isolation, LockMode, LockWait, Page, RetryReason, Scan, Transaction, TxnId,
-    TxnOptions, WriteBatch,
+    Client, Error as TxnError, Isolation, LockMode, LockWait, Page, RetryReason, Scan, Transaction, TxnId, TxnOptions,
+    UsedColumns, WriteBatch,
 };
 use quorate_types::error::{Error, Result, SqlState};
 use quorate_types::identifier::MAX_NAME;
@@ -66,7 +66,7 @@ pub async fn create_index(
     index: &NewIndex,
     concurrently: bool,
 ) -> Result<()> {
-    let command = if concurrently { Command::CreateIndexConcurrently } else { Command::CreateIndex };
+    let command = if concurrently { ProgressCommand::CreateIndexConcurrently } else { ProgressCommand::CreateIndex };
     let (unfinished, index) = build(context, table, index, command).await?;
     unfinished.finish(&index.name).await
 }
@@ -94,7 +94,7 @@ pub async fn reindex(context: &mut Context<'_>, indexes: &[(Arc<Table>, NewIndex
                 is_clustered: false,
                 ..index.clone()
             };
-            let (guard, built) = build(context, &table, &second, Command::ReindexConcurrently).await?;
+            let (guard, built) = build(context, &table, &second, ProgressCommand::ReindexConcurrently).await?;
             (new.id, new.ready, unfinished) = (built.id, true, Some(guard));
         }
         let comments: Vec<_> = catalog.comments_on(index.id.0).map(|(part, text)| (part, text.to_owned())).collect();
@@ -120,7 +120,7 @@ async fn build(
     context: &mut Context<'_>,
     table: &Arc<Table>,
     index: &NewIndex,
-    command: Command,
+    command: ProgressCommand,
 ) -> Result<(Unfinished, Index)> {
     let (client, facts) = (context.client, context.env.facts.clone());
     let is_new = table.index(index.id).is_none();
@@ -130,8 +130,8 @@ async fn build(
     let runtime = facts.runtime.clone();
     let unfinished = Unfinished { client: client.clone(), runtime, table: table.id, index: index.id, ready: false };
     let tracker = facts.state.activity.track(command, table.id.0);
-    tracker.update(|progress| (progress.index, progress.phase) = (index.id.0, Phase::Waiting));
-    if is_new && command != Command::CreateIndex {
+    tracker.update(|progress| (progress.index, progress.phase) = (index.id.0, ProgressPhase::Waiting));
+    if is_new && command != ProgressCommand::CreateIndex {
         super::lull::without_writers(context, table.id, announce(client, table, &index)).await?;
     } else if is_new {
         let mark = facts.state.keeper.mark();
@@ -142,7 +142,7 @@ async fn build(
     }
     let columns = Some(index.used_columns().into_iter().map(|column| column.0).collect());
     let empty_at = is_new.then(|| context.txn.read_id());
-    tracker.update(|progress| progress.phase = Phase::Scanning);
+    tracker.update(|progress| progress.phase = ProgressPhase::Scanning);
     let (job, tracker) = (&*facts.job, &tracker);
     let filler = Filler { layout: &layout, index: &layout.secondary[0], bound, columns, job, tracker, empty_at };
     let held = match fill(client, &facts.runtime, context.env, filler).await {
@@ -152,7 +152,7 @@ async fn build(
             return Err(row.map_or(error, |row| not_unique(context.env, &layout, Some(0), &row)));
         }
     };
-    tracker.update(|progress| progress.phase = Phase::Finishing);
+    tracker.update(|progress| progress.phase = ProgressPhase::Finishing);
     if let Some(space) = &layout.secondary[0].space
         && let Err(error) = crate::cells::drain(client, &facts.state.notes.node, space, &facts.job, held).await
     {
@@ -312,12 +312,12 @@ struct BackfillBatch {
 
 struct Filler<'j> {
     job: &'j Job,
-    tracker: &'j Tracker,
+    tracker: &'j ProgressTracker,
     layout: &'j TableLayout,
     index: &'j IndexLayout,
     bound: Vec<BoundIndex>,
     /// The columns that an entry depends on.
-    columns: Columns,
+    columns: UsedColumns,
     /// An ID at which the index was empty; `None` once keys are looked up.
     empty_at: Option<TxnId>,
 }
@@ -334,7 +334,7 @@ impl Filler<'_> {
         let options = TxnOptions { isolation: Isolation::Snapshot, ..TxnOptions::default() };
         let mut txn = client.begin(options).await?;
         let catalog = env.facts.catalog.clone();
-        let mut entries = Entries::new(client, self.layout, Some(0));
+        let mut entries = IndexEntryBatch::new(client, self.layout, Some(0));
         let (mut rest, mut room) = (Some(span.clone()), chunk_bytes(client));
         let (mut keys, mut rows) = (Vec::new(), Vec::new());
         let (mut count, mut unchecked, mut held) = (0, 0, 0);
@@ -407,13 +407,13 @@ impl Filler<'_> {
         let (mut seen, mut stored) = (BTreeSet::new(), Vec::new());
         for (place, row) in rows.iter().enumerate() {
             interrupt::turn(16).await?;
-            if place % LOOKUPS == 0 {
+            if place % KEYS_PER_REQUEST == 0 {
                 // Each key read here is written too, so the commit validates it.
-                let keys = entries.keys().skip(place).take(LOOKUPS).map(<[u8]>::to_vec).collect();
+                let keys = entries.keys().skip(place).take(KEYS_PER_REQUEST).map(<[u8]>::to_vec).collect();
                 stored = txn.get_many(keys, None).await?;
             }
             let Some(unique) = self.index.unique_key(row) else { continue };
-            let mut owners = Vec::from_iter(stored[place % LOOKUPS].take());
+            let mut owners = Vec::from_iter(stored[place % KEYS_PER_REQUEST].take());
             if unique.is_prefix {
                 let span = Span::prefix(&unique.key);
                 txn.must_stay_valid(span.clone(), &None);

@@ -2,12 +2,12 @@
 
 use super::drop;
 use super::role::{role_of, roles_of};
-use super::writer::Writer;
+use super::writer::CatalogWriter;
 use crate::eval::Notice;
 use crate::subscription::{self, Subscription};
 use quorate_planner::catalog::acl::{Acl, ObjectClass, Rights};
 use quorate_planner::catalog::{
-    Actor, CatalogView, DatabaseId, Descriptor, Object, Ownership, POSTGRES_ROLE, Relation, Role, RoleId, TableId,
+    ActingRole, CatalogView, DatabaseId, Descriptor, Object, Ownership, POSTGRES_ROLE, Relation, Role, RoleId, TableId,
 };
 use quorate_planner::parser::RoleSpec;
 use quorate_planner::plan::needs::{denied_object, must_be_member};
@@ -19,7 +19,7 @@ use std::sync::Arc;
 type Owned = (ObjectClass, u32);
 
 /// OWNER TO.
-pub async fn set(writer: &mut Writer<'_, '_>, (class, id): Owned, owner: &RoleSpec) -> Result<()> {
+pub async fn set(writer: &mut CatalogWriter<'_, '_>, (class, id): Owned, owner: &RoleSpec) -> Result<()> {
     let new = role_of(writer, owner)?;
     let relation = if class == ObjectClass::Table { writer.view.relation(id) } else { None };
     if let Some(relation @ Relation::Index(..)) = relation {
@@ -37,7 +37,7 @@ pub async fn set(writer: &mut Writer<'_, '_>, (class, id): Owned, owner: &RoleSp
     must_be_member(&view, &actor, new.id, writer.database())?;
     let schema = view.descriptor(id).and_then(|descriptor| descriptor.schema());
     if let Some(schema) = schema.filter(|_| !actor.superuser) {
-        let owner = Actor::new(&view, writer.database(), new.id);
+        let owner = ActingRole::new(&view, writer.database(), new.id);
         if !owner.rights_on(&view, ObjectClass::Schema, schema.0).has(Rights::CREATE) {
             return denied_object(&view, ObjectClass::Schema, schema.0);
         }
@@ -47,7 +47,7 @@ pub async fn set(writer: &mut Writer<'_, '_>, (class, id): Owned, owner: &RoleSp
 }
 
 /// The sequence of a column belongs to the owner of the table.
-fn refuse_owned(writer: &Writer<'_, '_>, class: ObjectClass, id: u32) -> Result<()> {
+fn refuse_owned(writer: &CatalogWriter<'_, '_>, class: ObjectClass, id: u32) -> Result<()> {
     let Some(Relation::Sequence(sequence)) = writer.view.relation(id).filter(|_| class == ObjectClass::Sequence) else {
         return Ok(());
     };
@@ -59,7 +59,7 @@ fn refuse_owned(writer: &Writer<'_, '_>, class: ObjectClass, id: u32) -> Result<
 
 /// Gives an object to another owner, with the sequences of its columns; rights that the old one had granted count as
 /// granted by the new one.
-async fn give(writer: &mut Writer<'_, '_>, (class, id): Owned, new: RoleId) -> Result<()> {
+async fn give(writer: &mut CatalogWriter<'_, '_>, (class, id): Owned, new: RoleId) -> Result<()> {
     let mut objects = vec![(class, id)];
     objects.extend(writer.view.sequences_owned_by(id).map(|it| (ObjectClass::Sequence, it.id.0)));
     for (class, id) in objects {
@@ -80,7 +80,7 @@ fn objects_in(view: &CatalogView, database: DatabaseId) -> impl Iterator<Item = 
 }
 
 /// All databases, and everything in the current one, by id.
-fn objects(writer: &Writer<'_, '_>) -> Vec<Owned> {
+fn objects(writer: &CatalogWriter<'_, '_>) -> Vec<Owned> {
     let databases = writer.view.databases().map(|it| (ObjectClass::Database, it.id.0));
     let mut objects: Vec<Owned> = databases.chain(objects_in(&writer.view, writer.database())).collect();
     objects.indirect_sort_by_key(|(_, id)| *id);
@@ -88,7 +88,7 @@ fn objects(writer: &Writer<'_, '_>) -> Vec<Owned> {
 }
 
 /// The roles whose objects are changed; the current role must have their rights.
-fn affected(writer: &Writer<'_, '_>, specs: &[RoleSpec], verb: &str, what: &str) -> Result<Vec<Arc<Role>>> {
+fn affected(writer: &CatalogWriter<'_, '_>, specs: &[RoleSpec], verb: &str, what: &str) -> Result<Vec<Arc<Role>>> {
     let roles = roles_of(writer, specs)?;
     let actor = writer.actor();
     if roles.iter().any(|role| !actor.holds(role.id)) {
@@ -103,7 +103,7 @@ fn affected(writer: &Writer<'_, '_>, specs: &[RoleSpec], verb: &str, what: &str)
 }
 
 /// REASSIGN OWNED.
-pub async fn reassign(writer: &mut Writer<'_, '_>, from: &[RoleSpec], to: &RoleSpec) -> Result<()> {
+pub async fn reassign(writer: &mut CatalogWriter<'_, '_>, from: &[RoleSpec], to: &RoleSpec) -> Result<()> {
     let roles = affected(writer, from, "reassign", "reassign ownership of objects owned by")?;
     let new = role_of(writer, to)?;
     if !writer.actor().holds(new.id) {
@@ -124,7 +124,7 @@ pub async fn reassign(writer: &mut Writer<'_, '_>, from: &[RoleSpec], to: &RoleS
 }
 
 /// DROP OWNED: drops the roles' objects in this database, and revokes their rights on other objects.
-pub async fn drop_owned(writer: &mut Writer<'_, '_>, specs: &[RoleSpec], cascade: bool) -> Result<()> {
+pub async fn drop_owned(writer: &mut CatalogWriter<'_, '_>, specs: &[RoleSpec], cascade: bool) -> Result<()> {
     let roles = affected(writer, specs, "drop", "drop objects owned by")?;
     let ids: Vec<RoleId> = roles.iter().map(|role| role.id).collect();
     let mut owned = Vec::new();
@@ -153,7 +153,7 @@ fn names_any(ownership: &Ownership, roles: &[RoleId]) -> bool {
 }
 
 /// Removes the default privileges of these roles, and the grants to them in those of other roles.
-async fn forget_defaults(writer: &mut Writer<'_, '_>, ids: &[RoleId]) -> Result<()> {
+async fn forget_defaults(writer: &mut CatalogWriter<'_, '_>, ids: &[RoleId]) -> Result<()> {
     let with_defaults: Vec<Arc<Role>> =
         writer.view.roles().filter(|role| !role.record.defaults.is_empty()).cloned().collect();
     for role in with_defaults {
@@ -171,7 +171,7 @@ async fn forget_defaults(writer: &mut Writer<'_, '_>, ids: &[RoleId]) -> Result<
 }
 
 /// Fails if a role owns something, or has rights on something.
-pub fn refuse_needed(writer: &Writer<'_, '_>, role: &Role, subscriptions: &[Subscription]) -> Result<()> {
+pub fn refuse_needed(writer: &CatalogWriter<'_, '_>, role: &Role, subscriptions: &[Subscription]) -> Result<()> {
     let mut lines = default_lines(writer, role);
     let owned = subscriptions.iter().filter(|it| it.owner == role.id);
     lines.extend(owned.map(|it| (it.id, format!("owner of subscription {}", it.name))));
@@ -200,7 +200,7 @@ pub fn refuse_needed(writer: &Writer<'_, '_>, role: &Role, subscriptions: &[Subs
     Err(Error::new(SqlState::DEPENDENT_OBJECTS_STILL_EXIST, message).with_detail(lines.join("\n")))
 }
 
-fn default_lines(writer: &Writer<'_, '_>, role: &Role) -> Vec<(u32, String)> {
+fn default_lines(writer: &CatalogWriter<'_, '_>, role: &Role) -> Vec<(u32, String)> {
     let mut lines = Vec::new();
     for owner in writer.view.roles() {
         for default in &owner.record.defaults {
@@ -225,7 +225,7 @@ fn default_lines(writer: &Writer<'_, '_>, role: &Role) -> Vec<(u32, String)> {
 }
 
 /// Counts the objects in other databases that depend on a role.
-fn elsewhere(writer: &Writer<'_, '_>, role: &Role) -> Vec<String> {
+fn elsewhere(writer: &CatalogWriter<'_, '_>, role: &Role) -> Vec<String> {
     let view = &writer.view;
     let needs = |class, id| {
         view.ownership(class, id).is_some_and(|known| known.owner == role.id || names_any(known, &[role.id]))

@@ -2,7 +2,7 @@
 
 use super::definition;
 use super::role::role_of;
-use super::writer::Writer;
+use super::writer::CatalogWriter;
 use crate::eval::Notice;
 use quorate_planner::catalog::acl::PUBLIC;
 use quorate_planner::catalog::{Policy, RoleId, Table, TableId};
@@ -12,7 +12,12 @@ use quorate_types::error::Result;
 use std::sync::Arc;
 
 /// CREATE POLICY, or ALTER POLICY of one that has an id.
-pub async fn put(writer: &mut Writer<'_, '_>, id: TableId, policy: &Policy, roles: Option<&[RoleSpec]>) -> Result<()> {
+pub async fn put(
+    writer: &mut CatalogWriter<'_, '_>,
+    id: TableId,
+    policy: &Policy,
+    roles: Option<&[RoleSpec]>,
+) -> Result<()> {
     let mut policy = policy.clone();
     if policy.id == 0 {
         policy.id = writer.id().await?;
@@ -34,7 +39,7 @@ pub async fn put(writer: &mut Writer<'_, '_>, id: TableId, policy: &Policy, role
     writer.put_table(table).await
 }
 
-async fn role_ids(writer: &mut Writer<'_, '_>, specs: &[RoleSpec]) -> Result<Vec<RoleId>> {
+async fn role_ids(writer: &mut CatalogWriter<'_, '_>, specs: &[RoleSpec]) -> Result<Vec<RoleId>> {
     if specs.contains(&RoleSpec::Public) {
         if specs.len() > 1 {
             writer.context.env.notice(Notice::new("ignoring specified roles other than PUBLIC"));
@@ -51,14 +56,14 @@ async fn role_ids(writer: &mut Writer<'_, '_>, specs: &[RoleSpec]) -> Result<Vec
 }
 
 /// The policies that keep a role from being dropped, as lines of the error.
-pub fn naming(writer: &Writer<'_, '_>, role: RoleId) -> Vec<(u32, String)> {
+pub fn naming(writer: &CatalogWriter<'_, '_>, role: RoleId) -> Vec<(u32, String)> {
     let policies = writer.view.tables().flat_map(|table| &table.security.policies);
     let named = policies.filter(|policy| policy.roles.contains(&role));
     named.map(|policy| (policy.id, format!("target of {}", describe(writer, policy.id).unwrap_or_default()))).collect()
 }
 
 /// DROP OWNED: removes roles from the policies of this database. A policy that is left without roles is dropped.
-pub async fn forget_roles(writer: &mut Writer<'_, '_>, roles: &[RoleId]) -> Result<()> {
+pub async fn forget_roles(writer: &mut CatalogWriter<'_, '_>, roles: &[RoleId]) -> Result<()> {
     let names_one = |table: &&Arc<Table>| {
         table.security.policies.iter().flat_map(|policy| &policy.roles).any(|role| roles.contains(role))
     };
@@ -75,6 +80,6 @@ pub async fn forget_roles(writer: &mut Writer<'_, '_>, roles: &[RoleId]) -> Resu
 }
 
 /// `policy p on table t`, if this is the id of a policy.
-pub fn describe(writer: &Writer<'_, '_>, id: u32) -> Option<String> {
+pub fn describe(writer: &CatalogWriter<'_, '_>, id: u32) -> Option<String> {
     writer.describer().policy(id)
 }

@@ -1,17 +1,17 @@
 //! Publications, and the changes of tables and owners that they forbid.
 
 use super::definition;
-use super::writer::Writer;
+use super::writer::CatalogWriter;
 use crate::catalog::store;
 use quorate_planner::catalog::acl::{ObjectClass, Rights};
-use quorate_planner::catalog::publication::{Operation, Publication};
-use quorate_planner::catalog::{Actor, Descriptor, Object, RoleId, Table};
+use quorate_planner::catalog::publication::{Publication, PublishedOperation};
+use quorate_planner::catalog::{ActingRole, Descriptor, Object, RoleId, Table};
 use quorate_planner::plan::needs::denied_object;
 use quorate_types::error::{Error, Result, SqlState};
 use std::sync::Arc;
 
 /// CREATE PUBLICATION, or ALTER PUBLICATION of one that has an id.
-pub async fn put(writer: &mut Writer<'_, '_>, publication: &Publication) -> Result<()> {
+pub async fn put(writer: &mut CatalogWriter<'_, '_>, publication: &Publication) -> Result<()> {
     let mut publication = publication.clone();
     if publication.id == 0 {
         publication.id = writer.id().await?;
@@ -29,10 +29,10 @@ pub async fn put(writer: &mut Writer<'_, '_>, publication: &Publication) -> Resu
 }
 
 /// Fails if a role that is no superuser gives a publication to one that could not have made it.
-pub fn check_new_owner(writer: &Writer<'_, '_>, id: u32, owner: RoleId) -> Result<()> {
+pub fn check_new_owner(writer: &CatalogWriter<'_, '_>, id: u32, owner: RoleId) -> Result<()> {
     let (view, database) = (&writer.view, writer.database());
     let Some(publication) = view.get::<Publication>(id).filter(|_| !writer.actor().superuser) else { return Ok(()) };
-    let owner = Actor::new(view, database, owner);
+    let owner = ActingRole::new(view, database, owner);
     if !owner.rights_on(view, ObjectClass::Database, database.0).has(Rights::CREATE) {
         return denied_object(view, ObjectClass::Database, database.0);
     }
@@ -45,7 +45,7 @@ pub fn check_new_owner(writer: &Writer<'_, '_>, id: u32, owner: RoleId) -> Resul
 }
 
 /// Fails if a table that is to become unlogged is listed in a publication.
-pub fn refuse_listed(writer: &Writer<'_, '_>, table: &Table) -> Result<()> {
+pub fn refuse_listed(writer: &CatalogWriter<'_, '_>, table: &Table) -> Result<()> {
     let mut users = writer.view.users_of(Object::whole(table.id.0));
     if users.all(|edge| writer.view.publication_of_entry(edge.user.id).is_none()) {
         return Ok(());
@@ -60,14 +60,16 @@ pub fn refuse_listed(writer: &Writer<'_, '_>, table: &Table) -> Result<()> {
 /// # Errors
 /// 0A000 below cluster version 6 if this transaction has undropped the table, and a publication would send the new rows but no
 /// Truncate. Its consumers have kept the old rows, and a commit without a record has no other way to remove them.
-pub async fn before_rewrite(writer: &mut Writer<'_, '_>, table: &Arc<Table>) -> Result<()> {
+pub async fn before_rewrite(writer: &mut CatalogWriter<'_, '_>, table: &Arc<Table>) -> Result<()> {
     if writer.account_for(table) {
         return Ok(());
     }
     let view = writer.view.clone();
     let only_adds = |publication: &&Arc<Publication>| {
         let has = |operation| publication.operations.contains(&operation);
-        has(Operation::Insert) && !has(Operation::Truncate) && publication.source(&view, table).is_some()
+        has(PublishedOperation::Insert)
+            && !has(PublishedOperation::Truncate)
+            && publication.source(&view, table).is_some()
     };
     let found = table.provenance.undropped.and_then(|_| view.publications(writer.database()).find(only_adds));
     let Some(publication) = found else { return Ok(()) };

@@ -1,20 +1,20 @@
 //! The checks that old rows must pass before RESTORE or UNDROP makes them live again.
 //!
 //! ```text
-//!   Comparison   whether stored values mean the same today, and which constraints they have not met yet
-//!   Recheck      checks the rows against those constraints, before any query sees them
+//!   CatalogComparison   whether stored values mean the same today, and which constraints they have not met yet
+//!   PendingConstraints  checks the rows against those constraints, before any query sees them
 //! ```
 //! Invariant: old rows become live only if they mean the same and pass today's constraints.
 //! Invariant: a constraint is evaluated as its owner.
 
 use super::constraint::must_hold;
-use super::writer::Writer;
+use super::writer::CatalogWriter;
 use crate::Row;
 use crate::dml::belongs;
 use quorate_planner::binder::{bind_condition, bind_domain_rules, bind_indexes, splits_above};
 use quorate_planner::catalog::acl::ObjectClass;
 use quorate_planner::catalog::{
-    CatalogView, Check, Column, DomainCheck, PartitionBound, Shared, Table, UserType, id_within,
+    CatalogView, CheckConstraint, Column, DomainCheck, PartitionBound, SharedDescriptor, Table, UserType, id_within,
 };
 use quorate_types::error::{Error, Result, SqlState};
 use quorate_types::{RowType, Type, interrupt};
@@ -22,7 +22,7 @@ use std::collections::BTreeSet;
 
 /// How the catalog under which values were stored is related to today's.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
-pub enum Origin {
+pub enum CatalogOrigin {
     /// A backup: objects correspond by their names.
     Foreign,
     /// The past of this cluster: an id means the same object.
@@ -33,13 +33,13 @@ pub enum Origin {
 
 /// The catalog under which values were stored, and the current one.
 #[derive(Clone, Copy)]
-pub struct Comparison<'c> {
+pub struct CatalogComparison<'c> {
     pub then: &'c CatalogView,
     pub now: &'c CatalogView,
-    pub origin: Origin,
+    pub origin: CatalogOrigin,
 }
 
-impl Comparison<'_> {
+impl CatalogComparison<'_> {
     /// The type of the partition key of `old`, or of one of its columns, whose stored values `new` would misread.
     pub fn misread_type<'t>(&self, new: &Table, old: &'t Table) -> Option<(&'t Type, Option<&'t Column>)> {
         let mut keys =
@@ -76,7 +76,7 @@ impl Comparison<'_> {
     /// the last fields.
     pub fn holds_values(&self, new: &Type, old: &Type, may_grow: bool) -> bool {
         let (new, old) = (new.base(), old.base());
-        let is_same = self.origin != Origin::Foreign && new.oid() == old.oid();
+        let is_same = self.origin != CatalogOrigin::Foreign && new.oid() == old.oid();
         match (new, old, new.labels().zip(old.labels())) {
             (Type::Array(new), Type::Array(old), _) => self.holds_values(new, old, may_grow),
             (Type::Row(new), Type::Row(old), _) => {
@@ -97,11 +97,13 @@ impl Comparison<'_> {
     fn keeps_places(&self, new: &RowType, old: &RowType, is_same: bool) -> bool {
         let id = old.oids.filter(|_| is_same).map_or(0, |(oid, _)| id_within(oid));
         match self.then.descriptor(id).zip(self.now.descriptor(id)) {
-            Some((Shared::Table(then), Shared::Table(now))) => {
+            Some((SharedDescriptor::Table(then), SharedDescriptor::Table(now))) => {
                 then.visible_columns().zip(now.visible_columns()).all(|((_, then), (_, now))| then.id == now.id)
             }
-            Some(_) if self.origin == Origin::Statement => true,
-            Some((Shared::Type(then), Shared::Type(now))) if then.layout != 0 => then.layout == now.layout,
+            Some(_) if self.origin == CatalogOrigin::Statement => true,
+            Some((SharedDescriptor::Type(then), SharedDescriptor::Type(now))) if then.layout != 0 => {
+                then.layout == now.layout
+            }
             _ => new.fields.iter().zip(&old.fields).all(|(new, old)| new.0 == old.0),
         }
     }
@@ -109,15 +111,15 @@ impl Comparison<'_> {
     /// The constraints of `new` that the rows of `old` may not satisfy. The two have the same columns, and `now`
     /// contains `new` with everything restored alongside. `is_restored` is true for the tables and domains that have
     /// their definitions from `then`.
-    pub fn recheck(&self, new: &Table, old: &Table, is_restored: impl Fn(u32) -> bool) -> Recheck {
-        let mut recheck = Recheck::default();
+    pub fn recheck(&self, new: &Table, old: &Table, is_restored: impl Fn(u32) -> bool) -> PendingConstraints {
+        let mut recheck = PendingConstraints::default();
         if new.plain_view().is_some() || new.partitioning.is_some() {
             return recheck;
         }
         for (place, column) in new.columns.iter().enumerate() {
             let Some(before) = old.column(column.id) else { continue };
             recheck.not_null.extend((before.nullable && !column.nullable).then_some(place));
-            let known = if self.origin == Origin::Foreign { Vec::new() } else { before.ty.domains() };
+            let known = if self.origin == CatalogOrigin::Foreign { Vec::new() } else { before.ty.domains() };
             for id in column.ty.domains().into_iter().filter(|id| !is_restored(*id)) {
                 let then = self.then.user_type(id).filter(|_| known.contains(&id));
                 if self.now.user_type(id).is_some_and(|now| is_stricter(now, then.map(|then| &**then))) {
@@ -153,24 +155,24 @@ fn is_stricter(now: &UserType, then: Option<&UserType>) -> bool {
 
 /// Constraints that the rows of one table have yet to pass.
 #[derive(Clone, Debug, Default)]
-pub struct Recheck {
+pub struct PendingConstraints {
     /// Positions of the columns to check for NULL.
     not_null: Vec<usize>,
     /// Domains, each with the position of a column that holds its values.
     domains: BTreeSet<(u32, usize)>,
-    checks: Vec<Check>,
+    checks: Vec<CheckConstraint>,
     /// The bounds of the partition and of all tables above it.
     pub bounds: bool,
 }
 
-impl Recheck {
+impl PendingConstraints {
     /// Whether the rows need not be read.
     pub fn is_empty(&self) -> bool {
         self.not_null.is_empty() && self.domains.is_empty() && self.checks.is_empty() && !self.bounds
     }
 
     /// Fails with the first constraint that one of the rows breaks. The writer's catalog has the table.
-    pub async fn run(&self, writer: &mut Writer<'_, '_>, table: &Table, rows: &[Row]) -> Result<()> {
+    pub async fn run(&self, writer: &mut CatalogWriter<'_, '_>, table: &Table, rows: &[Row]) -> Result<()> {
         for place in &self.not_null {
             super::constraint::refuse_nulls(writer, table, *place, rows)?;
         }

@@ -3,34 +3,34 @@
 //! An entry has the descriptor as it was before an edit. The sender goes back from the catalog of the commit, and so finds the
 //! columns, names and publications of each operation's moment. Once a transaction has a record, all its later edits matter.
 
-use super::writer::Writer;
+use super::writer::CatalogWriter;
 use crate::catalog::store;
 use crate::dml::TableLayout;
-use crate::dml::record::Conversion;
-use crate::dml::record::format::{self, Entry, Statement, Truncation};
+use crate::dml::record::TableConversion;
+use crate::dml::record::format::{self, RecordedEntry, RecordedStatement, TruncateOptions};
 use quorate_planner::binder::bind_indexes;
 use quorate_planner::catalog::acl::ObjectClass;
 use quorate_planner::catalog::publication::Publication;
-use quorate_planner::catalog::{ColumnId, Descriptor, Shared, Table, TableId};
+use quorate_planner::catalog::{ColumnId, Descriptor, SharedDescriptor, Table, TableId};
 use quorate_storage::Feature;
 use quorate_txn::transaction::RecordEntry;
 use quorate_types::error::Result;
 use std::sync::Arc;
 
 /// The subject of these entries. That of a row's entry is the id of its table.
-const CATALOG: u32 = 0;
+const CATALOG_SUBJECT: u32 = 0;
 
 /// The recorded edits of the running statement.
 #[derive(Default)]
-pub struct Edits {
+pub struct RecordedEdits {
     /// The id of the last descriptor.
     last: Option<u32>,
     /// The published tables that have got another primary index or parent, or are new.
     moved: Vec<TableId>,
-    statement: Statement,
+    statement: RecordedStatement,
 }
 
-impl Writer<'_, '_> {
+impl CatalogWriter<'_, '_> {
     /// Whether the changes of a table's rows are recorded.
     pub(super) fn is_recorded(&self, table: &Arc<Table>) -> bool {
         self.context.txn.is_recording(table.id.0)
@@ -45,7 +45,7 @@ impl Writer<'_, '_> {
         if !(has_record || has_publication && self.context.client.version().has(Feature::OperationRecords)) {
             return Ok(());
         }
-        let before = view.descriptor(id).map(Shared::to_descriptor);
+        let before = view.descriptor(id).map(SharedDescriptor::to_descriptor);
         let is_published = |descriptor: &Descriptor| match descriptor {
             Descriptor::Table(table) => self.is_recorded(&Arc::new(table.clone())),
             Descriptor::Schema(schema) => schema.node.is_none() && view.publications(schema.database).next().is_some(),
@@ -68,11 +68,11 @@ impl Writer<'_, '_> {
         }
         let before = before.map(|before| store::encode(self.context.client, &before)).transpose()?;
         self.edits.last = Some(id);
-        self.add_entry(id, &Entry::Edit { time: format::now(self.context.txn), id, before })
+        self.add_entry(id, &RecordedEntry::Edit { time: format::now(self.context.txn), id, before })
     }
 
     /// Notes that the statement is TRUNCATE.
-    pub(super) fn record_truncation(&mut self, truncation: Truncation) {
+    pub(super) fn record_truncation(&mut self, truncation: TruncateOptions) {
         self.edits.statement.truncation = Some(truncation);
     }
 
@@ -89,14 +89,14 @@ impl Writer<'_, '_> {
         &self,
         layouts: [&'l TableLayout; 2],
         columns: Vec<ColumnId>,
-    ) -> Option<Conversion<'l>> {
-        self.is_recorded(&layouts[0].table).then(|| Conversion::new(self.context.txn, layouts, columns))
+    ) -> Option<TableConversion<'l>> {
+        self.is_recorded(&layouts[0].table).then(|| TableConversion::new(self.context.txn, layouts, columns))
     }
 
     /// Ends a conversion into this version of a table.
     pub(super) async fn finish_conversion(
         &mut self,
-        conversion: Option<Conversion<'_>>,
+        conversion: Option<TableConversion<'_>>,
         table: &Arc<Table>,
     ) -> Result<()> {
         let Some(conversion) = conversion else { return Ok(()) };
@@ -107,18 +107,21 @@ impl Writer<'_, '_> {
 
     /// Records the end of the statement, if it has recorded an edit.
     pub(super) fn record_end(&mut self) -> Result<()> {
-        let Edits { last: Some(id), moved, statement } = std::mem::take(&mut self.edits) else { return Ok(()) };
+        let RecordedEdits { last: Some(id), moved, statement } = std::mem::take(&mut self.edits) else { return Ok(()) };
         // The sender needs the rows that these tables have now, so it must learn of all later writes.
         for leaf in moved.into_iter().filter_map(|id| self.view.table(id)).flat_map(|it| self.view.leaves_of(it)) {
             self.context.txn.begin_recording(leaf.id.0);
         }
-        self.add_entry(id, &Entry::Statement(Statement { time: format::now(self.context.txn), ..statement }))
+        self.add_entry(
+            id,
+            &RecordedEntry::Statement(RecordedStatement { time: format::now(self.context.txn), ..statement }),
+        )
     }
 
-    fn add_entry(&mut self, descriptor: u32, entry: &Entry) -> Result<()> {
+    fn add_entry(&mut self, descriptor: u32, entry: &RecordedEntry) -> Result<()> {
         let (neighbour, bytes) = (store::descriptor_key(descriptor), entry.to_bytes()?);
         self.context.txn.record(RecordEntry {
-            subject: CATALOG,
+            subject: CATALOG_SUBJECT,
             neighbour: &neighbour,
             bytes: &bytes,
             is_evident: false,

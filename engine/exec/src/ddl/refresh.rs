@@ -4,10 +4,10 @@
 //! leaves the definition as it is, so plans and open transactions that read the view stay valid. Readers never wait for
 //! either.
 
-use super::build::{self, Rows};
+use super::build::{self, TablePager};
 use super::create;
-use super::writer::Writer;
-use crate::change::Change;
+use super::writer::CatalogWriter;
+use crate::change::RowChange;
 use crate::dml::{TableLayout, TableWriter};
 use quorate_planner::binder::bind_indexes;
 use quorate_planner::catalog::{Table, TableId};
@@ -16,7 +16,7 @@ use quorate_types::error::Result;
 use std::sync::Arc;
 
 /// Replaces the rows of a materialized view by those of the statement's query, or by none.
-pub async fn refresh(writer: &mut Writer<'_, '_>, id: TableId, in_place: bool, with_data: bool) -> Result<()> {
+pub async fn refresh(writer: &mut CatalogWriter<'_, '_>, id: TableId, in_place: bool, with_data: bool) -> Result<()> {
     let before = writer.table(id)?;
     if in_place {
         writer.occupy(id).await?;
@@ -36,12 +36,12 @@ pub async fn refresh(writer: &mut Writer<'_, '_>, id: TableId, in_place: bool, w
 }
 
 /// Reads all rows, so of two refreshes that have not waited for each other only one commits.
-async fn delete_rows(writer: &mut Writer<'_, '_>, table: Arc<Table>) -> Result<()> {
+async fn delete_rows(writer: &mut CatalogWriter<'_, '_>, table: Arc<Table>) -> Result<()> {
     let layout = Arc::new(TableLayout::new(table.clone()));
     let rules = WriteRules { indexes: bind_indexes(&writer.view, &table)?, ..WriteRules::of_plain(table.clone()) };
-    let (mut rows, mut table_writer) = (Rows::new(writer, &layout), TableWriter::new(layout.clone(), &rules));
+    let (mut rows, mut table_writer) = (TablePager::new(writer, &layout), TableWriter::new(layout.clone(), &rules));
     while let Some(page) = rows.next(writer).await? {
-        let mut changes: Vec<Change> = page.into_iter().map(Change::Delete).collect();
+        let mut changes: Vec<RowChange> = page.into_iter().map(RowChange::Delete).collect();
         table_writer.apply(writer.context, &mut changes).await?;
     }
     Ok(())

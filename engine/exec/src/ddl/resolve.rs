@@ -2,13 +2,13 @@
 //! texts before a change that they would otherwise miss. See `binder::resolve_again`.
 
 use super::definition::settled;
-use super::writer::Writer;
+use super::writer::CatalogWriter;
 use quorate_planner::binder::{BindContext, resolve_again, resolve_body};
 use quorate_planner::catalog::codec::change_parts;
 use quorate_planner::catalog::definition::for_all;
 use quorate_planner::catalog::routine::Routine;
-use quorate_planner::catalog::stored::Name;
-use quorate_planner::catalog::{CatalogNames, Descriptor, SearchPath, Shared, Stored, TableId};
+use quorate_planner::catalog::stored::NameTarget;
+use quorate_planner::catalog::{CatalogNames, Descriptor, SearchPath, SharedDescriptor, StoredSql, TableId};
 use quorate_planner::plan::ddl::AlterAction;
 use quorate_planner::plan::{Ddl, RoutineChange};
 use quorate_storage::Feature;
@@ -17,7 +17,7 @@ use quorate_types::error::Result;
 use std::sync::Arc;
 
 /// The statements of a standard SQL body in stored form; none while the cluster version cannot store them.
-pub async fn statements(writer: &mut Writer<'_, '_>, routine: &Routine) -> Result<Vec<Stored>> {
+pub async fn statements(writer: &mut CatalogWriter<'_, '_>, routine: &Routine) -> Result<Vec<StoredSql>> {
     if !writer.context.client.version().has(Feature::ResolvedNames) {
         return Ok(Vec::new());
     }
@@ -32,7 +32,7 @@ pub async fn statements(writer: &mut Writer<'_, '_>, routine: &Routine) -> Resul
 }
 
 /// Resolves the older texts of the database before a statement changes a name, a label or the attributes of a row type.
-pub async fn before_change(writer: &mut Writer<'_, '_>, ddl: &Ddl) -> Result<()> {
+pub async fn before_change(writer: &mut CatalogWriter<'_, '_>, ddl: &Ddl) -> Result<()> {
     let changes_names = match ddl {
         Ddl::Rename { .. } | Ddl::RenameRelation { .. } | Ddl::SetSchema { .. } => true,
         Ddl::Type(change) => writer.view.user_type(change.after.id).is_some_and(|known| known.ty != change.after.ty),
@@ -46,7 +46,7 @@ pub async fn before_change(writer: &mut Writer<'_, '_>, ddl: &Ddl) -> Result<()>
 }
 
 /// Like [`before_change`], for ALTER TABLE.
-pub async fn before_actions(writer: &mut Writer<'_, '_>, id: TableId, actions: &[AlterAction]) -> Result<()> {
+pub async fn before_actions(writer: &mut CatalogWriter<'_, '_>, id: TableId, actions: &[AlterAction]) -> Result<()> {
     use AlterAction::{AddColumn, DropColumn, RenameColumn};
     let changes_row =
         actions.iter().any(|action| matches!(action, AddColumn { .. } | DropColumn { .. } | RenameColumn { .. }));
@@ -55,9 +55,11 @@ pub async fn before_actions(writer: &mut Writer<'_, '_>, id: TableId, actions: &
 }
 
 /// Resolves the routine bodies that have no name references yet, since a new routine could capture their calls.
-pub async fn resolve_bodies(writer: &mut Writer<'_, '_>) -> Result<()> {
+pub async fn resolve_bodies(writer: &mut CatalogWriter<'_, '_>) -> Result<()> {
     let (view, is_possible) = (writer.view.clone(), writer.context.client.version().has(Feature::ResolvedNames));
-    let is_older = |it: &&Shared| is_possible && matches!(it, Shared::Routine(routine) if routine.is_unresolved());
+    let is_older = |it: &&SharedDescriptor| {
+        is_possible && matches!(it, SharedDescriptor::Routine(routine) if routine.is_unresolved())
+    };
     let older: Vec<_> = view.unresolved(writer.database()).filter(is_older).collect();
     for routine in older {
         resolve(writer, routine.to_descriptor(), |_| false).await?;
@@ -65,16 +67,17 @@ pub async fn resolve_bodies(writer: &mut Writer<'_, '_>) -> Result<()> {
     Ok(())
 }
 
-async fn resolve_older(writer: &mut Writer<'_, '_>) -> Result<()> {
+async fn resolve_older(writer: &mut CatalogWriter<'_, '_>) -> Result<()> {
     if !writer.context.client.version().has(Feature::ResolvedNames) {
         return Ok(());
     }
-    let is_older = |text: &Stored| !text.is_resolved() && !text.is_bare();
-    let has_older = |it: &&Shared| {
-        it.stored().into_iter().any(is_older) || matches!(it, Shared::Routine(routine) if routine.is_unresolved())
+    let is_older = |text: &StoredSql| !text.is_resolved() && !text.is_bare();
+    let has_older = |it: &&SharedDescriptor| {
+        it.stored().into_iter().any(is_older)
+            || matches!(it, SharedDescriptor::Routine(routine) if routine.is_unresolved())
     };
     let view = writer.view.clone();
-    let older: Vec<&Shared> = view.unresolved(writer.database()).filter(has_older).collect();
+    let older: Vec<&SharedDescriptor> = view.unresolved(writer.database()).filter(has_older).collect();
     for descriptor in older {
         resolve(writer, descriptor.to_descriptor(), is_older).await?;
     }
@@ -83,15 +86,15 @@ async fn resolve_older(writer: &mut Writer<'_, '_>) -> Result<()> {
 
 /// Resolves the calls in a table's stored SQL again after column types have changed, since they may now match other
 /// routines.
-pub async fn after_new_types(writer: &mut Writer<'_, '_>, id: TableId) -> Result<()> {
-    let calls = |text: &Stored| text.places().iter().any(|place| matches!(place.name, Name::Routine(_)));
+pub async fn after_new_types(writer: &mut CatalogWriter<'_, '_>, id: TableId) -> Result<()> {
+    let calls = |text: &StoredSql| text.places().iter().any(|place| matches!(place.name, NameTarget::Routine(_)));
     let table = writer.table(id)?;
     resolve(writer, Descriptor::Table(table.as_ref().clone()), calls).await
 }
 
 /// Writes the descriptor if the name references of any of its texts change. A view is always written, so that it is
 /// bound only once.
-async fn resolve(writer: &mut Writer<'_, '_>, known: Descriptor, wants: fn(&Stored) -> bool) -> Result<()> {
+async fn resolve(writer: &mut CatalogWriter<'_, '_>, known: Descriptor, wants: fn(&StoredSql) -> bool) -> Result<()> {
     let (view, database, mut descriptor) = (writer.view.clone(), writer.database(), known.clone());
     resolve_again(&view, database, &mut descriptor, wants);
     let schemas = known.schema().and_then(|schema| view.schema_name(schema)).into_iter().chain(["public"]);
@@ -100,7 +103,7 @@ async fn resolve(writer: &mut Writer<'_, '_>, known: Descriptor, wants: fn(&Stor
     let (at_home, for_all) =
         (TypeContext { names: Some(Arc::new(names)), ..TypeContext::default() }, for_all(&view, database));
     let mut is_readable = true;
-    change_parts(&mut descriptor, &mut |text: &mut Stored| match text.settled(&at_home, &for_all) {
+    change_parts(&mut descriptor, &mut |text: &mut StoredSql| match text.settled(&at_home, &for_all) {
         Ok(settled) => *text = settled,
         Err(_) => is_readable = false,
     });

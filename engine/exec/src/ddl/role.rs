@@ -6,7 +6,7 @@
 //!
 //! Invariant: a role under that setting cannot make or empower a role that is free of it.
 
-use super::writer::{Writer, name_taken};
+use super::writer::{CatalogWriter, name_taken};
 use super::{owner, password};
 use crate::catalog::store::NameKind;
 use crate::eval::Notice;
@@ -15,9 +15,9 @@ use quorate_planner::catalog::acl::ObjectClass;
 use quorate_planner::catalog::rights::DATABASE_OWNER;
 use quorate_planner::catalog::{
     CREATEROLE_NEEDS_ADMIN, DatabaseId, Descriptor, Membership, MembershipLimits, POSTGRES_ROLE, ROOT_ROLE, Role,
-    RoleId, RoleRecord, Settings,
+    RoleId, RoleRecord, RoleSettings,
 };
-use quorate_planner::parser::{Grant, MembershipOptions, RoleOption, RoleSpec, SettingChange};
+use quorate_planner::parser::{GrantClauses, MembershipOptions, RoleOption, RoleSpec, SettingChange};
 use quorate_planner::plan::needs::denied_owner;
 use quorate_storage::Feature;
 use quorate_types::error::{Error, Result, SqlState};
@@ -33,7 +33,7 @@ fn unless_denied(allowed: bool, message: &'static str) -> Result<()> {
 }
 
 /// The role that a statement names.
-pub fn role_of(writer: &Writer<'_, '_>, spec: &RoleSpec) -> Result<Arc<Role>> {
+pub fn role_of(writer: &CatalogWriter<'_, '_>, spec: &RoleSpec) -> Result<Arc<Role>> {
     let facts = &writer.context.env.facts;
     let missing = |name: &str| Error::new(SqlState::UNDEFINED_OBJECT, format!("role \"{name}\" does not exist"));
     match spec {
@@ -45,7 +45,7 @@ pub fn role_of(writer: &Writer<'_, '_>, spec: &RoleSpec) -> Result<Arc<Role>> {
 }
 
 /// The roles that a statement names.
-pub fn roles_of(writer: &Writer<'_, '_>, specs: &[RoleSpec]) -> Result<Vec<Arc<Role>>> {
+pub fn roles_of(writer: &CatalogWriter<'_, '_>, specs: &[RoleSpec]) -> Result<Vec<Arc<Role>>> {
     specs.iter().map(|spec| role_of(writer, spec)).collect()
 }
 
@@ -58,7 +58,7 @@ fn refuse_reserved(name: &str) -> Result<()> {
 }
 
 /// The verifier to store for `PASSWORD '...'`. An empty password allows no login.
-fn verifier(writer: &Writer<'_, '_>, password: Option<&str>) -> Result<Option<String>> {
+fn verifier(writer: &CatalogWriter<'_, '_>, password: Option<&str>) -> Result<Option<String>> {
     let env = &writer.context.env;
     match password {
         None => Ok(None),
@@ -71,7 +71,7 @@ fn verifier(writer: &Writer<'_, '_>, password: Option<&str>) -> Result<Option<St
 }
 
 /// Applies the options that set attributes of the role itself.
-fn apply(writer: &Writer<'_, '_>, role: &mut Role, options: &[RoleOption]) -> Result<()> {
+fn apply(writer: &CatalogWriter<'_, '_>, role: &mut Role, options: &[RoleOption]) -> Result<()> {
     use RoleOption as O;
     for option in options {
         match option {
@@ -122,7 +122,7 @@ fn limit_createrole(record: &mut RoleRecord) {
 }
 
 /// Nodes of earlier releases would neither read nor enforce the limits of PostgreSQL 16.
-fn need_newer_roles(writer: &Writer<'_, '_>, what: &str) -> Result<()> {
+fn need_newer_roles(writer: &CatalogWriter<'_, '_>, what: &str) -> Result<()> {
     if writer.context.client.version().has(Feature::NewerSchemas) {
         return Ok(());
     }
@@ -132,7 +132,7 @@ fn need_newer_roles(writer: &Writer<'_, '_>, what: &str) -> Result<()> {
 
 /// CREATE ROLE.
 pub async fn create(
-    writer: &mut Writer<'_, '_>,
+    writer: &mut CatalogWriter<'_, '_>,
     name: &str,
     if_not_exists: bool,
     options: &[RoleOption],
@@ -184,34 +184,34 @@ pub async fn create(
     Ok(())
 }
 
-fn id_of(writer: &Writer<'_, '_>, id: RoleId) -> Result<Arc<Role>> {
+fn id_of(writer: &CatalogWriter<'_, '_>, id: RoleId) -> Result<Arc<Role>> {
     writer.view.role(id).cloned().ok_or_else(|| Error::internal("a role is gone while it is changed"))
 }
 
-fn ids(writer: &Writer<'_, '_>, specs: &[RoleSpec]) -> Result<Vec<RoleId>> {
+fn ids(writer: &CatalogWriter<'_, '_>, specs: &[RoleSpec]) -> Result<Vec<RoleId>> {
     Ok(roles_of(writer, specs)?.iter().map(|role| role.id).collect())
 }
 
-fn may_create_roles(writer: &Writer<'_, '_>) -> bool {
+fn may_create_roles(writer: &CatalogWriter<'_, '_>) -> bool {
     let actor = writer.actor();
     actor.superuser || writer.view.role(actor.role).is_some_and(|role| role.record.create_role)
 }
 
 /// Whether the current role's CREATEROLE is that of PostgreSQL 16.
-fn needs_admin(writer: &Writer<'_, '_>) -> bool {
+fn needs_admin(writer: &CatalogWriter<'_, '_>) -> bool {
     let actor = writer.actor();
     let of_role = writer.view.role(actor.role).is_some_and(|role| role.record.createrole_needs_admin());
     !actor.superuser && (of_role || writer.context.env.settings.get(CREATEROLE_NEEDS_ADMIN) == Some("on"))
 }
 
 /// Whether the current role's CREATEROLE reaches a role.
-fn may_manage(writer: &Writer<'_, '_>, role: &Role) -> bool {
+fn may_manage(writer: &CatalogWriter<'_, '_>, role: &Role) -> bool {
     may_create_roles(writer)
         && (!needs_admin(writer) || writer.view.is_admin(writer.actor().role, role.id, writer.database()))
 }
 
 /// ALTER ROLE with options.
-pub async fn alter(writer: &mut Writer<'_, '_>, spec: &RoleSpec, options: &[RoleOption]) -> Result<()> {
+pub async fn alter(writer: &mut CatalogWriter<'_, '_>, spec: &RoleSpec, options: &[RoleOption]) -> Result<()> {
     use RoleOption as O;
     let actor = writer.actor();
     let mut role = role_of(writer, spec)?.as_ref().clone();
@@ -248,7 +248,7 @@ fn refuse_predefined(role: &Role) -> Result<()> {
 }
 
 /// ALTER ROLE ... RENAME TO.
-pub async fn rename(writer: &mut Writer<'_, '_>, spec: &RoleSpec, name: &str) -> Result<()> {
+pub async fn rename(writer: &mut CatalogWriter<'_, '_>, spec: &RoleSpec, name: &str) -> Result<()> {
     let actor = writer.actor();
     let role = role_of(writer, spec)?;
     for (id, what) in [(writer.context.env.facts.session, "session"), (actor.role, "current")] {
@@ -271,7 +271,7 @@ pub async fn rename(writer: &mut Writer<'_, '_>, spec: &RoleSpec, name: &str) ->
 }
 
 /// DROP ROLE.
-pub async fn drop(writer: &mut Writer<'_, '_>, specs: &[RoleSpec], if_exists: bool) -> Result<()> {
+pub async fn drop(writer: &mut CatalogWriter<'_, '_>, specs: &[RoleSpec], if_exists: bool) -> Result<()> {
     unless_denied(may_create_roles(writer), "permission denied to drop role")?;
     let actor = writer.actor();
     let mut gone = Vec::new();
@@ -313,13 +313,13 @@ pub async fn drop(writer: &mut Writer<'_, '_>, specs: &[RoleSpec], if_exists: bo
     Ok(())
 }
 
-fn members_of(writer: &Writer<'_, '_>, role: RoleId) -> Vec<Role> {
+fn members_of(writer: &CatalogWriter<'_, '_>, role: RoleId) -> Vec<Role> {
     let is_member = |it: &&Arc<Role>| it.record.member_of.iter().any(|membership| membership.role == role);
     writer.view.roles().filter(is_member).map(|it| it.as_ref().clone()).collect()
 }
 
 /// GRANT and REVOKE of roles.
-pub async fn membership(writer: &mut Writer<'_, '_>, grant: &Grant) -> Result<()> {
+pub async fn membership(writer: &mut CatalogWriter<'_, '_>, grant: &GrantClauses) -> Result<()> {
     let actor = writer.actor();
     let grantor = match &grant.by {
         Some(by) => role_of(writer, by)?.id,
@@ -344,7 +344,7 @@ pub async fn membership(writer: &mut Writer<'_, '_>, grant: &Grant) -> Result<()
     Ok(())
 }
 
-fn may_change_members(writer: &Writer<'_, '_>, role: &Role) -> Result<()> {
+fn may_change_members(writer: &CatalogWriter<'_, '_>, role: &Role) -> Result<()> {
     let actor = writer.actor();
     if role.superuser {
         return unless_denied(actor.superuser, "must be superuser to alter superusers");
@@ -356,7 +356,7 @@ fn may_change_members(writer: &Writer<'_, '_>, role: &Role) -> Result<()> {
 }
 
 async fn add_members(
-    writer: &mut Writer<'_, '_>,
+    writer: &mut CatalogWriter<'_, '_>,
     role: &Role,
     members: &[RoleId],
     (admin, options): (bool, MembershipOptions),
@@ -408,7 +408,12 @@ fn with_options(membership: Membership, admin: bool, options: MembershipOptions)
     Membership { admin: admin || membership.admin && !options.ends_admin, limits, ..membership }
 }
 
-async fn remove_members(writer: &mut Writer<'_, '_>, role: &Role, members: &[RoleId], revoke: &Grant) -> Result<()> {
+async fn remove_members(
+    writer: &mut CatalogWriter<'_, '_>,
+    role: &Role,
+    members: &[RoleId],
+    revoke: &GrantClauses,
+) -> Result<()> {
     may_change_members(writer, role)?;
     let (actor, options) = (writer.actor().role, MembershipOptions { ends_admin: revoke.option, ..revoke.membership });
     for id in members {
@@ -434,7 +439,7 @@ async fn remove_members(writer: &mut Writer<'_, '_>, role: &Role, members: &[Rol
 
 /// ALTER ROLE ... SET and ALTER DATABASE ... SET.
 pub async fn set(
-    writer: &mut Writer<'_, '_>,
+    writer: &mut CatalogWriter<'_, '_>,
     role: Option<&RoleSpec>,
     database: Option<&str>,
     change: &SettingChange,
@@ -487,7 +492,7 @@ pub async fn set(
     }
 }
 
-fn change_settings(writer: &Writer<'_, '_>, settings: &mut Settings, change: &SettingChange) -> Result<()> {
+fn change_settings(writer: &CatalogWriter<'_, '_>, settings: &mut RoleSettings, change: &SettingChange) -> Result<()> {
     let (name, mut value) = match change {
         SettingChange::Reset(None) => {
             settings.retain(|(name, _)| settings::may_set(&writer.actor(), name).is_err());
@@ -516,7 +521,7 @@ fn change_settings(writer: &Writer<'_, '_>, settings: &mut Settings, change: &Se
 }
 
 /// Removes the roles' settings and default privileges for databases and schemas that no longer exist.
-pub async fn forget_places(writer: &mut Writer<'_, '_>) -> Result<()> {
+pub async fn forget_places(writer: &mut CatalogWriter<'_, '_>) -> Result<()> {
     let view = writer.view.clone();
     let has = |database: DatabaseId| view.database(database).is_some();
     for role in view.roles() {

@@ -1,7 +1,7 @@
 //! CREATE and ALTER of routines and triggers, and the triggers of TRUNCATE.
 
 use super::definition::settled;
-use super::writer::Writer;
+use super::writer::CatalogWriter;
 use super::{CatalogChange, DdlContext};
 use crate::dml;
 use crate::eval::{Env, derive};
@@ -9,14 +9,14 @@ use crate::routine::check_body;
 use crate::settings::{canonical, joined, unknown_setting};
 use quorate_planner::binder::bind_triggers;
 use quorate_planner::catalog::acl::{ObjectClass, Rights};
-use quorate_planner::catalog::routine::{Aggregate, Routine};
-use quorate_planner::catalog::trigger::{Events, Firing, Timing, Trigger};
+use quorate_planner::catalog::routine::{AggregateDefinition, Routine};
+use quorate_planner::catalog::trigger::{Events, FiringMode, Timing, Trigger};
 use quorate_planner::catalog::{CatalogView, Descriptor, Table, system};
 use quorate_planner::plan::{Ddl, RoutineCall, RoutineChange};
 use quorate_types::error::{Error, Result, SqlState};
 use std::sync::Arc;
 
-pub async fn apply(writer: &mut Writer<'_, '_>, change: &RoutineChange) -> Result<()> {
+pub async fn apply(writer: &mut CatalogWriter<'_, '_>, change: &RoutineChange) -> Result<()> {
     match change {
         RoutineChange::Put { routine, settings, check } => {
             put(writer, Routine::clone(routine), settings, check.as_ref()).await
@@ -34,7 +34,7 @@ pub async fn apply(writer: &mut Writer<'_, '_>, change: &RoutineChange) -> Resul
             }
             writer.put_table(table).await?;
             if replaced.is_some() {
-                Box::pin(super::trigger_switch::set_below(writer, before.id, *replaced, Firing::Origin)).await?;
+                Box::pin(super::trigger_switch::set_below(writer, before.id, *replaced, FiringMode::Origin)).await?;
             }
             let level = |all: &[Trigger], name: &str| all.iter().find(|it| it.name == name).map(|it| it.for_each_row);
             let is_new = |name: &str| level(triggers, name) != level(&before.triggers, name);
@@ -44,7 +44,7 @@ pub async fn apply(writer: &mut Writer<'_, '_>, change: &RoutineChange) -> Resul
 }
 
 async fn put(
-    writer: &mut Writer<'_, '_>,
+    writer: &mut CatalogWriter<'_, '_>,
     mut routine: Routine,
     settings: &[(String, Option<Vec<String>>)],
     check: Option<&RoutineCall>,
@@ -91,9 +91,9 @@ async fn put(
 }
 
 /// The role must be allowed to call the functions that it gives to an aggregate.
-fn check_functions(writer: &Writer<'_, '_>, routine: &Routine) -> Result<()> {
+fn check_functions(writer: &CatalogWriter<'_, '_>, routine: &Routine) -> Result<()> {
     let known = writer.view.routine(routine.id).and_then(|known| known.aggregate.as_ref());
-    let mut given = routine.aggregate.iter().filter(|it| Some(*it) != known).flat_map(Aggregate::functions);
+    let mut given = routine.aggregate.iter().filter(|it| Some(*it) != known).flat_map(AggregateDefinition::functions);
     let is_denied = |id: &u32| !writer.actor().rights_on(&writer.view, ObjectClass::Function, *id).has(Rights::EXECUTE);
     let Some(id) = given.find(is_denied) else { return Ok(()) };
     let name = writer.view.routine(id).map(|it| it.name.as_str()).or_else(|| system::function_name(id));

@@ -1,7 +1,7 @@
 //! The option `xmin` of a table, which adds and drops the column of its [stamps](quorate_planner::catalog::row_stamp).
 
 use super::drop;
-use super::writer::Writer;
+use super::writer::CatalogWriter;
 use crate::dml::stamp_of;
 use quorate_planner::catalog::row_stamp::STAMP_COLUMN;
 use quorate_planner::catalog::{Object, Table, TableId};
@@ -9,7 +9,7 @@ use quorate_storage::Feature;
 use quorate_types::error::{Error, Result, SqlState};
 
 /// Gives a table stamps or takes them away, and writes no row.
-pub async fn set(writer: &mut Writer<'_, '_>, id: TableId, is_wanted: bool) -> Result<()> {
+pub async fn set(writer: &mut CatalogWriter<'_, '_>, id: TableId, is_wanted: bool) -> Result<()> {
     let table = writer.table(id)?;
     match (table.has_stamps(), is_wanted) {
         (false, true) => {
@@ -31,7 +31,7 @@ pub async fn set(writer: &mut Writer<'_, '_>, id: TableId, is_wanted: bool) -> R
 
 /// Adds the column. Old rows read as written by this transaction: with a constant, a row that was changed while the option was
 /// off would have the `xmin` that it had before.
-pub fn add(writer: &Writer<'_, '_>, table: &mut Table) -> Result<()> {
+pub fn add(writer: &CatalogWriter<'_, '_>, table: &mut Table) -> Result<()> {
     if !writer.context.client.version().has(Feature::RowStamps) {
         let message = format!("the option xmin needs cluster version {}", Feature::RowStamps.since());
         let error = Error::new(SqlState::OBJECT_NOT_IN_PREREQUISITE_STATE, message);

@@ -4,8 +4,8 @@
 use super::{CatalogChange, DdlContext, change_in};
 use quorate_planner::binder::BindContext;
 use quorate_planner::catalog::acl::ObjectClass;
-use quorate_planner::catalog::{Actor, CatalogView, SearchPath};
-use quorate_planner::optimizer::Options;
+use quorate_planner::catalog::{ActingRole, CatalogView, SearchPath};
+use quorate_planner::optimizer::OptimizerOptions;
 use quorate_planner::plan::ddl::CreateTable;
 use quorate_planner::plan::{Ddl, PlanBody};
 use quorate_planner::{compile, parser};
@@ -26,7 +26,7 @@ pub async fn create(ddl_context: &mut DdlContext<'_>, schema: &Ddl, elements: &[
     ddl_context.in_block = true;
     for sql in elements {
         let rights = facts.rights.with_changes(&facts.catalog, &view);
-        let ddl = plan(sql, (&view, &rights), &path, &Actor::new(&rights, facts.database_id, owner))?;
+        let ddl = plan(sql, (&view, &rights), &path, &ActingRole::new(&rights, facts.database_id, owner))?;
         view = change_in(ddl_context, &ddl, view.clone(), Some(owner)).await?.view.unwrap_or(view);
     }
     Ok(CatalogChange { view: Some(view), ..changed })
@@ -36,12 +36,12 @@ fn plan(
     sql: &str,
     (catalog, rights): (&CatalogView, &CatalogView),
     path: &SearchPath,
-    actor: &Actor,
+    actor: &ActingRole,
 ) -> Result<Box<Ddl>> {
     let wrong =
         || Error::new(SqlState::SYNTAX_ERROR, "CREATE SCHEMA takes CREATE TABLE, VIEW, INDEX and SEQUENCE, and GRANT");
     let context = BindContext { catalog, path, sql, parameters: &[], literals: false, actor: Some(actor) };
-    let plan = compile::plan(parser::parse(sql)?.first().ok_or_else(wrong)?, context, Options::default())?;
+    let plan = compile::plan(parser::parse(sql)?.first().ok_or_else(wrong)?, context, OptimizerOptions::default())?;
     plan.needs.check_past(rights, catalog, actor, false)?;
     match &plan.body {
         PlanBody::Ddl(ddl) if !matches!(&**ddl, Ddl::CreateTable(create) if has_rows(create)) => Ok(ddl.clone()),

@@ -1,7 +1,7 @@
 //! SPLIT AT and UNSPLIT.
 
 use crate::catalog::index_span;
-use crate::cluster::Boundary;
+use crate::cluster::SplitRequest;
 use crate::eval::Context;
 use crate::keys::IndexLayout;
 use quorate_planner::catalog::{IndexId, Table};
@@ -16,16 +16,16 @@ pub fn boundaries(
     index: Option<IndexId>,
     rows: &[Vec<Expr>],
     unpins: bool,
-) -> Result<Vec<Boundary>> {
+) -> Result<Vec<SplitRequest>> {
     if rows.is_empty() {
         let indexes = table.all_indexes().filter(|own| index.is_none_or(|index| index == own.id));
-        return Ok(indexes.map(|index| Boundary::Unpin(index_span(table, index.id))).collect());
+        return Ok(indexes.map(|index| SplitRequest::Unpin(index_span(table, index.id))).collect());
     }
     let index = table.index(index.unwrap_or(table.primary.id));
     let layout = IndexLayout::new(table, index.ok_or_else(|| Error::internal("a plan names an index that is gone"))?);
     let key = |row: &Vec<Expr>| {
         let key = layout.prefix_key(&context.env.eval_all(row, &[])?);
-        Ok(if unpins { Boundary::Unpin(Span::point(&key)) } else { Boundary::Pin(key) })
+        Ok(if unpins { SplitRequest::Unpin(Span::point(&key)) } else { SplitRequest::Pin(key) })
     };
     rows.iter().map(key).collect()
 }

@@ -1,13 +1,13 @@
 //! Writes the objects of CREATE STATISTICS.
 
 use super::definition::settled;
-use super::writer::Writer;
+use super::writer::CatalogWriter;
 use quorate_planner::catalog::{Descriptor, StatisticsObject, TableId};
-use quorate_planner::plan::ddl::Copied;
+use quorate_planner::plan::ddl::LikeParts;
 use quorate_types::error::Result;
 
 /// Creates an object that has no id, or replaces the one that has it. Returns the id.
-pub async fn put(writer: &mut Writer<'_, '_>, object: &StatisticsObject) -> Result<u32> {
+pub async fn put(writer: &mut CatalogWriter<'_, '_>, object: &StatisticsObject) -> Result<u32> {
     let mut object = object.clone();
     if object.id == 0 {
         (object.schema, object.id) = (writer.schema(object.schema).await?, writer.id().await?);
@@ -21,7 +21,7 @@ pub async fn put(writer: &mut Writer<'_, '_>, object: &StatisticsObject) -> Resu
 }
 
 /// Gives a new table the objects that LIKE has copied.
-pub async fn add_copied(writer: &mut Writer<'_, '_>, table: TableId, copied: &Copied) -> Result<()> {
+pub async fn add_copied(writer: &mut CatalogWriter<'_, '_>, table: TableId, copied: &LikeParts) -> Result<()> {
     let schema = writer.table(table)?.schema;
     for (object, comment) in &copied.statistics {
         let id = put(writer, &StatisticsObject { schema, table, ..object.clone() }).await?;

@@ -4,7 +4,7 @@
 //! Invariant: only its own session adds a name to a temporary schema, where it would hide other objects from that session.
 
 use super::drop;
-use super::writer::Writer;
+use super::writer::CatalogWriter;
 use quorate_planner::catalog::acl::ObjectClass;
 use quorate_planner::catalog::{
     Descriptor, Index, Object, POSTGRES_ROLE, Persistence, Schema, SchemaId, TEMPORARY_SCHEMA, Table,
@@ -15,7 +15,7 @@ use quorate_txn::Scan;
 use quorate_types::error::{Error, Result, SqlState};
 use std::sync::Arc;
 
-impl Writer<'_, '_> {
+impl CatalogWriter<'_, '_> {
     /// The schema that a plan means; the session's temporary one is made when it is first asked for.
     pub async fn schema(&mut self, planned: SchemaId) -> Result<SchemaId> {
         if planned != SchemaId::TEMPORARY {
@@ -74,7 +74,7 @@ impl Writer<'_, '_> {
 }
 
 /// The tables of a foreign key must have compatible lifetimes.
-pub fn check_foreign_key(writer: &Writer<'_, '_>, child: &Table, parent: &Table) -> Result<()> {
+pub fn check_foreign_key(writer: &CatalogWriter<'_, '_>, child: &Table, parent: &Table) -> Result<()> {
     let message = match [child, parent].map(|table| writer.view.is_temporary(table.schema)) {
         [true, false] => "constraints on temporary tables may reference only temporary tables",
         [false, true] => "constraints on permanent tables may reference only permanent tables",
@@ -88,7 +88,7 @@ pub fn check_foreign_key(writer: &Writer<'_, '_>, child: &Table, parent: &Table)
 }
 
 /// SET LOGGED and SET UNLOGGED.
-pub fn set_logged(writer: &Writer<'_, '_>, table: &mut Table, logged: bool) -> Result<()> {
+pub fn set_logged(writer: &CatalogWriter<'_, '_>, table: &mut Table, logged: bool) -> Result<()> {
     if writer.view.is_temporary(table.schema) {
         let message = format!("cannot change logged status of table \"{}\" because it is temporary", table.name);
         return Err(Error::new(SqlState::INVALID_TABLE_DEFINITION, message));
@@ -101,7 +101,7 @@ pub fn set_logged(writer: &Writer<'_, '_>, table: &mut Table, logged: bool) -> R
 }
 
 /// Carries out ON COMMIT for the tables of a temporary schema.
-pub async fn before_commit(writer: &mut Writer<'_, '_>, schema: SchemaId) -> Result<()> {
+pub async fn before_commit(writer: &mut CatalogWriter<'_, '_>, schema: SchemaId) -> Result<()> {
     let tables: Vec<Arc<Table>> = writer.view.ending_with_commit(schema).cloned().collect();
     let mut dropped = Vec::new();
     for table in &tables {
@@ -114,7 +114,7 @@ pub async fn before_commit(writer: &mut Writer<'_, '_>, schema: SchemaId) -> Res
 }
 
 /// Drops all that is in a temporary schema, and with `whole` the schema too.
-pub async fn discard(writer: &mut Writer<'_, '_>, schema: SchemaId, whole: bool) -> Result<()> {
+pub async fn discard(writer: &mut CatalogWriter<'_, '_>, schema: SchemaId, whole: bool) -> Result<()> {
     let ids = writer.view.contents(schema.0).map(|it| it.id()).chain(whole.then_some(schema.0));
     let objects: Vec<Object> = ids.map(Object::whole).collect();
     drop::drop_silently(writer, &objects).await

@@ -1,17 +1,22 @@
 //! ENABLE and DISABLE TRIGGER, also in partitions.
 //!
 //! PostgreSQL copies a row trigger into each partition, where it has a state of its own. Here the trigger is stored once, and a
-//! partition stores a [`Switch`] only where its state differs from its parent's.
+//! partition stores a [`TriggerSwitch`] only where its state differs from its parent's.
 
-use super::writer::Writer;
+use super::writer::CatalogWriter;
 use crate::eval::Notice;
-use quorate_planner::catalog::trigger::{Firing, Inherited, Switch};
+use quorate_planner::catalog::trigger::{FiringMode, InheritedTrigger, TriggerSwitch};
 use quorate_planner::catalog::{CatalogView, Table, TableId};
 use quorate_storage::Feature;
 use quorate_types::error::{Result, SqlState};
 
 /// Sets the state of the `chosen` trigger in a table, or that of all its own and inherited ones.
-pub async fn set(writer: &mut Writer<'_, '_>, id: TableId, chosen: Option<u32>, firing: Firing) -> Result<()> {
+pub async fn set(
+    writer: &mut CatalogWriter<'_, '_>,
+    id: TableId,
+    chosen: Option<u32>,
+    firing: FiringMode,
+) -> Result<()> {
     let is_chosen = |trigger: u32| chosen.is_none_or(|chosen| chosen == trigger);
     let mut table = Table::clone(&*writer.table(id)?);
     table.triggers.iter_mut().filter(|it| is_chosen(it.id)).for_each(|it| it.firing = firing);
@@ -20,10 +25,16 @@ pub async fn set(writer: &mut Writer<'_, '_>, id: TableId, chosen: Option<u32>, 
 }
 
 /// Passes [`set`] on to the tables below. The triggers that they have of their own stay as they are.
-pub async fn set_below(writer: &mut Writer<'_, '_>, id: TableId, chosen: Option<u32>, firing: Firing) -> Result<()> {
+pub async fn set_below(
+    writer: &mut CatalogWriter<'_, '_>,
+    id: TableId,
+    chosen: Option<u32>,
+    firing: FiringMode,
+) -> Result<()> {
     let (view, table) = (writer.view.clone(), writer.table(id)?);
     let is_above = |owner: &Table| owner.id == id || view.ancestors(&table).any(|above| above.id == owner.id);
-    let is_chosen = |it: &Inherited<'_>| is_above(it.owner) && chosen.is_none_or(|chosen| chosen == it.trigger.id);
+    let is_chosen =
+        |it: &InheritedTrigger<'_>| is_above(it.owner) && chosen.is_none_or(|chosen| chosen == it.trigger.id);
     for below in view.partition_tree(&table).iter().skip(1) {
         set_inherited(writer, below.id, |it| if is_chosen(it) { firing } else { it.firing() }).await?;
     }
@@ -31,11 +42,12 @@ pub async fn set_below(writer: &mut Writer<'_, '_>, id: TableId, chosen: Option<
 }
 
 /// Gives the tables below the states that they had `before` their parent alone was changed, or was detached.
-pub async fn keep_below(writer: &mut Writer<'_, '_>, id: TableId, before: &CatalogView) -> Result<()> {
+pub async fn keep_below(writer: &mut CatalogWriter<'_, '_>, id: TableId, before: &CatalogView) -> Result<()> {
     for below in before.partition_tree(&writer.table(id)?).iter().skip(1) {
         let earlier = before.inherited_triggers(below);
-        let kept =
-            |now: &Inherited<'_>| earlier.iter().find(|it| it.trigger.id == now.trigger.id).map(Inherited::firing);
+        let kept = |now: &InheritedTrigger<'_>| {
+            earlier.iter().find(|it| it.trigger.id == now.trigger.id).map(InheritedTrigger::firing)
+        };
         set_inherited(writer, below.id, |now| kept(now).unwrap_or(now.firing())).await?;
     }
     Ok(())
@@ -43,9 +55,9 @@ pub async fn keep_below(writer: &mut Writer<'_, '_>, id: TableId, before: &Catal
 
 /// Stores the switches that give each inherited trigger its `wanted` state, and no others.
 async fn set_inherited(
-    writer: &mut Writer<'_, '_>,
+    writer: &mut CatalogWriter<'_, '_>,
     id: TableId,
-    wanted: impl Fn(&Inherited<'_>) -> Firing,
+    wanted: impl Fn(&InheritedTrigger<'_>) -> FiringMode,
 ) -> Result<()> {
     let (view, table, mut switches) = (writer.view.clone(), writer.table(id)?, Vec::new());
     for inherited in view.inherited_triggers(&table) {
@@ -55,7 +67,7 @@ async fn set_inherited(
                 Some(switch) => switch.id,
                 None => writer.id().await?,
             };
-            switches.push(Switch { id, trigger: inherited.trigger.id, firing });
+            switches.push(TriggerSwitch { id, trigger: inherited.trigger.id, firing });
         }
     }
     if switches == table.switches {

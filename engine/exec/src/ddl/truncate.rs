@@ -1,8 +1,8 @@
 //! TRUNCATE, which costs the same for any number of rows.
 
-use super::writer::Writer;
+use super::writer::CatalogWriter;
 use super::{build, object};
-use crate::dml::record::format::Truncation;
+use crate::dml::record::format::TruncateOptions;
 use crate::eval::Notice;
 use quorate_planner::catalog::acl::{ObjectClass, Rights};
 use quorate_planner::catalog::{Sequence, Table, TableId};
@@ -12,7 +12,7 @@ use std::sync::Arc;
 
 /// TRUNCATE: gives the tables new index ids.
 pub async fn truncate(
-    writer: &mut Writer<'_, '_>,
+    writer: &mut CatalogWriter<'_, '_>,
     tables: &[Arc<Table>],
     restart_identity: bool,
     cascade: bool,
@@ -40,7 +40,7 @@ pub async fn truncate(
             ids.push(reference.child);
         }
     }
-    writer.record_truncation(Truncation { cascades: cascade, restarts_identity: restart_identity });
+    writer.record_truncation(TruncateOptions { cascades: cascade, restarts_identity: restart_identity });
     for id in ids {
         writer.await_table(id).await?;
         writer.account_for(&writer.table(id)?);

@@ -1,33 +1,35 @@
 //! CREATE and ALTER of types, and the copies of a type that other descriptors hold.
 
-use super::build::Rows;
+use super::build::TablePager;
 use super::definition::settled;
-use super::readmit::{Comparison, Origin};
-use super::writer::{Writer, name_taken};
+use super::readmit::{CatalogComparison, CatalogOrigin};
+use super::writer::{CatalogWriter, name_taken};
 use crate::dml::TableLayout;
 use quorate_planner::catalog::codec::{change_parts, parts_of};
-use quorate_planner::catalog::{CatalogView, ColumnId, Descriptor, NameKind, Object, Shared, Stored, Table, UserType};
-use quorate_planner::plan::{TypeChange, Validation};
+use quorate_planner::catalog::{
+    CatalogView, ColumnId, Descriptor, NameKind, Object, SharedDescriptor, StoredSql, Table, UserType,
+};
+use quorate_planner::plan::{DomainValidation, TypeChange};
 use quorate_storage::Feature;
 use quorate_types::error::{Error, Result, SqlState};
-use quorate_types::named::Form;
+use quorate_types::named::NamedKind;
 use quorate_types::{Type, Value};
 use std::collections::{BTreeMap, BTreeSet};
 
 /// Stores a new or changed type.
-pub async fn put(writer: &mut Writer<'_, '_>, change: &TypeChange) -> Result<()> {
+pub async fn put(writer: &mut CatalogWriter<'_, '_>, change: &TypeChange) -> Result<()> {
     let mut after = change.after.clone();
     if after.id == 0 {
         after.schema = writer.schema(after.schema).await?;
         after.id = writer.id().await?;
         after.stamp();
     }
-    if let Some(Form::Enum(labels)) = after.ty.form() {
+    if let Some(NamedKind::Enum(labels)) = after.ty.form() {
         let mut labels = labels.clone();
         for oid in labels.oids_mut().filter(|oid| **oid == 0).collect::<Vec<_>>() {
             *oid = writer.id().await?;
         }
-        after.redefine(UserType::unnamed(Form::Enum(labels)));
+        after.redefine(UserType::unnamed(NamedKind::Enum(labels)));
     }
     if let Some(default) = &mut after.default {
         *default = settled(writer, default).await?;
@@ -57,7 +59,7 @@ fn layout_of(view: &CatalogView, after: &UserType, is_rename: bool) -> u64 {
 }
 
 /// An attribute that stored SQL uses keeps its type, and cannot be dropped.
-fn refuse_used_attributes(writer: &Writer<'_, '_>, after: &UserType, is_rename: bool) -> Result<()> {
+fn refuse_used_attributes(writer: &CatalogWriter<'_, '_>, after: &UserType, is_rename: bool) -> Result<()> {
     let (Some(old), Some(new)) = (writer.view.user_type(after.id).and_then(|it| it.attributes()), after.attributes())
     else {
         return Ok(());
@@ -86,7 +88,7 @@ fn refuse_used_attributes(writer: &Writer<'_, '_>, after: &UserType, is_rename: 
 }
 
 /// Renumbers the references of stored SQL to the attributes of a composite type, after some attributes were dropped.
-async fn move_attributes(writer: &mut Writer<'_, '_>, before: &CatalogView, id: u32) -> Result<()> {
+async fn move_attributes(writer: &mut CatalogWriter<'_, '_>, before: &CatalogView, id: u32) -> Result<()> {
     let view = writer.view.clone();
     if view.user_type(id).is_none() {
         return Ok(());
@@ -96,10 +98,13 @@ async fn move_attributes(writer: &mut Writer<'_, '_>, before: &CatalogView, id: 
     let moved: BTreeMap<ColumnId, ColumnId> = old.iter().filter_map(now).collect();
     let edges = moved.keys().flat_map(|number| view.users_of(Object::column(id, *number)));
     let users: BTreeSet<u32> = edges.filter_map(|edge| view.holder(edge.user.id)).map(|holder| holder.id()).collect();
-    for mut user in
-        users.into_iter().filter_map(|user| view.descriptor(user)).map(Shared::to_descriptor).collect::<Vec<_>>()
+    for mut user in users
+        .into_iter()
+        .filter_map(|user| view.descriptor(user))
+        .map(SharedDescriptor::to_descriptor)
+        .collect::<Vec<_>>()
     {
-        change_parts(&mut user, &mut |text: &mut Stored| {
+        change_parts(&mut user, &mut |text: &mut StoredSql| {
             text.move_attributes(id, &|old| *moved.get(&old).unwrap_or(&old))
         });
         writer.put(user).await?;
@@ -107,7 +112,7 @@ async fn move_attributes(writer: &mut Writer<'_, '_>, before: &CatalogView, id: 
     Ok(())
 }
 
-async fn validate(writer: &mut Writer<'_, '_>, validation: &Validation) -> Result<()> {
+async fn validate(writer: &mut CatalogWriter<'_, '_>, validation: &DomainValidation) -> Result<()> {
     let table = writer.table(validation.table)?;
     let column = &table.columns[validation.place].name;
     let blamed = |error: Error| {
@@ -120,7 +125,7 @@ async fn validate(writer: &mut Writer<'_, '_>, validation: &Validation) -> Resul
         Error::new(state, message).with_table(table.name.clone()).with_column(column.clone())
     };
     let layout = TableLayout::new(table.clone());
-    let mut rows = Rows::new(writer, &layout);
+    let mut rows = TablePager::new(writer, &layout);
     while let Some(page) = rows.next(writer).await? {
         for value in page.iter().map(|row| row.get(validation.place).unwrap_or(&Value::Null)) {
             writer.context.check_value(value, &validation.rules).await.map_err(blamed)?;
@@ -130,7 +135,7 @@ async fn validate(writer: &mut Writer<'_, '_>, validation: &Validation) -> Resul
 }
 
 /// At the end of a statement, copies each changed type or table definition into the descriptors that use it.
-pub async fn refresh_users(writer: &mut Writer<'_, '_>, before: &CatalogView) -> Result<()> {
+pub async fn refresh_users(writer: &mut CatalogWriter<'_, '_>, before: &CatalogView) -> Result<()> {
     let mut waiting: BTreeSet<u32> = writer.redefined(before);
     for id in &waiting {
         refuse_shared_name(&writer.view, before, *id)?;
@@ -143,18 +148,22 @@ pub async fn refresh_users(writer: &mut Writer<'_, '_>, before: &CatalogView) ->
         for user in holders.map(|holder| holder.id()).collect::<BTreeSet<u32>>() {
             let Some(known) = view.descriptor(user) else { continue };
             // An index may hold the values that a routine returns.
-            if users.insert(user) && matches!(known, Shared::Routine(_)) {
+            if users.insert(user) && matches!(known, SharedDescriptor::Routine(_)) {
                 waiting.insert(user);
             }
             let Some(refreshed) = refreshed(&view, known)? else { continue };
-            if let (Descriptor::Table(new), Shared::Table(old)) = (&refreshed, known) {
-                refuse_changed_values(Comparison { then: before, now: &view, origin: Origin::Statement }, new, old)?;
+            if let (Descriptor::Table(new), SharedDescriptor::Table(old)) = (&refreshed, known) {
+                refuse_changed_values(
+                    CatalogComparison { then: before, now: &view, origin: CatalogOrigin::Statement },
+                    new,
+                    old,
+                )?;
             }
             writer.put(refreshed).await?;
             waiting.insert(user);
         }
     }
-    let comparison = Comparison { then: before, now: &writer.view, origin: Origin::Statement };
+    let comparison = CatalogComparison { then: before, now: &writer.view, origin: CatalogOrigin::Statement };
     for (new, old) in users.into_iter().filter_map(|id| writer.view.get::<Table>(id).zip(before.get::<Table>(id))) {
         if let Some((index, ty)) = comparison.misread_index(new, old) {
             let message = format!("cannot alter type {} in this way because index \"{index}\" uses it", ty.sql_name());
@@ -166,7 +175,7 @@ pub async fn refresh_users(writer: &mut Writer<'_, '_>, before: &CatalogView) ->
 
 /// The name of a table is that of its row type too.
 fn refuse_shared_name(now: &CatalogView, before: &CatalogView, id: u32) -> Result<()> {
-    let Some(Shared::Table(table)) = now.descriptor(id) else { return Ok(()) };
+    let Some(SharedDescriptor::Table(table)) = now.descriptor(id) else { return Ok(()) };
     let is_new = before.table(table.id).is_none_or(|old| (old.schema, &old.name) != (table.schema, &table.name));
     match now.id_named(NameKind::Type, table.schema.0, &table.name) {
         Some(_) if is_new => Err(name_taken(NameKind::Type, &table.name)),
@@ -175,7 +184,7 @@ fn refuse_shared_name(now: &CatalogView, before: &CatalogView, id: u32) -> Resul
 }
 
 /// Fails if the type of a column or of a partition key has changed so that the stored values would mean something else.
-fn refuse_changed_values(comparison: Comparison<'_>, new: &Table, table: &Table) -> Result<()> {
+fn refuse_changed_values(comparison: CatalogComparison<'_>, new: &Table, table: &Table) -> Result<()> {
     let Some((ty, column)) = comparison.misread_type(new, table) else { return Ok(()) };
     let (user, hint) = match column {
         None => (format!("the key of \"{}\"", table.name), "The fields of a partition key can only be renamed."),
@@ -188,10 +197,10 @@ fn refuse_changed_values(comparison: Comparison<'_>, new: &Table, table: &Table)
 }
 
 /// A table or type with its embedded types brought up to date; `None` if they already are.
-pub(crate) fn refreshed(view: &CatalogView, descriptor: &Shared) -> Result<Option<Descriptor>> {
+pub(crate) fn refreshed(view: &CatalogView, descriptor: &SharedDescriptor) -> Result<Option<Descriptor>> {
     Ok(match descriptor {
-        Shared::Table(table) => refreshed_table(view, table)?.map(Descriptor::Table),
-        Shared::Type(known) => refreshed_type(view, known)?.map(Descriptor::Type),
+        SharedDescriptor::Table(table) => refreshed_table(view, table)?.map(Descriptor::Table),
+        SharedDescriptor::Type(known) => refreshed_type(view, known)?.map(Descriptor::Type),
         _ => None,
     })
 }
@@ -211,7 +220,7 @@ pub(crate) fn refreshed_table(view: &CatalogView, table: &Table) -> Result<Optio
 fn refreshed_type(view: &CatalogView, known: &UserType) -> Result<Option<UserType>> {
     let mut after = known.clone();
     if let Some(base) = known.domain_base() {
-        after.redefine(UserType::unnamed(Form::Domain(view.current_type(base))));
+        after.redefine(UserType::unnamed(NamedKind::Domain(view.current_type(base))));
     } else if let Some(attributes) = known.attributes() {
         let fields: Vec<_> = attributes.iter().map(|(name, ty)| (name.clone(), view.current_type(ty))).collect();
         if fields.iter().any(|(_, ty)| ty.contains(known.id)) {

@@ -1,4 +1,4 @@
-//! `Writer`: writes descriptors to the transaction, and to the catalog view that its later statements use.
+//! `CatalogWriter`: writes descriptors to the transaction, and to the catalog view that its later statements use.
 
 use super::grant::default_letter;
 use super::lull;
@@ -10,8 +10,8 @@ use bytes::Bytes;
 use quorate_planner::catalog::acl::{Acl, ObjectClass};
 use quorate_planner::catalog::rights::record_id;
 use quorate_planner::catalog::{
-    Actor, CatalogView, DatabaseId, Descriptor, Links, Object, Ownership, POSTGRES_ROLE, Record, RoleId, SchemaId,
-    Sequence, SequenceId, Shared, Table, TableId,
+    ActingRole, CatalogView, DatabaseId, Descriptor, Object, Ownership, OwnershipRecord, POSTGRES_ROLE, RoleId,
+    SchemaId, Sequence, SequenceId, SharedDescriptor, Table, TableId, TableLinks,
 };
 use quorate_storage::mutation::planted;
 use quorate_storage::{Feature, Span};
@@ -25,7 +25,7 @@ use std::sync::Arc;
 const WRITE_STEPS: usize = 256;
 
 /// Changes the catalog.
-pub struct Writer<'w, 'a> {
+pub struct CatalogWriter<'w, 'a> {
     /// The transaction and the evaluation environment.
     pub context: &'w mut Context<'a>,
     /// The catalog with the changes so far.
@@ -36,13 +36,13 @@ pub struct Writer<'w, 'a> {
     pub owner: Option<RoleId>,
     /// The temporary schema, if this statement has made it.
     pub temporary: Option<SchemaId>,
-    /// Whether tables are stored without their lists (see [`Links`]). It is decided once, since both ends must agree.
+    /// Whether tables are stored without their lists (see [`TableLinks`]). It is decided once, since both ends must agree.
     pub derives_lists: bool,
     /// Whether the statement has waited for other transactions, whose rows it does not see.
     pub has_waited: bool,
     /// See [`super::closing::only_validates`].
     pub only_validates: bool,
-    pub(super) edits: super::record::Edits,
+    pub(super) edits: super::record::RecordedEdits,
     changed: bool,
     /// The descriptors that this statement has locked and written.
     written: BTreeSet<u32>,
@@ -53,11 +53,11 @@ pub struct Writer<'w, 'a> {
     fresh: BTreeSet<u32>,
 }
 
-impl<'w, 'a> Writer<'w, 'a> {
+impl<'w, 'a> CatalogWriter<'w, 'a> {
     /// A writer that has changed nothing.
-    pub fn new(context: &'w mut Context<'a>, view: Arc<CatalogView>, in_block: bool) -> Writer<'w, 'a> {
+    pub fn new(context: &'w mut Context<'a>, view: Arc<CatalogView>, in_block: bool) -> CatalogWriter<'w, 'a> {
         let derives_lists = context.client.version().has(Feature::DerivedLinks);
-        Writer {
+        CatalogWriter {
             derives_lists,
             context,
             view,
@@ -96,7 +96,7 @@ impl<'w, 'a> Writer<'w, 'a> {
     /// affected.
     pub fn redefined(&self, before: &CatalogView) -> BTreeSet<u32> {
         let differs = |id: &u32| match (before.descriptor(*id), self.view.descriptor(*id)) {
-            (Some(Shared::Table(old)), Some(Shared::Table(new))) => {
+            (Some(SharedDescriptor::Table(old)), Some(SharedDescriptor::Table(new))) => {
                 (old.schema, &old.name, &old.columns) != (new.schema, &new.name, &new.columns)
             }
             (old, new) => old != new,
@@ -105,7 +105,7 @@ impl<'w, 'a> Writer<'w, 'a> {
     }
 
     /// The current role.
-    pub fn actor(&self) -> Arc<Actor> {
+    pub fn actor(&self) -> Arc<ActingRole> {
         self.context.env.facts.actor.clone()
     }
 
@@ -134,10 +134,10 @@ impl<'w, 'a> Writer<'w, 'a> {
         interrupt::turn(WRITE_STEPS).await?;
         let place = record_id(class, id);
         self.lock_keys(vec![store::record_key(place)], LockMode::Update).await?;
-        self.put_record(place, Record::Object(ownership))
+        self.put_record(place, OwnershipRecord::Object(ownership))
     }
 
-    fn put_record(&mut self, place: u32, record: Record) -> Result<()> {
+    fn put_record(&mut self, place: u32, record: OwnershipRecord) -> Result<()> {
         self.context.txn.put(store::record_key(place), record.to_bytes()?);
         let mut view = self.view.as_ref().clone();
         view.set_record(place, record);
@@ -161,7 +161,7 @@ impl<'w, 'a> Writer<'w, 'a> {
         if owner == POSTGRES_ROLE && acl.is_none() && !is_public {
             return Ok(());
         }
-        self.put_record(descriptor.id(), Record::Object(Ownership { acl, ..Ownership::of(owner) }))
+        self.put_record(descriptor.id(), OwnershipRecord::Object(Ownership { acl, ..Ownership::of(owner) }))
     }
 
     /// The rights that ALTER DEFAULT PRIVILEGES asks for.
@@ -229,15 +229,21 @@ impl<'w, 'a> Writer<'w, 'a> {
     /// Waits for the transactions at READ COMMITTED that could not commit once an object is replaced by `after`, or is gone.
     async fn await_users(&mut self, id: u32, after: Option<&Descriptor>) -> Result<()> {
         let level = match (self.view.descriptor(id), after) {
-            (Some(Shared::Table(before)), _) if !lull::is_shared(self.context, before) => None,
-            (Some(Shared::Table(before)), Some(Descriptor::Table(after))) => {
+            (Some(SharedDescriptor::Table(before)), _) if !lull::is_shared(self.context, before) => None,
+            (Some(SharedDescriptor::Table(before)), Some(Descriptor::Table(after))) => {
                 // Writers survive a new name, but their rows would be missed by a copy to the table that takes the old one.
                 let is_renamed = (before.schema, &before.name) != (after.schema, &after.name);
                 gate_of_change(before, after).or(is_renamed.then_some(GATE_OF_WRITES))
             }
-            (Some(Shared::Table(before)), None) if !self.view.is_temporary(before.schema) => Some(GATE_OF_ROW_LOCKS),
-            (Some(Shared::Type(before)), Some(Descriptor::Type(after))) if admits_values_of(before, after) => None,
-            (Some(Shared::Type(_)), _) => Some(GATE_OF_WRITES),
+            (Some(SharedDescriptor::Table(before)), None) if !self.view.is_temporary(before.schema) => {
+                Some(GATE_OF_ROW_LOCKS)
+            }
+            (Some(SharedDescriptor::Type(before)), Some(Descriptor::Type(after)))
+                if admits_values_of(before, after) =>
+            {
+                None
+            }
+            (Some(SharedDescriptor::Type(_)), _) => Some(GATE_OF_WRITES),
             _ => None,
         };
         if let Some(level) = level {
@@ -283,7 +289,7 @@ impl<'w, 'a> Writer<'w, 'a> {
 
     /// The descriptor of this id as it is now.
     fn current(&self, id: u32) -> Option<Descriptor> {
-        self.view.descriptor(id).map(Shared::to_descriptor)
+        self.view.descriptor(id).map(SharedDescriptor::to_descriptor)
     }
 
     /// Adds or replaces an object.
@@ -307,7 +313,7 @@ impl<'w, 'a> Writer<'w, 'a> {
             self.take_name(*kind, *parent, name, id).await?;
         }
         if let Descriptor::Role(role) = &descriptor {
-            self.context.txn.put(store::record_key(id), Record::Role(role.record.clone()).to_bytes()?);
+            self.context.txn.put(store::record_key(id), OwnershipRecord::Role(role.record.clone()).to_bytes()?);
         }
         if let (Some(Descriptor::Table(before)), Descriptor::Table(after)) = (&known, &descriptor) {
             self.keep_comments(before, after);
@@ -338,8 +344,8 @@ impl<'w, 'a> Writer<'w, 'a> {
         }
         match self.view.table(table.id) {
             // This node may be the last to learn the cluster version.
-            Some(before) if self.derives_lists || before.links != Links::default() => table.revise(before),
-            None if !self.derives_lists => table.links = Links::default(),
+            Some(before) if self.derives_lists || before.links != TableLinks::default() => table.revise(before),
+            None if !self.derives_lists => table.links = TableLinks::default(),
             _ => {}
         }
     }
@@ -497,7 +503,7 @@ impl<'w, 'a> Writer<'w, 'a> {
     }
 }
 
-impl HasEnv for Writer<'_, '_> {
+impl HasEnv for CatalogWriter<'_, '_> {
     fn env(&mut self) -> &mut Env {
         self.context.env
     }

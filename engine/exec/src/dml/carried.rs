@@ -6,7 +6,7 @@
 
 use quorate_planner::catalog::{Column, Table};
 use quorate_planner::plan::logical::collect_columns;
-use quorate_planner::plan::partition::Route;
+use quorate_planner::plan::partition::RouteStep;
 use quorate_planner::plan::rules::ViewCondition;
 use quorate_planner::plan::{Expr, MergeAction, PlanBody, Update, WriteRules};
 use quorate_types::Type;
@@ -14,20 +14,20 @@ use std::collections::BTreeSet;
 
 /// The carried columns, by the names that a table shares with its partitions.
 #[derive(Default)]
-pub struct Carried<'r>(BTreeSet<&'r str>);
+pub struct CarriedColumns<'r>(BTreeSet<&'r str>);
 
 /// The use that a statement or a cascade makes of its table, by the positions of columns.
 #[derive(Default)]
-pub(super) struct Usage {
+pub(super) struct ColumnUsage {
     pub read: BTreeSet<usize>,
     pub set: BTreeSet<usize>,
     pub deletes: bool,
 }
 
-impl Usage {
+impl ColumnUsage {
     /// The use that an update makes before its rules and RETURNING.
-    pub fn of_update(update: &Update) -> Usage {
-        let mut usage = Usage::default();
+    pub fn of_update(update: &Update) -> ColumnUsage {
+        let mut usage = ColumnUsage::default();
         usage.reads_all_but(&update.table, &update.passed);
         usage.assigns(&update.set);
         usage
@@ -70,7 +70,7 @@ impl Usage {
         let mut placing = BTreeSet::from_iter(table.key_places(&table.primary));
         let mut routes = Vec::from_iter(routing.iter().map(|routing| &routing.root));
         while let Some(route) = routes.pop() {
-            if let Route::Split(split, ways) = route {
+            if let RouteStep::Split(split, ways) = route {
                 split.keys.iter().for_each(|key| collect_columns(key, &mut placing));
                 routes.extend(ways);
             }
@@ -96,13 +96,13 @@ impl Usage {
     }
 }
 
-impl<'r> Carried<'r> {
+impl<'r> CarriedColumns<'r> {
     /// The columns that a statement carries in the table that it changes.
-    pub fn of_statement(body: &'r PlanBody) -> Carried<'r> {
-        let mut usage = Usage::default();
+    pub fn of_statement(body: &'r PlanBody) -> CarriedColumns<'r> {
+        let mut usage = ColumnUsage::default();
         let (rules, returning) = match body {
             PlanBody::Update(update) => {
-                usage = Usage::of_update(update);
+                usage = ColumnUsage::of_update(update);
                 (&update.rules, &update.returning)
             }
             PlanBody::Delete(delete) => {
@@ -123,19 +123,21 @@ impl<'r> Carried<'r> {
             }
             PlanBody::Insert(insert) => {
                 let update = insert.on_conflict.as_ref().and_then(|clause| clause.update.as_ref());
-                let Some(update) = update.filter(|update| update.query.is_none()) else { return Carried::default() };
+                let Some(update) = update.filter(|update| update.query.is_none()) else {
+                    return CarriedColumns::default();
+                };
                 usage.assigns(&update.set);
                 usage.reads(&update.filter);
                 (&insert.rules, &insert.returning)
             }
-            _ => return Carried::default(),
+            _ => return CarriedColumns::default(),
         };
         usage.reads(returning.iter().flatten());
-        Carried::of(rules, usage).unwrap_or_default()
+        CarriedColumns::of(rules, usage).unwrap_or_default()
     }
 
     /// `None` if the change needs whole rows.
-    pub(super) fn of(rules: &'r WriteRules, mut usage: Usage) -> Option<Carried<'r>> {
+    pub(super) fn of(rules: &'r WriteRules, mut usage: ColumnUsage) -> Option<CarriedColumns<'r>> {
         let columns = &rules.table.columns;
         if !columns.iter().any(may_be_large) || rules.table.view.is_some() {
             return None;
@@ -143,12 +145,12 @@ impl<'r> Carried<'r> {
         usage.obeys(rules)?;
         for leaf in rules.routing.iter().flat_map(|routing| &routing.leaves) {
             let set = (0..leaf.places.len()).filter(|own| leaf.places[*own].is_some_and(|it| usage.set.contains(&it)));
-            let mut own = Usage { read: BTreeSet::new(), set: set.collect(), deletes: usage.deletes };
+            let mut own = ColumnUsage { read: BTreeSet::new(), set: set.collect(), deletes: usage.deletes };
             own.obeys(&leaf.rules)?;
             usage.read.extend(own.read.into_iter().filter_map(|own| *leaf.places.get(own)?));
         }
         let carried = columns.iter().enumerate().filter(|(place, it)| may_be_large(it) && !usage.read.contains(place));
-        Some(Carried(carried.map(|(_, column)| column.name.as_str()).collect()))
+        Some(CarriedColumns(carried.map(|(_, column)| column.name.as_str()).collect()))
     }
 
     pub fn is_empty(&self) -> bool {

@@ -7,20 +7,20 @@
 //! The children of many keys are found in one search, before any is changed: a row may take over the key that another one had.
 //! The search finds only their keys. The rows are read with their locks, and changed part by part.
 
-use super::carried::{Carried, Usage};
+use super::carried::{CarriedColumns, ColumnUsage};
 use super::children::{compared_key, find_child_keys, refers_to};
-use super::events::{Cause, Check, Turn, Work, queue};
+use super::events::{CheckCause, EventOrder, EventWork, KeyCheck, queue};
 use super::foreign_key::key_at;
 use super::writer::TableWriter;
 use super::{Row, TableLayout, partition, trigger, violation};
-use crate::change::Change;
+use crate::change::RowChange;
 use crate::eval::{Authority, Context, Env, as_owner};
-use crate::memory::LISTED;
+use crate::memory::LIST_ROW_OVERHEAD;
 use quorate_planner::catalog::acl::ObjectClass;
 use quorate_planner::catalog::trigger::Events;
 use quorate_planner::catalog::{ForeignKeyRule, TableId};
 use quorate_planner::plan::{ForeignKeyAction, ForeignKeyLink, WriteRules, is_identical};
-use quorate_txn::{Columns, LockMode, LockWait, Snapshot};
+use quorate_txn::{LockMode, LockWait, StatementSnapshot, UsedColumns};
 use quorate_types::error::Result;
 use quorate_types::{CastKind, Value, cast, interrupt};
 use std::collections::{BTreeMap, BTreeSet};
@@ -51,7 +51,7 @@ struct LostKey {
 #[derive(Debug)]
 struct Family {
     search: u64,
-    found_at: Snapshot,
+    found_at: StatementSnapshot,
     children: Vec<Child>,
 }
 
@@ -76,9 +76,9 @@ impl LostKey {
 }
 
 impl Cascade {
-    /// Like [`Work::size`].
+    /// Like [`EventWork::size`].
     pub(super) fn size(&self) -> (&[Value], usize) {
-        (&self.key.old, self.key.new.iter().flatten().map(Value::size).sum::<usize>() + LISTED)
+        (&self.key.old, self.key.new.iter().flatten().map(Value::size).sum::<usize>() + LIST_ROW_OVERHEAD)
     }
 
     fn action(&self) -> &ForeignKeyAction {
@@ -118,7 +118,7 @@ pub(super) fn parents_written(
     env: &mut Env,
     actions: &Arc<[ForeignKeyAction]>,
     (table, only): (TableId, Option<&[u32]>),
-    changes: &[Change],
+    changes: &[RowChange],
 ) -> Result<()> {
     if env.settings.derived().is_replica {
         return Ok(());
@@ -135,7 +135,7 @@ pub(super) fn parents_written(
             } else if action.whole == link.key.id {
                 let (actions, source) = (actions.clone(), env.events.source);
                 let cascade = Cascade { actions, action: place, source, key, family: None };
-                queue(env, row, Turn::Parent, Work::Cascade(cascade))?;
+                queue(env, row, EventOrder::Parent, EventWork::Cascade(cascade))?;
             }
         }
     }
@@ -143,9 +143,9 @@ pub(super) fn parents_written(
 }
 
 /// An action also follows a key that only changes its form, as from 1.0 to 1.00.
-fn loses_key(link: &ForeignKeyLink, change: &Change) -> bool {
+fn loses_key(link: &ForeignKeyLink, change: &RowChange) -> bool {
     match change {
-        Change::Update { old, new } if link.key.on_update != ForeignKeyRule::NoAction => {
+        RowChange::Update { old, new } if link.key.on_update != ForeignKeyRule::NoAction => {
             !link.parent_columns.iter().all(|at| is_identical(&old[*at], &new[*at], &link.parent.columns[*at].ty))
         }
         _ => !change.keeps(&link.parent_columns),
@@ -155,7 +155,9 @@ fn loses_key(link: &ForeignKeyLink, change: &Change) -> bool {
 /// A partitioned table has no rows to check; each of its partitions has the foreign key too.
 fn check_key(env: &mut Env, row: usize, link: &ForeignKeyLink, values: Row) -> Result<()> {
     match link.child.partitioning {
-        None => queue(env, row, Turn::Parent, Work::Check(Check::of_link(link, values, Cause::Parent))),
+        None => {
+            queue(env, row, EventOrder::Parent, EventWork::Check(KeyCheck::of_link(link, values, CheckCause::Parent)))
+        }
         Some(_) => Ok(()),
     }
 }
@@ -205,13 +207,13 @@ fn take_batch(env: &mut Env, first: Cascade) -> Vec<Cascade> {
     let (events, mut batch, mut passed) = (&mut env.events, vec![first], Vec::new());
     while !is_alone && let Some(event) = events.queue.pop_front() {
         let may_pass = match event.work {
-            Work::Cascade(next) if next.search() == batch[0].search() => {
+            EventWork::Cascade(next) if next.search() == batch[0].search() => {
                 batch.push(next);
                 continue;
             }
-            Work::Cascade(ref next) => batch[0].may_pass(next),
-            Work::Check(_) => true,
-            Work::Trigger(ref queued) => events.statements.is_replaced(queued),
+            EventWork::Cascade(ref next) => batch[0].may_pass(next),
+            EventWork::Check(_) => true,
+            EventWork::Trigger(ref queued) => events.statements.is_replaced(queued),
         };
         passed.push(event);
         if !may_pass {
@@ -228,8 +230,8 @@ async fn search_ahead(context: &mut Context<'_>, first: &mut Cascade) -> Result<
     let (mut queue, mut later) = (std::mem::take(&mut context.env.events.queue), Vec::new());
     for event in &mut queue {
         match &mut event.work {
-            Work::Cascade(next) if next.has_action_of(first) && next.source != first.source => break,
-            Work::Cascade(next) if next.has_action_of(first) => later.push(next),
+            EventWork::Cascade(next) if next.has_action_of(first) && next.source != first.source => break,
+            EventWork::Cascade(next) if next.has_action_of(first) => later.push(next),
             _ => {}
         }
     }
@@ -340,7 +342,7 @@ async fn write_children(
             interrupt::turn(8).await?;
             let Some(row) = tables.row_of(child, lost[family].as_deref(), value.as_deref())? else { continue };
             if is_one_batch {
-                memory.charge(&row, LISTED)?;
+                memory.charge(&row, LIST_ROW_OVERHEAD)?;
             }
             changes.push(follow(context, action, &batch[family].key, row).await?);
             families.push(family);
@@ -356,17 +358,17 @@ async fn write_children(
 }
 
 /// The columns of the children that these cascades only carry.
-fn carried_by<'r>(link: &ForeignKeyLink, rules: &'r WriteRules, batch: &[Cascade]) -> Carried<'r> {
+fn carried_by<'r>(link: &ForeignKeyLink, rules: &'r WriteRules, batch: &[Cascade]) -> CarriedColumns<'r> {
     let has = |event| batch.iter().any(|cascade| cascade.key.event(link) == event);
     let read = BTreeSet::from_iter(link.child_columns.iter().copied());
     let set = if has(Events::UPDATE) { read.clone() } else { BTreeSet::new() };
-    Carried::of(rules, Usage { read, set, deletes: has(Events::DELETE) }).unwrap_or_default()
+    CarriedColumns::of(rules, ColumnUsage { read, set, deletes: has(Events::DELETE) }).unwrap_or_default()
 }
 
 /// The tables that store the children of an action.
 struct ChildTables<'a> {
     whole: &'a ForeignKeyLink,
-    carried: Carried<'a>,
+    carried: CarriedColumns<'a>,
     parts: Vec<&'a ForeignKeyLink>,
     /// For each part that was met, its layout and the positions of its columns in the whole table.
     layouts: BTreeMap<usize, (TableLayout, Vec<Option<usize>>)>,
@@ -374,7 +376,7 @@ struct ChildTables<'a> {
 
 impl ChildTables<'_> {
     /// The columns whose large values are needed in any of the tables.
-    fn loaded(&self) -> Columns {
+    fn loaded(&self) -> UsedColumns {
         let needed = self.parts.iter().flat_map(|link| &link.child.columns).filter(|it| !self.carried.has(it));
         (!self.carried.is_empty()).then(|| BTreeSet::from_iter(needed.map(|it| it.id.0)).into_iter().collect())
     }
@@ -410,10 +412,10 @@ fn lock_mode(link: &ForeignKeyLink, key: &LostKey) -> LockMode {
 }
 
 /// The change of one child.
-async fn follow(context: &mut Context<'_>, action: &ForeignKeyAction, key: &LostKey, old: Row) -> Result<Change> {
+async fn follow(context: &mut Context<'_>, action: &ForeignKeyAction, key: &LostKey, old: Row) -> Result<RowChange> {
     let (link, rule) = (&action.link, key.rule(&action.link));
     if rule == ForeignKeyRule::Cascade && key.new.is_none() {
-        return Ok(Change::Delete(old));
+        return Ok(RowChange::Delete(old));
     }
     let mut new = old.clone();
     for (at, place) in link.child_columns.iter().enumerate() {
@@ -433,5 +435,5 @@ async fn follow(context: &mut Context<'_>, action: &ForeignKeyAction, key: &Lost
             context.value(check, &new).await?;
         }
     }
-    Ok(Change::Update { old, new })
+    Ok(RowChange::Update { old, new })
 }

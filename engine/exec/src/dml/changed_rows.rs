@@ -7,7 +7,7 @@
 use super::{Row, layout};
 use crate::eval::Context;
 use crate::operator::Operator;
-use crate::program::{Step, Tree};
+use crate::program::{ProgramNode, ProgramOp};
 use quorate_planner::catalog::Table;
 use quorate_planner::plan::WriteRules;
 use quorate_types::Value;
@@ -15,7 +15,7 @@ use quorate_types::error::{Error, Result, SqlState};
 use std::collections::{BTreeSet, VecDeque};
 
 /// The rows of a statement's source, in the batches in which they are written.
-pub struct Source {
+pub struct SourceRows {
     operator: Operator,
     /// Rows that are read, and wait for a later batch.
     rest: VecDeque<Row>,
@@ -27,8 +27,8 @@ pub struct Source {
     claimed: Option<BTreeSet<Vec<u8>>>,
 }
 
-impl Source {
-    pub fn new(context: &mut Context<'_>) -> Result<Source> {
+impl SourceRows {
+    pub fn new(context: &mut Context<'_>) -> Result<SourceRows> {
         let Some(tree) = &context.program.source else { return Err(Error::internal("a statement without source")) };
         let mut most = context.env.settings.derived().scan_page_rows;
         // A volatile function sees the rows that were written before its own.
@@ -36,7 +36,7 @@ impl Source {
             (context.env.row_by_row, most) = (true, 1);
         }
         let is_plain = context.ctes.is_empty() && is_plain_scan(tree);
-        Ok(Source { operator: Operator::new(tree), rest: VecDeque::new(), most, is_plain, claimed: None })
+        Ok(SourceRows { operator: Operator::new(tree), rest: VecDeque::new(), most, is_plain, claimed: None })
     }
 
     /// The next batch. With `frees_keys`, rows may take unique keys that other rows release. Keys are checked once a
@@ -110,11 +110,11 @@ pub fn sets_key(table: &Table, rules: &WriteRules, places: impl Iterator<Item = 
 }
 
 /// Whether a tree reads one table and nothing else.
-fn is_plain_scan(mut tree: &Tree) -> bool {
+fn is_plain_scan(mut tree: &ProgramNode) -> bool {
     loop {
         match (&tree.step, tree.inputs.first()) {
-            (Step::Filter(_) | Step::Gate(_) | Step::Project(_), Some(input)) => tree = input,
-            (step, _) => return matches!(step, Step::Scan(..)),
+            (ProgramOp::Filter(_) | ProgramOp::Gate(_) | ProgramOp::Project(_), Some(input)) => tree = input,
+            (step, _) => return matches!(step, ProgramOp::Scan(..)),
         }
     }
 }

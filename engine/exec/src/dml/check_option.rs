@@ -1,10 +1,10 @@
 //! Conditions on written rows that may have subqueries: WITH CHECK OPTION of views, and policies of row security.
 
 use super::violation;
-use crate::change::Change;
+use crate::change::RowChange;
 use crate::eval::Context;
 use crate::operator::subquery_value;
-use crate::program::Tree;
+use crate::program::ProgramNode;
 use quorate_planner::catalog::Table;
 use quorate_planner::plan::rules::ViewCondition;
 use quorate_planner::plan::security::{PolicyCheck, PolicyEvent};
@@ -15,14 +15,19 @@ use std::sync::Arc;
 
 /// Evaluates the conditions of one writer.
 #[derive(Default)]
-pub(super) struct Conditions {
+pub(super) struct CheckOptionEvaluator {
     /// The compiled trees of the conditions that have subqueries, by the address of their plan.
-    trees: Vec<(usize, Arc<Tree>)>,
+    trees: Vec<(usize, Arc<ProgramNode>)>,
 }
 
-impl Conditions {
+impl CheckOptionEvaluator {
     /// Fails with 44000 at the first new row that a view would not show.
-    pub async fn must_show(&mut self, context: &mut Context<'_>, rules: &WriteRules, changes: &[Change]) -> Result<()> {
+    pub async fn must_show(
+        &mut self,
+        context: &mut Context<'_>,
+        rules: &WriteRules,
+        changes: &[RowChange],
+    ) -> Result<()> {
         for change in changes {
             let Some(row) = change.after() else { continue };
             for check in &rules.check_options {
@@ -59,7 +64,7 @@ impl Conditions {
         let address = std::ptr::from_ref(node).addr();
         let place = self.trees.iter().position(|(known, _)| *known == address).unwrap_or(self.trees.len());
         if place == self.trees.len() {
-            self.trees.push((address, context.program.plan.room.provide(|| Tree::new(node))?));
+            self.trees.push((address, context.program.plan.room.provide(|| ProgramNode::new(node))?));
         }
         context.env.outer.push(row.to_vec());
         let found = subquery_value(context, &ApplyKind::Exists, &self.trees[place].1, row).await;

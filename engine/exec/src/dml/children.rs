@@ -11,18 +11,18 @@ use super::{Row, TableLayout, presence};
 use crate::catalog::read_filter;
 use crate::eval::Env;
 use crate::keys::IndexLayout;
-use crate::memory::LISTED;
+use crate::memory::LIST_ROW_OVERHEAD;
 use crate::operator::table;
 use bytes::Bytes;
 use quorate_planner::plan::ForeignKeyLink;
 use quorate_storage::Span;
-use quorate_txn::{Columns, Isolation, LockMode, LockWait, Scan, Transaction};
+use quorate_txn::{Isolation, LockMode, LockWait, Scan, Transaction, UsedColumns};
 use quorate_types::error::Result;
 use quorate_types::{CastKind, Value, cast, interrupt};
 use std::collections::{BTreeMap, BTreeSet};
 
 /// Maximum entries in a page of children, and the number of keys whose children are searched for together.
-const PAGE: usize = 1_024;
+const PAGE_ENTRIES: usize = 1_024;
 /// Maximum hashes that the filters of one search send with the commit.
 const MAX_FILTERED: usize = 65_536;
 
@@ -68,7 +68,7 @@ impl Search {
         limit: usize,
         take: &mut (dyn FnMut(Bytes, &[usize]) -> Result<()> + Send),
     ) -> Result<()> {
-        let (later, limit) = (self.open.split_off(self.open.len().min(PAGE)), Some(limit as u64));
+        let (later, limit) = (self.open.split_off(self.open.len().min(PAGE_ENTRIES)), Some(limit as u64));
         let scans = self.open.iter().map(|(span, _)| Scan { limit, lock: self.lock, ..Scan::all(span.clone()) });
         let scans: Vec<Scan> = scans.collect();
         let pages = txn.scan_many(&scans, &None).await?;
@@ -104,7 +104,7 @@ fn as_child(env: &Env, link: &ForeignKeyLink, key: &[Value]) -> Option<Row> {
 }
 
 /// The changes that matter to a search for the children of `keys` in so many spans of the table itself, which have other rows too.
-fn columns_searched(txn: &Transaction, env: &Env, link: &ForeignKeyLink, keys: &[Row], spans: usize) -> Columns {
+fn columns_searched(txn: &Transaction, env: &Env, link: &ForeignKeyLink, keys: &[Row], spans: usize) -> UsedColumns {
     let filtered = || {
         let ids = link.child_columns.iter().map(|place| link.child.columns[*place].id.0);
         let columns = Vec::from_iter(ids.zip(link.types()).map(|(id, (child, parent))| (id, child, parent)));
@@ -148,7 +148,7 @@ pub(super) async fn find_children(
     }
     let is_in_key =
         |place| link.child_columns.contains(&place) || layout.primary.columns.iter().any(|key| key.place == place);
-    let mut limit = most.saturating_mul(16).min(PAGE);
+    let mut limit = most.saturating_mul(16).min(PAGE_ENTRIES);
     while !search.open.is_empty() {
         let mut values = Vec::new();
         let take = &mut |value: Bytes, _: &[usize]| -> Result<()> {
@@ -167,13 +167,13 @@ pub(super) async fn find_children(
             let key = link.compared(link.child_columns.iter().map(|place| row[*place].clone()));
             for at in places.get(&key).into_iter().flatten() {
                 if found[*at].len() < most {
-                    env.memory.charge(&row, LISTED)?;
+                    env.memory.charge(&row, LIST_ROW_OVERHEAD)?;
                     found[*at].push(row.clone());
                 }
             }
         }
         search.open.retain(|(_, keys)| keys.iter().any(|at| found[*at].len() < most));
-        limit = PAGE;
+        limit = PAGE_ENTRIES;
     }
     // A child that would fail the statement may be about to go. Cascades lock their children when they change them.
     if most == 1 && txn.has_firm_locks() {
@@ -210,13 +210,13 @@ pub(super) async fn find_child_keys(
     let take = &mut |entry: Bytes, places: &[usize]| -> Result<()> {
         for at in places {
             let row_key = index.row_key_of(&layout.primary.prefix, &entry)?;
-            memory.grow(LISTED + row_key.len())?;
+            memory.grow(LIST_ROW_OVERHEAD + row_key.len())?;
             found[*at].push(row_key);
         }
         Ok(())
     };
     while !search.open.is_empty() {
-        search.read(txn, PAGE, take).await?;
+        search.read(txn, PAGE_ENTRIES, take).await?;
     }
     Ok(found)
 }

@@ -1,16 +1,16 @@
 //! ON CONFLICT: a step between admitting rows and storing them. DO UPDATE decides row by row, since a row may meet one that the
 //! statement has just written; the keys for these decisions are read and locked ahead, many at a time.
 
-use super::exclusion::{Entry, Exclusion, Pending};
-use super::partition::{self, Routed};
-use super::store::Store;
+use super::exclusion::{ExclusionConstraint, ExclusionEntry, PendingEntries};
+use super::partition::{self, RoutedChange};
+use super::store::TableStore;
 use super::unique::{depend_on, find_keys, read_keys, waits};
 use super::writer::{TableWriter, postponed};
 use super::{Row, foreign_key, presence};
-use crate::change::Change;
+use crate::change::RowChange;
 use crate::eval::Context;
 use crate::keys::UniqueKey;
-use crate::memory::HASHED;
+use crate::memory::HASH_ROW_OVERHEAD;
 use bytes::Bytes;
 use quorate_net::runtime::boxed;
 use quorate_planner::plan::dml::ConflictUpdate;
@@ -32,7 +32,7 @@ pub async fn apply(
     writer: &mut TableWriter<'_>,
     clause: &OnConflict,
     returning: &[Expr],
-    changes: &mut [Change],
+    changes: &mut [RowChange],
     touched: &mut BTreeSet<Vec<u8>>,
 ) -> Result<()> {
     writer.is_upsert = true;
@@ -59,7 +59,7 @@ pub async fn apply(
 
 /// The admitted row at `at`, with the index of its partition. If there are partitions, `routed` has the copies from
 /// `first` on.
-fn admitted<'c>(changes: &'c [Change], (routed, first): (&'c [Routed], usize), at: usize) -> (usize, &'c Row) {
+fn admitted<'c>(changes: &'c [RowChange], (routed, first): (&'c [RoutedChange], usize), at: usize) -> (usize, &'c Row) {
     routed.get(at - first).map_or((0, changes[at].row()), |copy| (copy.leaf, copy.change.row()))
 }
 
@@ -68,7 +68,7 @@ async fn do_nothing(
     context: &mut Context<'_>,
     writer: &mut TableWriter<'_>,
     clause: &OnConflict,
-    changes: &mut [Change],
+    changes: &mut [RowChange],
 ) -> Result<()> {
     let (first, mut keys, mut owners) = (writer.first, Vec::new(), Vec::new());
     let (layout, rules, mut excluded) = (writer.layout.clone(), writer.rules, Excluded::default());
@@ -125,20 +125,20 @@ struct Excluded<'s> {
     entries: BTreeMap<usize, Vec<((usize, usize), usize)>>,
     /// The rows that clash with a stored one.
     refused: BTreeSet<usize>,
-    pending: Pending,
+    pending: PendingEntries,
 }
 
 /// The entries that are proposed for a constraint, and the positions of their rows.
 struct Proposed<'s> {
-    exclusion: Exclusion<'s>,
-    entries: Vec<Entry>,
+    exclusion: ExclusionConstraint<'s>,
+    entries: Vec<ExclusionEntry>,
     rows: Vec<usize>,
 }
 
 impl<'s> Excluded<'s> {
-    fn propose(&mut self, (leaf, store): (usize, Store<'s>), clause: &OnConflict, at: usize, row: &Row) {
+    fn propose(&mut self, (leaf, store): (usize, TableStore<'s>), clause: &OnConflict, at: usize, row: &Row) {
         for (place, index) in store.layout.secondary.iter().enumerate() {
-            let Some(exclusion) = Exclusion::of(store.layout, place, &store.rules.indexes) else { continue };
+            let Some(exclusion) = ExclusionConstraint::of(store.layout, place, &store.rules.indexes) else { continue };
             let is_meant = !index.deferrable && is_arbiter(store, clause, Some(place));
             let Some(entry) = exclusion.entry(row).filter(|_| is_meant) else { continue };
             let new = Proposed { exclusion, entries: Vec::new(), rows: Vec::new() };
@@ -181,7 +181,7 @@ async fn do_update(
     writer: &mut TableWriter<'_>,
     (clause, update): (&OnConflict, &ConflictUpdate),
     returning: &[Expr],
-    changes: &mut [Change],
+    changes: &mut [RowChange],
     touched: &mut BTreeSet<Vec<u8>>,
 ) -> Result<()> {
     let (layout, rules, first) = (writer.layout.clone(), writer.rules, writer.first);
@@ -206,7 +206,7 @@ async fn do_update(
                 writer.skip(context, changes, at).await?;
                 continue;
             };
-            changes[at] = Change::Update { old, new };
+            changes[at] = RowChange::Update { old, new };
             writer.admit(context, changes, at, since).await?;
         } else {
             writer.routed.extend(copy);
@@ -222,8 +222,8 @@ async fn do_update(
 }
 
 /// Frees the values of an update that RETURNING does not read. A batch of narrow rows may conflict with very wide ones.
-fn keep_returned(change: &mut Change, returning: &[Expr]) {
-    let Change::Update { old, new } = change else { return };
+fn keep_returned(change: &mut RowChange, returning: &[Expr]) {
+    let RowChange::Update { old, new } = change else { return };
     old.clear();
     for (place, value) in new.iter_mut().enumerate() {
         let is_it = &mut |part: &Expr| matches!(part, Expr::Column { slot, .. } if *slot == place);
@@ -238,14 +238,14 @@ async fn read_ahead(
     context: &mut Context<'_>,
     writer: &TableWriter<'_>,
     (clause, row_lock): (&OnConflict, LockMode),
-    (changes, routed, places): (&[Change], &[Routed], Range<usize>),
+    (changes, routed, places): (&[RowChange], &[RoutedChange], Range<usize>),
 ) -> Result<()> {
     let (mut partitions, first) = (BTreeMap::<usize, Vec<&Row>>::new(), places.start);
     for at in places {
         let (leaf, row) = admitted(changes, (routed, first), at);
         partitions.entry(leaf).or_default().push(row);
     }
-    let keys_of = |store: Store<'_>| 1 + store.layout.secondary.len() + store.rules.foreign_keys.len();
+    let keys_of = |store: TableStore<'_>| 1 + store.layout.secondary.len() + store.rules.foreign_keys.len();
     let store = |leaf: &usize| partition::store(&writer.layout, writer.rules, *leaf);
     let count: usize = partitions.iter().map(|(leaf, rows)| rows.len() * keys_of(store(leaf))).sum();
     context.txn.expect_reads(2 * count);
@@ -257,7 +257,7 @@ async fn read_ahead(
 
 async fn read_keys_ahead(
     context: &mut Context<'_>,
-    store: Store<'_>,
+    store: TableStore<'_>,
     (clause, row_lock): (&OnConflict, LockMode),
     proposed: &[&Row],
 ) -> Result<()> {
@@ -298,14 +298,14 @@ async fn read_keys_ahead(
 }
 
 /// Whether the index at this position is an arbiter of the clause. In a partition, that is its part of a named index.
-fn is_arbiter(store: Store<'_>, clause: &OnConflict, index: Option<usize>) -> bool {
+fn is_arbiter(store: TableStore<'_>, clause: &OnConflict, index: Option<usize>) -> bool {
     let (Some(named), own) = (&clause.arbiters, store.layout.descriptor(index).id) else { return true };
     let Some(leaf) = store.leaf else { return named.contains(&own) };
     leaf.indexes.iter().any(|(whole, part)| *part == own && named.contains(whole))
 }
 
 /// The keys of an admitted row in the arbiters, each with the position of its index.
-fn arbiter_keys(store: Store<'_>, clause: &OnConflict, row: &Row) -> Vec<(Option<usize>, UniqueKey)> {
+fn arbiter_keys(store: TableStore<'_>, clause: &OnConflict, row: &Row) -> Vec<(Option<usize>, UniqueKey)> {
     let layout = store.layout;
     let arbiters = layout.indexes().filter(|index| layout.checks_keys(*index) && is_arbiter(store, clause, *index));
     arbiters.filter_map(|index| Some((index, layout.index(index).unique_key(row)?))).collect()
@@ -373,14 +373,14 @@ async fn queried(context: &mut Context<'_>, cte: CteId, both: Row) -> Result<Opt
 
 /// Remembers until the end of the statement that it has affected a row.
 fn touch(context: &mut Context<'_>, touched: &mut BTreeSet<Vec<u8>>, key: Vec<u8>) -> Result<()> {
-    let bytes = HASHED + key.len();
+    let bytes = HASH_ROW_OVERHEAD + key.len();
     if touched.insert(key) { context.env.memory.grow(bytes) } else { Ok(()) }
 }
 
 /// Finds and locks the row that conflicts with `row`, and returns it with its key.
 async fn existing_row(
     context: &mut Context<'_>,
-    store: Store<'_>,
+    store: TableStore<'_>,
     clause: &OnConflict,
     update: &ConflictUpdate,
     row: &Row,

@@ -16,8 +16,8 @@
 //! Invariant: no index, constraint, policy, trigger or expression of the statement reads a column that is not decoded.
 
 use super::TableLayout;
-use super::carried::Usage;
-use crate::keys::{Partial, ScanLayout};
+use super::carried::ColumnUsage;
+use crate::keys::{PartialDecoding, ScanLayout};
 use quorate_planner::plan::{Scan, Update};
 use quorate_types::error::Result;
 use quorate_types::row::{EncodedRow, RowWriter};
@@ -25,36 +25,36 @@ use quorate_types::{Type, Value};
 
 /// The copied columns of a table.
 #[derive(Clone, Debug)]
-pub struct Copied {
+pub struct CopiedColumns {
     /// By the position of a column.
     is_copied: Vec<bool>,
     carrier: usize,
 }
 
-impl Copied {
+impl CopiedColumns {
     /// Makes the scan that is the source of an update decode only the columns that are read. Returns those that are copied, if any.
-    pub fn of_update(update: &Update, scan: &Scan, layout: &mut ScanLayout) -> Option<Copied> {
+    pub fn of_update(update: &Update, scan: &Scan, layout: &mut ScanLayout) -> Option<CopiedColumns> {
         let (columns, stored) = (&update.table.columns, update.rules.of_sole_store()?);
         if scan.lock.is_none() || scan.nearest.is_some() || layout.width != columns.len() || update.table.view.is_some()
         {
             return None;
         }
-        let mut usage = Usage::of_update(update);
+        let mut usage = ColumnUsage::of_update(update);
         usage.reads(update.returning.iter().flatten().chain(&scan.filter));
         for rules in [&*update.rules, stored] {
             usage.obeys(rules)?;
             let indexed = rules.table.all_indexes().flat_map(|index| index.used_columns());
             usage.read.extend(indexed.filter_map(|column| rules.table.place(column)));
         }
-        let Usage { read, set, .. } = usage;
+        let ColumnUsage { read, set, .. } = usage;
         let is_copied = Vec::from_iter((0..columns.len()).map(|it| !read.contains(&it) && !set.contains(&it)));
         let can_carry =
             |place: &usize| is_copied[*place] && !matches!(columns[*place].ty, Type::Bytea | Type::Named(_));
         let carrier = (0..columns.len()).find(can_carry);
         let is_decoded = |slot: usize| read.contains(&slot) || carrier.is_none() && is_copied[slot];
         let decoded = layout.row_columns.iter().filter(|(_, slot, _)| is_decoded(*slot));
-        layout.partial = Some(Box::new(Partial { columns: decoded.cloned().collect(), carrier }));
-        Some(Copied { carrier: carrier?, is_copied })
+        layout.partial = Some(Box::new(PartialDecoding { columns: decoded.cloned().collect(), carrier }));
+        Some(CopiedColumns { carrier: carrier?, is_copied })
     }
 }
 
@@ -62,7 +62,7 @@ impl Copied {
 #[derive(Clone, Copy)]
 pub(super) struct PartialRow<'r> {
     layout: &'r TableLayout,
-    copied: &'r Copied,
+    copied: &'r CopiedColumns,
     values: &'r [Value],
     stored: &'r [u8],
 }

@@ -1,19 +1,19 @@
 //! The steps of a COPY at READ COMMITTED that are repeated when they meet a newer row (`eval/step_retry.rs`).
 
-use super::events::{self, Check};
-use super::store::Store;
-use crate::change::Change;
+use super::events::{self, KeyCheck};
+use super::store::TableStore;
+use crate::change::RowChange;
 use crate::eval::step_retry::StepRetry;
 use crate::eval::{Context, Env};
 use quorate_txn::Transaction;
 use quorate_types::error::Result;
 
-/// See [`Store::write`].
+/// See [`TableStore::write`].
 #[crate::boxed]
 pub(super) async fn write(
-    store: &Store<'_>,
+    store: &TableStore<'_>,
     context: &mut Context<'_>,
-    changes: &mut [Change],
+    changes: &mut [RowChange],
     place: &mut usize,
 ) -> Result<()> {
     let mut retry = StepRetry::begin(context.txn, context.env).await?;
@@ -34,7 +34,7 @@ pub(super) async fn write(
 
 /// See [`events::verify`].
 #[crate::boxed]
-pub(super) async fn verify(txn: &mut Transaction, env: &mut Env, checks: &[&Check]) -> Result<()> {
+pub(super) async fn verify(txn: &mut Transaction, env: &mut Env, checks: &[&KeyCheck]) -> Result<()> {
     let mut retry = StepRetry::begin(txn, env).await?;
     loop {
         let verified = events::verify(txn, env, checks).await;

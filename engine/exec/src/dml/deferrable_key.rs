@@ -4,16 +4,16 @@
 //! Two transactions that insert the same key therefore write different entries, and only the check makes them conflict:
 //! it reads all entries of the key, and the commit validates that read.
 
-use super::events::{Cause, Check, can_all_wait, queue_entry};
+use super::events::{CheckCause, KeyCheck, can_all_wait, queue_entry};
 use super::unique::{first_entries, waits};
 use super::{Row, TableLayout, presence, violation};
-use crate::change::Change;
+use crate::change::RowChange;
 use crate::eval::{Context, Env};
 use crate::keys::{IndexLayout, UniqueKey};
 use quorate_planner::catalog::{Index, Table};
 use quorate_storage::Span;
 use quorate_storage::mutation::planted;
-use quorate_txn::{Extent, LockMode, LockWait, Scan, Transaction};
+use quorate_txn::{LockExtent, LockMode, LockWait, Scan, Transaction};
 use quorate_types::Value;
 use quorate_types::error::Result;
 
@@ -23,7 +23,7 @@ pub(super) async fn entries_written(
     context: &mut Context<'_>,
     layout: &TableLayout,
     place: usize,
-    changes: &[Change],
+    changes: &[RowChange],
 ) -> Result<()> {
     let (index, entries) = (&layout.table.indexes[place], &layout.secondary[place]);
     let places: Vec<usize> = entries.columns.iter().map(|column| column.place).collect();
@@ -43,7 +43,7 @@ pub(super) async fn entries_written(
         are_duplicates(context.txn, prefixes).await?
     };
     for ((at, values), _) in keys.into_iter().zip(queued).filter(|(_, is_queued)| *is_queued) {
-        queue_entry(context.env, at, (&layout.table, index), values, Cause::Entry)?;
+        queue_entry(context.env, at, (&layout.table, index), values, CheckCause::Entry)?;
     }
     Ok(())
 }
@@ -53,7 +53,7 @@ pub(super) async fn verify(
     txn: &mut Transaction,
     env: &mut Env,
     (table, index): (&Table, &Index),
-    checks: &[&Check],
+    checks: &[&KeyCheck],
 ) -> Result<()> {
     let entries = IndexLayout::new(table, index);
     let prefixes = checks.iter().map(|check| entries.prefix_key(&check.values)).collect();
@@ -78,7 +78,7 @@ pub(super) async fn verify(
 async fn are_duplicates(txn: &mut Transaction, keys: Vec<Vec<u8>>) -> Result<Vec<bool>> {
     let (waits, looks_only) = (waits(txn), planted("deferred-key-unread"));
     // The later of two writers waits here, and then sees the other's entry.
-    txn.guard_entries(&keys, Extent::WHOLE).await?;
+    txn.guard_entries(&keys, LockExtent::WHOLE).await?;
     let lock = waits.then_some((LockMode::KeyShare, LockWait::Wait));
     let mut scans = Vec::with_capacity(keys.len());
     for key in keys {

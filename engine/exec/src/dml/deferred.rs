@@ -5,11 +5,11 @@
 //!
 //! Invariant: a statement adds its events as its last step, or after a checkpoint that it returns to if it fails.
 
-use super::events::{Cause, Check, Work, all_hold, verify};
+use super::events::{CheckCause, EventWork, KeyCheck, all_hold, verify};
 use crate::eval::Env;
-use crate::memory::{LISTED, MemoryCharge};
+use crate::memory::{LIST_ROW_OVERHEAD, MemoryCharge};
 use parking_lot::Mutex;
-use quorate_planner::catalog::{CatalogView, Deferral, IndexId, SchemaId, SearchPath, Table};
+use quorate_planner::catalog::{CatalogView, Deferrability, IndexId, SchemaId, SearchPath, Table};
 use quorate_txn::Transaction;
 use quorate_types::error::{Error, Result, SqlState};
 use std::collections::BTreeSet;
@@ -21,13 +21,13 @@ const MANY_WAITING: usize = 4_096;
 
 /// The deferred work of a session's open transaction. The lock is held for one step, inside no other.
 #[derive(Debug, Default)]
-pub struct Deferred {
+pub struct DeferredWork {
     log: Mutex<Log>,
 }
 
 #[derive(Debug, Default)]
 struct Log {
-    checks: Vec<Arc<Work>>,
+    checks: Vec<Arc<EventWork>>,
     settings: Vec<Setting>,
     /// The positions of the triggers that a [`Round`] has taken. One of them may run SET CONSTRAINTS, which must not
     /// fire these again.
@@ -37,7 +37,7 @@ struct Log {
 
 /// The progress of one commit or SET CONSTRAINTS ... IMMEDIATE through the log.
 struct Round {
-    deferred: Arc<Deferred>,
+    deferred: Arc<DeferredWork>,
     /// The number of entries that it has looked at.
     done: usize,
     taken: Vec<usize>,
@@ -45,7 +45,7 @@ struct Round {
 
 impl Round {
     /// The open entries of some constraints, or of all, that were added since the last call, the newest first.
-    fn next(&mut self, constraints: Option<&[u32]>) -> Vec<Arc<Work>> {
+    fn next(&mut self, constraints: Option<&[u32]>) -> Vec<Arc<EventWork>> {
         let (mut log, known) = (self.deferred.log.lock(), self.taken.len());
         let (done, mut found) = (std::mem::replace(&mut self.done, log.checks.len()), Vec::new());
         for (at, work) in log.open(done).filter(|(at, _)| !log.taken.contains(at)) {
@@ -91,13 +91,13 @@ impl Log {
     }
 
     fn push(&mut self, env: &Env, setting: Setting) -> Result<()> {
-        self.memory(env).grow(2 * LISTED + setting.constraints.as_deref().map_or(0, size_of_val))?;
+        self.memory(env).grow(2 * LIST_ROW_OVERHEAD + setting.constraints.as_deref().map_or(0, size_of_val))?;
         self.settings.push(setting);
         Ok(())
     }
 
     /// The entries from position `from` on that no SET CONSTRAINTS has settled, with their positions, newest first.
-    fn open(&self, from: usize) -> impl Iterator<Item = (usize, &Arc<Work>)> {
+    fn open(&self, from: usize) -> impl Iterator<Item = (usize, &Arc<EventWork>)> {
         let settling = || self.settings.iter().rev().filter_map(|it| Some((&it.constraints, it.settled?)));
         let first = settling().find(|(constraints, _)| constraints.is_none()).map_or(0, |(_, checks)| checks);
         let (mut settings, mut settled) = (settling().peekable(), BTreeSet::<u32>::new());
@@ -110,7 +110,7 @@ impl Log {
     }
 }
 
-impl Deferred {
+impl DeferredWork {
     /// Whether a commit has anything to check.
     pub fn has_checks(&self) -> bool {
         let log = self.log.lock();
@@ -156,7 +156,7 @@ impl Deferred {
         Ok((!names.is_empty()).then_some(ids))
     }
 
-    /// SET CONSTRAINTS; `None` is ALL. For IMMEDIATE, [`Deferred::verify`] and [`Deferred::settle`] follow: the triggers that
+    /// SET CONSTRAINTS; `None` is ALL. For IMMEDIATE, [`DeferredWork::verify`] and [`DeferredWork::settle`] follow: the triggers that
     /// fire there run under the new setting.
     pub fn set(env: &Env, constraints: Option<&[u32]>, deferred: bool) -> Result<()> {
         let mut log = env.facts.deferred.log.lock();
@@ -173,7 +173,7 @@ impl Deferred {
     /// Runs the open checks of some constraints, or of all.
     #[crate::boxed]
     pub async fn verify(txn: &mut Transaction, env: &mut Env, constraints: Option<&[u32]>) -> Result<()> {
-        let verified = Deferred::verify_in_rounds(txn, env, constraints).await;
+        let verified = DeferredWork::verify_in_rounds(txn, env, constraints).await;
         verified.inspect_err(|_| crate::eval::abandon(env))
     }
 
@@ -191,8 +191,8 @@ impl Deferred {
             let (are_held, mut due) = (all_hold(txn, env, &all).await?, Vec::new());
             for work in checks.iter().rev() {
                 match &**work {
-                    Work::Check(check) if !are_held => due.push(check),
-                    Work::Trigger(queued) => {
+                    EventWork::Check(check) if !are_held => due.push(check),
+                    EventWork::Trigger(queued) => {
                         verify(txn, env, &std::mem::take(&mut due)).await?;
                         queued.fire_deferred((&mut *txn, &state.client), env).await?;
                     }
@@ -204,13 +204,13 @@ impl Deferred {
     }
 
     /// Whether the checks of a constraint wait for the end of the transaction.
-    pub(super) fn defers(&self, constraint: u32, deferral: Deferral) -> bool {
+    pub(super) fn defers(&self, constraint: u32, deferral: Deferrability) -> bool {
         if !deferral.is_deferrable() {
             return false;
         }
         let log = self.log.lock();
         let covers = |setting: &&Setting| setting.constraints.as_ref().is_none_or(|ids| ids.contains(&constraint));
-        log.settings.iter().rfind(covers).map_or(deferral == Deferral::Deferred, |setting| setting.deferred)
+        log.settings.iter().rfind(covers).map_or(deferral == Deferrability::Deferred, |setting| setting.deferred)
     }
 
     /// Carries the SET CONSTRAINTS mode of a key over to the index that replaces it. ROLLBACK TO may bring the old id
@@ -226,26 +226,30 @@ impl Deferred {
         self.log.lock().checks.len() + keys <= MANY_WAITING
     }
 
-    pub(super) fn add(env: &Env, checks: Vec<Work>) -> Result<()> {
+    pub(super) fn add(env: &Env, checks: Vec<EventWork>) -> Result<()> {
         let mut log = env.facts.deferred.log.lock();
-        checks.iter().map(Work::size).try_for_each(|(values, overhead)| log.memory(env).charge(values, overhead))?;
+        checks
+            .iter()
+            .map(EventWork::size)
+            .try_for_each(|(values, overhead)| log.memory(env).charge(values, overhead))?;
         log.checks.extend(checks.into_iter().map(Arc::new));
         Ok(())
     }
 
     /// Fails if writes to the table have left checks of foreign keys: their values are in its present types.
     pub(crate) fn refuse_change(&self, catalog: &CatalogView, table: &Table, statement: &str) -> Result<()> {
-        let is_of_table = |work: &Arc<Work>| match &**work {
-            Work::Trigger(queued) => queued.table() == table.id,
-            Work::Check(check @ Check { cause: Cause::Child(_), .. }) => check.table == table.id,
-            Work::Check(check @ Check { cause: Cause::Parent, .. }) => {
+        let is_of_table = |work: &Arc<EventWork>| match &**work {
+            EventWork::Trigger(queued) => queued.table() == table.id,
+            EventWork::Check(check @ KeyCheck { cause: CheckCause::Child(_), .. }) => check.table == table.id,
+            EventWork::Check(check @ KeyCheck { cause: CheckCause::Parent, .. }) => {
                 catalog.table(check.table).is_some_and(|child| {
                     let is_parent = |id| id == table.id || catalog.ancestors(table).any(|above| above.id == id);
                     child.foreign_keys.iter().any(|key| key.id == check.constraint && is_parent(key.parent))
                 })
             }
             // A statement that rewrites the index checks all its keys.
-            Work::Check(Check { cause: Cause::Entry | Cause::Exclusion(_), .. }) | Work::Cascade(_) => false,
+            EventWork::Check(KeyCheck { cause: CheckCause::Entry | CheckCause::Exclusion(_), .. })
+            | EventWork::Cascade(_) => false,
         };
         if !self.log.lock().open(0).any(|(_, work)| is_of_table(work)) {
             return Ok(());
@@ -279,12 +283,12 @@ fn deferrable_named(
     Ok(found.into_iter().map(|(id, _)| id).collect())
 }
 
-fn constraints_named(catalog: &CatalogView, schema: SchemaId, name: &str) -> Vec<(u32, Deferral)> {
+fn constraints_named(catalog: &CatalogView, schema: SchemaId, name: &str) -> Vec<(u32, Deferrability)> {
     let mut found = Vec::new();
     for table in catalog.tables().filter(|table| table.schema == schema) {
         let keys = table.all_indexes().filter(|it| it.constraint).map(|it| (&it.name, it.id.0, it.deferral));
         let references = table.foreign_keys.iter().map(|it| (&it.name, it.id, it.deferral));
-        let checks = table.checks.iter().map(|it| (&it.name, it.id, Deferral::Never));
+        let checks = table.checks.iter().map(|it| (&it.name, it.id, Deferrability::Never));
         // The parts of a key in partitions have names of their own, and the partitions may be in other schemas.
         let keys_named = table.all_indexes().filter(|it| it.constraint && it.name == name).map(|it| it.id);
         let mut whole = Vec::from_iter(keys_named);

@@ -1,9 +1,9 @@
 //! DELETE: removes the rows of its source.
 
-use super::changed_rows::Source;
+use super::changed_rows::SourceRows;
 use super::writer::TableWriter;
 use super::{Row, layout, return_changed};
-use crate::change::Change;
+use crate::change::RowChange;
 use crate::eval::Context;
 use quorate_planner::plan::Delete;
 use quorate_types::error::Result;
@@ -11,7 +11,7 @@ use quorate_types::error::Result;
 /// Runs a DELETE.
 pub async fn run(context: &mut Context<'_>, delete: &Delete) -> Result<(u64, Option<Vec<Row>>)> {
     let mut writer = TableWriter::new(layout(context)?, &delete.rules);
-    let mut source = Source::new(context)?;
+    let mut source = SourceRows::new(context)?;
     let (mut count, mut out) = (0, Vec::new());
     while let Some(rows) = source.next(context, || false).await? {
         let (mut changes, mut extras) = (Vec::with_capacity(rows.len()), Vec::new());
@@ -19,7 +19,7 @@ pub async fn run(context: &mut Context<'_>, delete: &Delete) -> Result<(u64, Opt
             if source.claim(context, &row, "deleted")? {
                 let joined = row.split_off(delete.table.columns.len());
                 extras.extend(delete.returning.is_some().then_some(joined));
-                changes.push(Change::Delete(row));
+                changes.push(RowChange::Delete(row));
             }
         }
         writer.apply(context, &mut changes).await?;

@@ -11,13 +11,13 @@
 //! holds for that key now. A later write queues checks of its own, so one that passes early need not be made again.
 
 use super::cascade::{self, Cascade};
-use super::deferred::Deferred;
-use super::trigger::{Queued, Statements};
+use super::deferred::DeferredWork;
+use super::trigger::{QueuedTrigger, StatementTriggers};
 use super::{Row, deferrable_key, exclusion, foreign_key};
 use crate::eval::{Context, Env};
-use crate::memory::LISTED;
+use crate::memory::LIST_ROW_OVERHEAD;
 use quorate_net::runtime::boxed;
-use quorate_planner::catalog::{Deferral, Index, IndexId, Table, TableId};
+use quorate_planner::catalog::{Deferrability, Index, IndexId, Table, TableId};
 use quorate_planner::plan::ForeignKeyLink;
 use quorate_txn::Transaction;
 use quorate_types::Value;
@@ -29,27 +29,27 @@ const CHECKED_AT_ONCE: usize = 2_048;
 
 /// The events of one statement.
 #[derive(Default)]
-pub struct Events {
-    pub(super) queue: VecDeque<Event>,
+pub struct EventQueue {
+    pub(super) queue: VecDeque<RowEvent>,
     /// The events of deferred constraints, until the transaction takes them.
-    later: Vec<Work>,
+    later: Vec<EventWork>,
     /// The number of checks that were queued.
     checks: usize,
     /// The searches for children so far, and the one whose rows are being written; 0 is the statement itself.
     pub(super) searches: u64,
     pub(super) source: u64,
-    pub(super) statements: Statements,
+    pub(super) statements: StatementTriggers,
 }
 
-pub(super) struct Event {
+pub(super) struct RowEvent {
     /// The position of the event's row in its batch, and of the event among those of that row.
-    order: (usize, Half, Turn),
-    pub work: Work,
+    order: (usize, ChangeHalf, EventOrder),
+    pub work: EventWork,
 }
 
 /// The part of a change that an event belongs to. A row that moves to another partition has all three.
 #[derive(Clone, Copy, PartialEq, Eq, PartialOrd, Ord)]
-pub(super) enum Half {
+pub(super) enum ChangeHalf {
     Leaves,
     Arrives,
     Whole,
@@ -57,7 +57,7 @@ pub(super) enum Half {
 
 /// The order of the events of one row. In PostgreSQL constraints are triggers, and all fire in the order of their names.
 #[derive(Clone, Copy, PartialEq, Eq, PartialOrd, Ord)]
-pub(super) enum Turn {
+pub(super) enum EventOrder {
     EarlyTrigger,
     Key,
     Parent,
@@ -66,28 +66,28 @@ pub(super) enum Turn {
 }
 
 #[derive(Debug)]
-pub(super) enum Work {
-    Check(Check),
+pub(super) enum EventWork {
+    Check(KeyCheck),
     Cascade(Cascade),
-    Trigger(Queued),
+    Trigger(QueuedTrigger),
 }
 
 /// A key at which a constraint may be broken.
 #[derive(Debug)]
-pub(super) struct Check {
+pub(super) struct KeyCheck {
     /// The table that has the constraint.
     pub table: TableId,
     /// The id of the constraint.
     pub constraint: u32,
-    pub deferral: Deferral,
+    pub deferral: Deferrability,
     /// The key, in the types of the table that was written.
     pub values: Row,
-    pub cause: Cause,
+    pub cause: CheckCause,
 }
 
 /// The write that made a check necessary.
 #[derive(Debug)]
-pub(super) enum Cause {
+pub(super) enum CheckCause {
     /// The row with this primary key refers to the key.
     Child(Vec<u8>),
     /// A parent has lost the key.
@@ -98,42 +98,44 @@ pub(super) enum Cause {
     Exclusion(Vec<u8>),
 }
 
-impl Check {
-    pub fn of_link(link: &ForeignKeyLink, values: Row, cause: Cause) -> Check {
-        Check { table: link.child.id, constraint: link.key.id, deferral: link.key.deferral, values, cause }
+impl KeyCheck {
+    pub fn of_link(link: &ForeignKeyLink, values: Row, cause: CheckCause) -> KeyCheck {
+        KeyCheck { table: link.child.id, constraint: link.key.id, deferral: link.key.deferral, values, cause }
     }
 }
 
-impl Work {
+impl EventWork {
     /// The constraint by which it may be deferred.
-    pub fn constraint(&self) -> Option<(u32, Deferral)> {
+    pub fn constraint(&self) -> Option<(u32, Deferrability)> {
         match self {
-            Work::Check(check) => Some((check.constraint, check.deferral)),
-            Work::Cascade(_) => None,
-            Work::Trigger(queued) => queued.constraint(),
+            EventWork::Check(check) => Some((check.constraint, check.deferral)),
+            EventWork::Cascade(_) => None,
+            EventWork::Trigger(queued) => queued.constraint(),
         }
     }
 
-    pub fn as_check(&self) -> Option<&Check> {
-        if let Work::Check(check) = self { Some(check) } else { None }
+    pub fn as_check(&self) -> Option<&KeyCheck> {
+        if let EventWork::Check(check) = self { Some(check) } else { None }
     }
 
     /// The values that it keeps, and the bytes that it takes besides.
     pub fn size(&self) -> (&[Value], usize) {
         let (values, more): (&[Value], usize) = match self {
-            Work::Check(Check { values, cause: Cause::Child(key) | Cause::Exclusion(key), .. }) => (values, key.len()),
-            Work::Check(check) => (&check.values, 0),
-            Work::Cascade(cascade) => cascade.size(),
-            Work::Trigger(queued) => queued.size(),
+            EventWork::Check(KeyCheck {
+                values, cause: CheckCause::Child(key) | CheckCause::Exclusion(key), ..
+            }) => (values, key.len()),
+            EventWork::Check(check) => (&check.values, 0),
+            EventWork::Cascade(cascade) => cascade.size(),
+            EventWork::Trigger(queued) => queued.size(),
         };
-        (values, size_of::<Event>() + LISTED + more)
+        (values, size_of::<RowEvent>() + LIST_ROW_OVERHEAD + more)
     }
 }
 
-impl Events {
+impl EventQueue {
     /// Whether it may differ from a new one.
     pub(crate) fn is_used(&self) -> bool {
-        let Events { queue, later, checks, searches, source, statements } = self;
+        let EventQueue { queue, later, checks, searches, source, statements } = self;
         queue.capacity() + later.capacity() + checks > 0 || searches + source > 0 || !statements.is_empty()
     }
 
@@ -147,15 +149,16 @@ impl Events {
     }
 
     /// Renumbers the events from `first` on, from row positions within a partition to positions in the whole batch.
-    pub(super) fn renumber(&mut self, first: usize, origin: impl Fn(usize) -> (usize, Half)) {
-        for Event { order, .. } in self.queue.range_mut(first..) {
+    pub(super) fn renumber(&mut self, first: usize, origin: impl Fn(usize) -> (usize, ChangeHalf)) {
+        for RowEvent { order, .. } in self.queue.range_mut(first..) {
             (order.0, order.1) = origin(order.0);
         }
     }
 
     /// Ends a batch, whose events begin at `first`: sorts them by row, and sets aside those that are deferred.
-    pub(super) fn put_in_order(&mut self, first: usize, deferred: &Deferred) {
-        let waits = |event: &Event| event.work.constraint().is_some_and(|(id, deferral)| deferred.defers(id, deferral));
+    pub(super) fn put_in_order(&mut self, first: usize, deferred: &DeferredWork) {
+        let waits =
+            |event: &RowEvent| event.work.constraint().is_some_and(|(id, deferral)| deferred.defers(id, deferral));
         if self.queue.range(first..).is_sorted_by_key(|event| event.order) && !self.queue.range(first..).any(waits) {
             return;
         }
@@ -169,11 +172,11 @@ impl Events {
 }
 
 /// Queues an event for the row at this position in its batch.
-pub(super) fn queue(env: &mut Env, row: usize, turn: Turn, work: Work) -> Result<()> {
+pub(super) fn queue(env: &mut Env, row: usize, turn: EventOrder, work: EventWork) -> Result<()> {
     let (values, overhead) = work.size();
     env.memory.charge(values, overhead)?;
     env.events.checks += usize::from(work.as_check().is_some());
-    env.events.queue.push_back(Event { order: (row, Half::Whole, turn), work });
+    env.events.queue.push_back(RowEvent { order: (row, ChangeHalf::Whole, turn), work });
     Ok(())
 }
 
@@ -189,10 +192,10 @@ pub(super) fn queue_entry(
     row: usize,
     (table, index): (&Table, &Index),
     values: Row,
-    cause: Cause,
+    cause: CheckCause,
 ) -> Result<()> {
-    let check = Check { table: table.id, constraint: index.id.0, deferral: index.deferral, values, cause };
-    queue(env, row, Turn::Key, Work::Check(check))
+    let check = KeyCheck { table: table.id, constraint: index.id.0, deferral: index.deferral, values, cause };
+    queue(env, row, EventOrder::Key, EventWork::Check(check))
 }
 
 /// Ends a statement that has written rows: runs its events.
@@ -207,10 +210,10 @@ async fn run_queue(context: &mut Context<'_>) -> Result<()> {
     let (mut due, mut looks_ahead) = (Vec::new(), true);
     while let Some(event) = context.env.events.queue.pop_front() {
         match event.work {
-            Work::Check(check) => due.push(check),
-            Work::Cascade(first) => boxed(|| cascade::run(context, first)).await?,
-            Work::Trigger(queued) if context.env.events.statements.is_replaced(&queued) => {}
-            Work::Trigger(queued) => {
+            EventWork::Check(check) => due.push(check),
+            EventWork::Cascade(first) => boxed(|| cascade::run(context, first)).await?,
+            EventWork::Trigger(queued) if context.env.events.statements.is_replaced(&queued) => {}
+            EventWork::Trigger(queued) => {
                 if !due.is_empty() {
                     boxed(|| check_before_trigger(context, std::mem::take(&mut due), &mut looks_ahead)).await?;
                 }
@@ -226,12 +229,12 @@ async fn run_queue(context: &mut Context<'_>) -> Result<()> {
 
 fn hand_over(env: &mut Env) -> Result<()> {
     let later = std::mem::take(&mut env.events.later);
-    Deferred::add(env, later)
+    DeferredWork::add(env, later)
 }
 
 /// Runs the checks that are due. While `looks_ahead` holds, it tries all later checks with them, and stops doing so
 /// after a failure.
-async fn check_before_trigger(context: &mut Context<'_>, due: Vec<Check>, looks_ahead: &mut bool) -> Result<()> {
+async fn check_before_trigger(context: &mut Context<'_>, due: Vec<KeyCheck>, looks_ahead: &mut bool) -> Result<()> {
     if *looks_ahead {
         let mut queue = std::mem::take(&mut context.env.events.queue);
         let all = Vec::from_iter(due.iter().chain(queue.iter().filter_map(|event| event.work.as_check())));
@@ -247,7 +250,7 @@ async fn check_before_trigger(context: &mut Context<'_>, due: Vec<Check>, looks_
     let mut passed = VecDeque::new();
     while let Some(event) = context.env.events.queue.pop_front() {
         match event.work {
-            Work::Cascade(first) => cascade::run(context, first).await?,
+            EventWork::Cascade(first) => cascade::run(context, first).await?,
             _ => passed.push_back(event),
         }
     }
@@ -256,7 +259,7 @@ async fn check_before_trigger(context: &mut Context<'_>, due: Vec<Check>, looks_
 }
 
 /// Like [`verify`], but returns false for a violation.
-pub(super) async fn all_hold(txn: &mut Transaction, env: &mut Env, checks: &[&Check]) -> Result<bool> {
+pub(super) async fn all_hold(txn: &mut Transaction, env: &mut Env, checks: &[&KeyCheck]) -> Result<bool> {
     let violations = [SqlState::FOREIGN_KEY_VIOLATION, SqlState::UNIQUE_VIOLATION, SqlState::EXCLUSION_VIOLATION];
     match verify(txn, env, checks).await {
         Err(error) if violations.into_iter().any(|state| error.is(state)) => Ok(false),
@@ -265,11 +268,11 @@ pub(super) async fn all_hold(txn: &mut Transaction, env: &mut Env, checks: &[&Ch
 }
 
 /// Fails if a constraint is violated at one of the keys. Constraints are checked in the order of their first checks.
-pub(super) async fn verify(txn: &mut Transaction, env: &mut Env, checks: &[&Check]) -> Result<()> {
+pub(super) async fn verify(txn: &mut Transaction, env: &mut Env, checks: &[&KeyCheck]) -> Result<()> {
     if env.nesting.retries_steps {
         return super::copy_steps::verify(txn, env, checks).await;
     }
-    let (mut places, mut groups) = (BTreeMap::new(), Vec::<Vec<&Check>>::new());
+    let (mut places, mut groups) = (BTreeMap::new(), Vec::<Vec<&KeyCheck>>::new());
     for check in checks {
         let place = *places.entry(check.constraint).or_insert(groups.len());
         groups.resize_with(groups.len().max(place + 1), Vec::new);

@@ -13,22 +13,22 @@
 //! Invariant: if an entry makes the reads for another invalid at READ COMMITTED, their writers take conflicting locks.
 //! That includes a writer that deletes.
 
-use super::events::{Cause, Check, can_all_wait, queue_entry};
-use super::store::Store;
-use super::unique::{MANY, waits};
+use super::events::{CheckCause, KeyCheck, can_all_wait, queue_entry};
+use super::store::TableStore;
+use super::unique::{MIN_KEYS_FOR_SPAN_CHECK, waits};
 use super::{Row, TableLayout, violation};
 use crate::catalog::read_filter;
-use crate::change::Change;
+use crate::change::RowChange;
 use crate::eval::{Context, Env};
 use crate::function::key_types;
 use crate::keys::IndexLayout;
-use quorate_function::inverted::intervals::{self, Interval, LEVEL_BYTES};
-use quorate_planner::catalog::{Clash, Index, Table};
+use quorate_function::inverted::intervals::{self, CoveredInterval, LEVEL_BYTES};
+use quorate_planner::catalog::{ExclusionOperator, Index, Table};
 use quorate_planner::plan::BoundIndex;
 use quorate_storage::Span;
 use quorate_storage::keys::prefix_end;
 use quorate_storage::mutation::planted;
-use quorate_txn::{Columns, Extent, Isolation, LockMode, LockWait, Page, Scan, Transaction};
+use quorate_txn::{Isolation, LockExtent, LockMode, LockWait, Page, Scan, Transaction, UsedColumns};
 use quorate_types::error::Result;
 use quorate_types::{Type, Value, interrupt, row};
 use std::collections::{BTreeMap, BTreeSet};
@@ -36,14 +36,14 @@ use std::collections::{BTreeMap, BTreeSet};
 /// Entries whose windows are read at a time.
 const ENTRIES_AT_ONCE: usize = 64;
 /// Entries that are checked together, so that the levels of their groups are looked up once.
-const BATCH: usize = 4_096;
+const BATCH_ENTRIES: usize = 4_096;
 /// Spans of one request, and the entries that it asks of each.
 const SPANS_AT_ONCE: usize = 1_024;
 const PAGE: u64 = 64;
 
 /// The entry of a row in the index of a constraint.
 #[derive(Clone, Debug, PartialEq)]
-pub(super) struct Entry {
+pub(super) struct ExclusionEntry {
     key: Vec<u8>,
     /// The first bytes of the key, which all entries that it can clash with have too.
     group: Vec<u8>,
@@ -80,7 +80,7 @@ impl Reading {
     }
 
     /// The first page of each span. The commit depends on the `used` columns of each, or on all if none are given.
-    async fn pages(self, txn: &mut Transaction, spans: &[Span], used: &[Columns], limit: u64) -> Result<Vec<Page>> {
+    async fn pages(self, txn: &mut Transaction, spans: &[Span], used: &[UsedColumns], limit: u64) -> Result<Vec<Page>> {
         let Reading { lock, looks_only } = self;
         let scan = |span: &Span| Scan { limit: Some(limit), lock, looks_only, ..Scan::all(span.clone()) };
         interrupt::turn(32 * spans.len()).await?;
@@ -94,7 +94,7 @@ impl Reading {
 }
 
 /// One constraint of a table.
-pub struct Exclusion<'l> {
+pub struct ExclusionConstraint<'l> {
     index: &'l IndexLayout,
     primary: &'l IndexLayout,
     /// The keys in the value of an entry: id, position and type.
@@ -102,7 +102,7 @@ pub struct Exclusion<'l> {
 }
 
 /// A row that breaks a constraint: its position in a list, its key, and the key of the other row.
-pub struct Breach {
+pub struct ExclusionViolation {
     pub at: usize,
     pub own: Row,
     pub other: Row,
@@ -114,9 +114,9 @@ fn extended(prefix: &[u8], value: &Value) -> Vec<u8> {
     key
 }
 
-impl<'l> Exclusion<'l> {
+impl<'l> ExclusionConstraint<'l> {
     /// The constraint of the secondary index at position `place`, if it has one.
-    pub fn of(layout: &'l TableLayout, place: usize, bound: &[BoundIndex]) -> Option<Exclusion<'l>> {
+    pub fn of(layout: &'l TableLayout, place: usize, bound: &[BoundIndex]) -> Option<ExclusionConstraint<'l>> {
         let (index, id) = (&layout.secondary[place], layout.table.indexes[place].id);
         if index.exclusion.is_empty() {
             return None;
@@ -126,15 +126,19 @@ impl<'l> Exclusion<'l> {
             true => key.ty.clone(),
             false => computed.next().map_or(Type::Unknown, |key| key.ty().clone()),
         });
-        Some(Exclusion::new(index, &layout.primary, types))
+        Some(ExclusionConstraint::new(index, &layout.primary, types))
     }
 
-    fn new(index: &'l IndexLayout, primary: &'l IndexLayout, types: impl Iterator<Item = Type>) -> Exclusion<'l> {
-        Exclusion { index, primary, fields: types.enumerate().map(|(at, ty)| (at as u32, at, ty)).collect() }
+    fn new(
+        index: &'l IndexLayout,
+        primary: &'l IndexLayout,
+        types: impl Iterator<Item = Type>,
+    ) -> ExclusionConstraint<'l> {
+        ExclusionConstraint { index, primary, fields: types.enumerate().map(|(at, ty)| (at as u32, at, ty)).collect() }
     }
 
     /// The entry of a row that has its computed values, unless it is in no group.
-    pub(super) fn entry(&self, row: &[Value]) -> Option<Entry> {
+    pub(super) fn entry(&self, row: &[Value]) -> Option<ExclusionEntry> {
         let (mut pair, values) = (Default::default(), self.index.values(row));
         let has_entry = match self.index.is_inverted() {
             true => self.index.set_grouped(&mut pair, self.primary, row),
@@ -143,12 +147,12 @@ impl<'l> Exclusion<'l> {
         has_entry.then(|| self.entry_at(pair.0, values))
     }
 
-    fn entry_at(&self, key: Vec<u8>, values: Row) -> Entry {
+    fn entry_at(&self, key: Vec<u8>, values: Row) -> ExclusionEntry {
         let group = match &self.index.grouping {
             Some(grouping) => self.index.group_key(grouping.equal.iter().map(|at| &values[*at])),
             None => self.index.prefix_key(&values),
         };
-        Entry { key, group, values }
+        ExclusionEntry { key, group, values }
     }
 
     /// The keys of a stored entry. In an ordered index they equal those of any other entry of its group.
@@ -161,9 +165,9 @@ impl<'l> Exclusion<'l> {
     }
 
     /// The group of a row that has its computed values, its extent there, and its keys; `None` if it can clash with no other.
-    pub(super) fn locate(&self, row: &[Value]) -> Option<(Vec<u8>, Extent, Row)> {
+    pub(super) fn locate(&self, row: &[Value]) -> Option<(Vec<u8>, LockExtent, Row)> {
         let entry = self.entry(row)?;
-        let extent = if self.has_intervals() { self.extent(&entry)? } else { Extent::WHOLE };
+        let extent = if self.has_intervals() { self.extent(&entry)? } else { LockExtent::WHOLE };
         Some((entry.group, extent, entry.values))
     }
 
@@ -172,10 +176,10 @@ impl<'l> Exclusion<'l> {
         for (at, clash) in self.index.exclusion.iter().enumerate().filter(|_| self.index.is_inverted()) {
             let holds = match (&one[at], &other[at], clash) {
                 (Value::Null, ..) | (_, Value::Null, _) => false,
-                (one, other, Clash::Equal) => one == other,
-                (one, other, Clash::Unequal) => one != other,
-                (one, other, Clash::Overlapping) => intervals::overlap(self.index.classes[at], one, other)?,
-                (one, other, Clash::Adjacent) => intervals::touch(one, other),
+                (one, other, ExclusionOperator::Equal) => one == other,
+                (one, other, ExclusionOperator::Unequal) => one != other,
+                (one, other, ExclusionOperator::Overlapping) => intervals::overlap(self.index.classes[at], one, other)?,
+                (one, other, ExclusionOperator::Adjacent) => intervals::touch(one, other),
             };
             if !holds {
                 return Ok(false);
@@ -185,53 +189,59 @@ impl<'l> Exclusion<'l> {
     }
 
     /// The position of the key whose terms order a group, with its operator.
-    fn ordering(&self) -> Option<(usize, Clash)> {
+    fn ordering(&self) -> Option<(usize, ExclusionOperator)> {
         self.index.grouping.as_ref()?.ordering.map(|at| (at, self.index.exclusion[at]))
     }
 
     fn has_intervals(&self) -> bool {
-        self.ordering().is_some_and(|(_, clash)| clash != Clash::Unequal)
+        self.ordering().is_some_and(|(_, clash)| clash != ExclusionOperator::Unequal)
     }
 
-    fn interval(&self, entry: &Entry) -> Option<Interval> {
+    fn interval(&self, entry: &ExclusionEntry) -> Option<CoveredInterval> {
         let (at, _) = self.ordering().filter(|_| self.has_intervals())?;
-        Interval::of(self.index.classes[at], &entry.values[at])
+        CoveredInterval::of(self.index.classes[at], &entry.values[at])
     }
 
     /// The spans that hold all entries that can clash with one.
-    fn windows(&self, entry: &Entry) -> Vec<Span> {
+    fn windows(&self, entry: &ExclusionEntry) -> Vec<Span> {
         let group = &entry.group;
         match self.ordering() {
             _ if entry.values.iter().any(Value::is_null) => Vec::new(),
             None => vec![Span::prefix(group)],
-            Some((at, Clash::Unequal)) => {
+            Some((at, ExclusionOperator::Unequal)) => {
                 let own = extended(group, &entry.values[at]);
                 vec![Span::new(group.clone(), own.clone()), Span::new(prefix_end(&own), prefix_end(group))]
             }
             Some(_) => {
-                let windows = self.interval(entry).into_iter().flat_map(Interval::windows);
+                let windows = self.interval(entry).into_iter().flat_map(CoveredInterval::windows);
                 let span = |(first, last)| Span::new(extended(group, &first), prefix_end(&extended(group, &last)));
                 windows.map(span).collect()
             }
         }
     }
 
-    fn extent(&self, entry: &Entry) -> Option<Extent> {
+    fn extent(&self, entry: &ExclusionEntry) -> Option<LockExtent> {
         let (at, clash) = self.ordering().filter(|_| self.has_intervals())?;
-        let (low, high) = intervals::extent(self.index.classes[at], &entry.values[at], clash == Clash::Adjacent)?;
-        Some(Extent { low, high })
+        let (low, high) =
+            intervals::extent(self.index.classes[at], &entry.values[at], clash == ExclusionOperator::Adjacent)?;
+        Some(LockExtent { low, high })
     }
 
     /// The filter for the entries in the windows of one that can clash with it.
-    fn filter(&self, txn: &Transaction, entry: &Entry) -> Columns {
+    fn filter(&self, txn: &Transaction, entry: &ExclusionEntry) -> UsedColumns {
         let (at, clash) = self.ordering()?;
         let (field, _, ty) = &self.fields[at];
         let extent = self.extent(entry)?;
-        txn.filtering(&read_filter::overlapping((*field, ty), self.index.classes[at], clash == Clash::Adjacent, extent))
+        txn.filtering(&read_filter::overlapping(
+            (*field, ty),
+            self.index.classes[at],
+            clash == ExclusionOperator::Adjacent,
+            extent,
+        ))
     }
 
     /// Waits for the writers of the entries that may clash with these. Many entries lock their whole groups.
-    async fn lock<'e>(&self, txn: &mut Transaction, entries: impl Iterator<Item = &'e Entry>) -> Result<()> {
+    async fn lock<'e>(&self, txn: &mut Transaction, entries: impl Iterator<Item = &'e ExclusionEntry>) -> Result<()> {
         let entries = Vec::from_iter(entries);
         if !txn.has_lock_rules() {
             return self.lock_blocks(txn, &entries).await;
@@ -240,8 +250,11 @@ impl<'l> Exclusion<'l> {
         let mut locks = BTreeSet::new();
         for entry in &entries {
             interrupt::turn(8).await?;
-            let extent =
-                if self.has_intervals() && entries.len() < MANY { self.extent(entry) } else { Some(Extent::WHOLE) };
+            let extent = if self.has_intervals() && entries.len() < MIN_KEYS_FOR_SPAN_CHECK {
+                self.extent(entry)
+            } else {
+                Some(LockExtent::WHOLE)
+            };
             locks.extend(extent.map(|extent| (&entry.group, extent)));
         }
         for run in Vec::from_iter(locks).chunk_by(|one, next| one.1 == next.1) {
@@ -251,8 +264,8 @@ impl<'l> Exclusion<'l> {
         Ok(())
     }
 
-    /// Like [`Exclusion::lock`], beside nodes that know no extents: locks blocks around each interval, from the top down.
-    async fn lock_blocks(&self, txn: &mut Transaction, entries: &[&Entry]) -> Result<()> {
+    /// Like [`ExclusionConstraint::lock`], beside nodes that know no extents: locks blocks around each interval, from the top down.
+    async fn lock_blocks(&self, txn: &mut Transaction, entries: &[&ExclusionEntry]) -> Result<()> {
         if !waits(txn) {
             return Ok(());
         }
@@ -262,7 +275,7 @@ impl<'l> Exclusion<'l> {
             interrupt::turn(32).await?;
             match self.interval(entry) {
                 None if self.has_intervals() => {}
-                Some(interval) if entries.len() < MANY => {
+                Some(interval) if entries.len() < MIN_KEYS_FOR_SPAN_CHECK => {
                     want(entry.group.clone(), false);
                     interval.blocks().for_each(|(block, is_own)| want(extended(&entry.group, &block), is_own));
                 }
@@ -279,7 +292,12 @@ impl<'l> Exclusion<'l> {
 
     /// The first bytes of the levels that have entries in the groups of `entries`. Most levels are empty, and a load
     /// would read each of them for every row.
-    async fn levels(&self, txn: &mut Transaction, entries: &[Entry], reading: Reading) -> Result<BTreeSet<Vec<u8>>> {
+    async fn levels(
+        &self,
+        txn: &mut Transaction,
+        entries: &[ExclusionEntry],
+        reading: Reading,
+    ) -> Result<BTreeSet<Vec<u8>>> {
         let groups = BTreeSet::from_iter(entries.iter().map(|entry| &entry.group));
         let whole = |group: &Vec<u8>| (group.len(), Span::new(group.clone(), extended(group, &Value::Null)));
         let (mut open, mut levels) = (Vec::from_iter(groups.into_iter().map(whole)), BTreeSet::new());
@@ -301,11 +319,11 @@ impl<'l> Exclusion<'l> {
     async fn search(
         &self,
         txn: &mut Transaction,
-        entries: &[Entry],
+        entries: &[ExclusionEntry],
         (rivals, reading): (Rivals, Reading),
         are_all_wanted: bool,
     ) -> Result<BTreeMap<usize, Row>> {
-        let is_bulk = entries.len() >= MANY && self.has_intervals();
+        let is_bulk = entries.len() >= MIN_KEYS_FOR_SPAN_CHECK && self.has_intervals();
         let levels = if is_bulk { Some(self.levels(txn, entries, reading).await?) } else { None };
         let places = BTreeMap::from_iter(entries.iter().enumerate().map(|(at, entry)| (entry.key.as_slice(), at)));
         let is_rival = |at: usize, key: &[u8]| match rivals {
@@ -313,7 +331,7 @@ impl<'l> Exclusion<'l> {
             Rivals::Others => key != entries[at].key,
             Rivals::Earlier => places.get(key).is_none_or(|other| *other < at),
         };
-        let is_filtered = entries.len() < MANY && txn.isolation() != Isolation::Serializable;
+        let is_filtered = entries.len() < MIN_KEYS_FOR_SPAN_CHECK && txn.isolation() != Isolation::Serializable;
         let filters = Vec::from_iter(entries.iter().take_while(|_| is_filtered).map(|entry| self.filter(txn, entry)));
         let mut found = BTreeMap::new();
         for first in (0..entries.len()).step_by(ENTRIES_AT_ONCE) {
@@ -350,23 +368,32 @@ impl<'l> Exclusion<'l> {
     async fn first_breach(
         &self,
         txn: &mut Transaction,
-        entries: &[Entry],
+        entries: &[ExclusionEntry],
         how: (Rivals, Reading),
-    ) -> Result<Option<Breach>> {
+    ) -> Result<Option<ExclusionViolation>> {
         let first = self.search(txn, entries, how, false).await?.pop_first();
-        Ok(first.map(|(at, other)| Breach { at, own: entries[at].values.clone(), other }))
+        Ok(first.map(|(at, other)| ExclusionViolation { at, own: entries[at].values.clone(), other }))
     }
 
     /// The rows that break the constraint among some whose entries are stored. The result may be stale at the commit.
     /// Unless `are_all_wanted`, the search may end after the first.
-    pub async fn breaches(&self, txn: &mut Transaction, rows: &[Row], are_all_wanted: bool) -> Result<Vec<Breach>> {
+    pub async fn breaches(
+        &self,
+        txn: &mut Transaction,
+        rows: &[Row],
+        are_all_wanted: bool,
+    ) -> Result<Vec<ExclusionViolation>> {
         let mut breaches = Vec::new();
-        for (number, rows) in rows.chunks(BATCH).enumerate() {
+        for (number, rows) in rows.chunks(BATCH_ENTRIES).enumerate() {
             interrupt::turn(8 * rows.len()).await?;
-            let listed = rows.iter().zip(number * BATCH..).filter_map(|(row, at)| Some((at, self.entry(row)?)));
-            let (places, entries): (Vec<usize>, Vec<Entry>) = listed.unzip();
+            let listed = rows.iter().zip(number * BATCH_ENTRIES..).filter_map(|(row, at)| Some((at, self.entry(row)?)));
+            let (places, entries): (Vec<usize>, Vec<ExclusionEntry>) = listed.unzip();
             let found = self.search(txn, &entries, (Rivals::Others, Reading::LOOK), are_all_wanted).await?;
-            let breach = |(at, other): (usize, Row)| Breach { at: places[at], own: entries[at].values.clone(), other };
+            let breach = |(at, other): (usize, Row)| ExclusionViolation {
+                at: places[at],
+                own: entries[at].values.clone(),
+                other,
+            };
             breaches.extend(found.into_iter().map(breach));
             if !are_all_wanted && !breaches.is_empty() {
                 break;
@@ -376,7 +403,7 @@ impl<'l> Exclusion<'l> {
     }
 
     /// For ON CONFLICT: the positions of the unwritten entries that clash with a stored one.
-    pub(super) async fn taken(&self, txn: &mut Transaction, entries: &[Entry]) -> Result<BTreeSet<usize>> {
+    pub(super) async fn taken(&self, txn: &mut Transaction, entries: &[ExclusionEntry]) -> Result<BTreeSet<usize>> {
         let (mark, mut reading) = (txn.mark(), Reading::of_writer(txn));
         // The rows that are written get their own check. At READ COMMITTED, the skipped ones depend on nothing.
         reading.looks_only |= txn.has_firm_locks();
@@ -400,7 +427,7 @@ impl<'l> Exclusion<'l> {
     }
 
     /// Whether an entry clashes with one of those that are about to be written.
-    pub(super) fn is_excluded_by(&self, pending: &Pending, entry: &Entry) -> Result<bool> {
+    pub(super) fn is_excluded_by(&self, pending: &PendingEntries, entry: &ExclusionEntry) -> Result<bool> {
         for (_, other) in self.windows(entry).into_iter().flat_map(|span| pending.0.range(span.start..span.end)) {
             interrupt::spend(8)?;
             if self.clash(&entry.values, other)? {
@@ -413,10 +440,10 @@ impl<'l> Exclusion<'l> {
 
 /// Entries that are not written yet, of any constraints.
 #[derive(Default)]
-pub(super) struct Pending(BTreeMap<Vec<u8>, Row>);
+pub(super) struct PendingEntries(BTreeMap<Vec<u8>, Row>);
 
-impl Pending {
-    pub fn add(&mut self, entry: &Entry) {
+impl PendingEntries {
+    pub fn add(&mut self, entry: &ExclusionEntry) {
         self.0.insert(entry.key.clone(), entry.values.clone());
     }
 }
@@ -425,12 +452,12 @@ impl Pending {
 /// deferrable. On an error, `blamed` is the position of the change that caused it.
 pub(super) async fn entries_written(
     context: &mut Context<'_>,
-    store: Store<'_>,
-    (place, changes): (usize, &[Change]),
+    store: TableStore<'_>,
+    (place, changes): (usize, &[RowChange]),
     blamed: &mut usize,
 ) -> Result<()> {
     let (layout, index) = (store.layout, &store.layout.table.indexes[place]);
-    let Some(exclusion) = Exclusion::of(layout, place, &store.rules.indexes) else { return Ok(()) };
+    let Some(exclusion) = ExclusionConstraint::of(layout, place, &store.rules.indexes) else { return Ok(()) };
     let (mut removed, mut added, mut origins) = (Vec::new(), Vec::new(), Vec::new());
     for (at, change) in changes.iter().enumerate() {
         interrupt::turn(8).await?;
@@ -457,9 +484,9 @@ pub(super) async fn entries_written(
         true => None,
         false => Some(exclusion.search(context.txn, &added, (Rivals::Others, reading), true).await?),
     };
-    for (at, Entry { key, values, group: _ }) in added.into_iter().enumerate() {
+    for (at, ExclusionEntry { key, values, group: _ }) in added.into_iter().enumerate() {
         if clashing.as_ref().is_none_or(|clashing| clashing.contains_key(&at)) {
-            queue_entry(env, origins[at], (&layout.table, index), values, Cause::Exclusion(key))?;
+            queue_entry(env, origins[at], (&layout.table, index), values, CheckCause::Exclusion(key))?;
         }
     }
     Ok(())
@@ -470,13 +497,14 @@ pub(super) async fn verify(
     txn: &mut Transaction,
     env: &mut Env,
     (table, index): (&Table, &Index),
-    checks: &[&Check],
+    checks: &[&KeyCheck],
 ) -> Result<()> {
     let [layout, primary] = [index, &table.primary].map(|index| IndexLayout::new(table, index));
-    let exclusion = Exclusion::new(&layout, &primary, key_types(&env.facts.catalog, table, index).into_iter());
-    for checks in checks.chunks(BATCH) {
+    let exclusion =
+        ExclusionConstraint::new(&layout, &primary, key_types(&env.facts.catalog, table, index).into_iter());
+    for checks in checks.chunks(BATCH_ENTRIES) {
         let written = checks.iter().filter_map(|check| match &check.cause {
-            Cause::Exclusion(key) => Some((key.clone(), &check.values)),
+            CheckCause::Exclusion(key) => Some((key.clone(), &check.values)),
             _ => None,
         });
         let (keys, written): (Vec<Vec<u8>>, Vec<&Row>) = written.unzip();

@@ -13,9 +13,9 @@
 //! Invariant: a key with a NULL has no parent; it needs none, unless MATCH FULL finds other values beside the NULL.
 
 use super::children::{find_children, search_layout};
-use super::events::{Cause, Check, Turn, Work, queue};
+use super::events::{CheckCause, EventOrder, EventWork, KeyCheck, queue};
 use super::{Row, TableLayout, presence, violation};
-use crate::change::Change;
+use crate::change::RowChange;
 use crate::eval::{Context, Env};
 use crate::keys::IndexLayout;
 use bytes::Bytes;
@@ -27,7 +27,7 @@ use quorate_types::{CastKind, Value, cast};
 use std::collections::{BTreeMap, BTreeSet};
 
 /// A foreign key, with the catalog that has the partitions of its parent.
-pub type Parent<'p> = (&'p CatalogView, &'p ForeignKeyLink);
+pub type ForeignKeyParent<'p> = (&'p CatalogView, &'p ForeignKeyLink);
 
 /// The values of a row at these positions, unless one is NULL.
 pub(super) fn key_at(row: &[Value], places: &[usize]) -> Option<Row> {
@@ -46,9 +46,9 @@ pub(super) async fn children_written(
     context: &mut Context<'_>,
     layout: &TableLayout,
     link: &ForeignKeyLink,
-    changes: &[Change],
+    changes: &[RowChange],
 ) -> Result<()> {
-    let new_key = |(at, change): (usize, &Change)| {
+    let new_key = |(at, change): (usize, &RowChange)| {
         Some((at, key_of_child(link, change.after().filter(|_| !change.keeps(&link.child_columns))?)?))
     };
     let (rows, mut keys): (Vec<usize>, Vec<Row>) = changes.iter().enumerate().filter_map(new_key).unzip();
@@ -62,9 +62,9 @@ pub(super) async fn children_written(
         without_parent(context.txn, context.env, link, &keys).await?
     };
     for at in waiting {
-        let cause = Cause::Child(layout.primary.row_key(changes[rows[at]].row()));
-        let check = Check::of_link(link, std::mem::take(&mut keys[at]), cause);
-        queue(context.env, rows[at], Turn::Child, Work::Check(check))?;
+        let cause = CheckCause::Child(layout.primary.row_key(changes[rows[at]].row()));
+        let check = KeyCheck::of_link(link, std::mem::take(&mut keys[at]), cause);
+        queue(context.env, rows[at], EventOrder::Child, EventWork::Check(check))?;
     }
     Ok(())
 }
@@ -75,7 +75,7 @@ pub(super) fn has_parent_now(
     txn: &mut Transaction,
     link: &ForeignKeyLink,
     index: &IndexLayout,
-    change: &Change,
+    change: &RowChange,
 ) -> bool {
     let new = change.after().filter(|_| !change.keeps(&link.child_columns));
     let Some(values) = new.and_then(|row| key_of_child(link, row)) else { return true };
@@ -93,13 +93,13 @@ pub(super) fn has_parent_now(
 }
 
 /// The index keys that [`children_written`] will look up, where it needs neither a conversion nor a partition for them.
-pub(super) fn parent_keys(env: &Env, link: &ForeignKeyLink, changes: &[Change]) -> Vec<Vec<u8>> {
+pub(super) fn parent_keys(env: &Env, link: &ForeignKeyLink, changes: &[RowChange]) -> Vec<Vec<u8>> {
     if link.converts || link.parent.partitioning.is_some() || env.facts.deferred.defers(link.key.id, link.key.deferral)
     {
         return Vec::new();
     }
     let index = IndexLayout::new(&link.parent, &link.parent_index);
-    let rows = changes.iter().filter(|change| !change.keeps(&link.child_columns)).filter_map(Change::after);
+    let rows = changes.iter().filter(|change| !change.keeps(&link.child_columns)).filter_map(RowChange::after);
     rows.filter_map(|row| key_of_child(link, row)).map(|key| index.key_from(&link.parent_columns, &key)).collect()
 }
 
@@ -120,7 +120,7 @@ pub async fn check_children(context: &mut Context<'_>, link: &ForeignKeyLink, ro
 }
 
 /// Like [`check_children`], but takes the parent's partitions from the given catalog.
-pub async fn check_children_in(context: &mut Context<'_>, parent: Parent<'_>, rows: &[Row]) -> Result<()> {
+pub async fn check_children_in(context: &mut Context<'_>, parent: ForeignKeyParent<'_>, rows: &[Row]) -> Result<()> {
     let keys: Vec<Row> = rows.iter().filter_map(|row| key_of_child(parent.1, row)).collect();
     match without_parent_in(context.txn, context.env, parent, &keys).await?.first() {
         Some(at) => Err(violation::no_parent(context.env, parent.1, &keys[*at])),
@@ -132,7 +132,7 @@ pub async fn check_children_in(context: &mut Context<'_>, parent: Parent<'_>, ro
 /// without one.
 pub async fn check_parents_stay(
     context: &mut Context<'_>,
-    [before, after]: [Parent<'_>; 2],
+    [before, after]: [ForeignKeyParent<'_>; 2],
     rows: &[Row],
 ) -> Result<()> {
     let keys: Vec<Row> = rows.iter().filter_map(|row| key_at(row, &after.1.child_columns)).collect();
@@ -165,12 +165,12 @@ pub(super) async fn verify(
     txn: &mut Transaction,
     env: &mut Env,
     link: &ForeignKeyLink,
-    checks: &[&Check],
+    checks: &[&KeyCheck],
 ) -> Result<()> {
     let layout = search_layout(link);
     let (mut children, mut keys, mut lost) = (Vec::new(), Vec::new(), Vec::new());
     for check in checks {
-        if let Cause::Child(row_key) = &check.cause {
+        if let CheckCause::Child(row_key) = &check.cause {
             children.push(row_key);
             keys.push(check.values.clone());
         } else {
@@ -226,7 +226,7 @@ async fn without_parent(
 async fn without_parent_in(
     txn: &mut Transaction,
     env: &mut Env,
-    (catalog, link): Parent<'_>,
+    (catalog, link): ForeignKeyParent<'_>,
     keys: &[Row],
 ) -> Result<Vec<usize>> {
     if link.parent.partitioning.is_none() && !keys.is_empty() {
@@ -242,7 +242,7 @@ async fn without_parent_in(
         }
     }
     for (table, places) in partitions.into_values() {
-        crate::catalog::enter_partition(txn, env, &table, quorate_txn::Reliance::Lock).await?;
+        crate::catalog::enter_partition(txn, env, &table, quorate_txn::CatalogUse::Lock).await?;
         let (link, own): (_, Vec<Row>) =
             (link.to_partition(&table)?, places.iter().map(|at| keys[*at].clone()).collect());
         for at in Box::pin(without_parent_here(txn, env, &link, &own)).await? {

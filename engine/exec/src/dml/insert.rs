@@ -1,9 +1,9 @@
 //! INSERT, and the rows of COPY FROM.
 
-use super::changed_rows::Source;
+use super::changed_rows::SourceRows;
 use super::writer::TableWriter;
 use super::{Row, TableLayout, conflict, layout, returning};
-use crate::change::Change;
+use crate::change::RowChange;
 use crate::eval::Context;
 use quorate_net::runtime::boxed;
 use quorate_planner::plan::{Expr, Insert};
@@ -14,7 +14,7 @@ use std::sync::Arc;
 
 /// Runs an INSERT.
 pub async fn run(context: &mut Context<'_>, insert: &Insert) -> Result<(u64, Option<Vec<Row>>)> {
-    let (mut source, mut inserter) = (Source::new(context)?, Inserter::new(layout(context)?));
+    let (mut source, mut inserter) = (SourceRows::new(context)?, Inserter::new(layout(context)?));
     while let Some(rows) = source.next(context, || false).await? {
         inserter.insert(context, insert, rows).await?;
     }
@@ -55,7 +55,7 @@ impl Inserter {
     /// Inserts a batch.
     pub(crate) async fn insert(&mut self, context: &mut Context<'_>, insert: &Insert, rows: Vec<Row>) -> Result<()> {
         let mut writer = TableWriter::new(self.layout.clone(), &insert.rules);
-        let mut changes: Vec<Change> = rows.into_iter().map(Change::Insert).collect();
+        let mut changes: Vec<RowChange> = rows.into_iter().map(RowChange::Insert).collect();
         let written = match &insert.on_conflict {
             None => writer.apply(context, &mut changes).await,
             Some(clause) => {

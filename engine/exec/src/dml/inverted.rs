@@ -7,12 +7,12 @@
 //! The entries of a term are in the order of the rows. Every entry names its row, so writers of different rows never
 //! conflict. A row has one entry of the second form if the index has a grouping, and no key of that is NULL.
 
-use super::layout::{Pair, TableLayout};
-use crate::change::Change;
+use super::layout::{PairBuffer, TableLayout};
+use crate::change::RowChange;
 use crate::keys::{IndexLayout, key_prefix};
-use quorate_function::inverted::intervals::Interval;
+use quorate_function::inverted::intervals::CoveredInterval;
 use quorate_function::inverted::terms;
-use quorate_planner::catalog::Clash;
+use quorate_planner::catalog::ExclusionOperator;
 use quorate_storage::mutation::planted;
 use quorate_txn::{Transaction, WriteBatch};
 use quorate_types::error::Result;
@@ -42,15 +42,15 @@ impl IndexLayout {
     }
 
     /// Sets the pair to the entry of a row in its group. Returns whether the row has one.
-    pub(super) fn set_grouped(&self, (key, value): &mut Pair, primary: &IndexLayout, row: &[Value]) -> bool {
+    pub(super) fn set_grouped(&self, (key, value): &mut PairBuffer, primary: &IndexLayout, row: &[Value]) -> bool {
         let Some(grouping) = self.grouping.as_ref().filter(|_| self.holds(row)) else { return false };
         let of = |at: &usize| &row[self.columns[*at].place];
         if grouping.equal.iter().chain(&grouping.ordering).any(|at| of(at).is_null()) {
             return false;
         }
         let term = match grouping.ordering {
-            Some(at) if self.exclusion.get(at) == Some(&Clash::Unequal) => of(&at).clone(),
-            Some(at) => Interval::of(self.classes[at], of(&at)).map_or(Value::Null, Interval::term),
+            Some(at) if self.exclusion.get(at) == Some(&ExclusionOperator::Unequal) => of(&at).clone(),
+            Some(at) => CoveredInterval::of(self.classes[at], of(&at)).map_or(Value::Null, CoveredInterval::term),
             None => Value::Null,
         };
         *key = self.group_key(grouping.equal.iter().map(of));
@@ -85,7 +85,7 @@ fn each_pair(
             visit(&key, &[]);
         }
     }
-    let mut pair = Pair::default();
+    let mut pair = PairBuffer::default();
     if index.set_grouped(&mut pair, primary, row) {
         visit(&pair.0, &pair.1);
     }
@@ -93,14 +93,19 @@ fn each_pair(
 }
 
 /// Deletes the entries that changed rows lose in an inverted index, and then writes those that they gain.
-pub(crate) async fn write(txn: &mut Transaction, layout: &TableLayout, place: usize, changes: &[Change]) -> Result<()> {
+pub(crate) async fn write(
+    txn: &mut Transaction,
+    layout: &TableLayout,
+    place: usize,
+    changes: &[RowChange],
+) -> Result<()> {
     if !layout.table.indexes[place].ready && planted("inverted-unready-unwritten") {
         return Ok(());
     }
     let (index, mut batch) = (&layout.secondary[place], WriteBatch::default());
     let places: Vec<usize> = index.places().chain(layout.primary.places()).collect();
     // The value of an entry shows the difference between equal keys, such as 1.0 and 1.00.
-    let is_unchanged = |change: &Change| match (change.before(), change.after()) {
+    let is_unchanged = |change: &RowChange| match (change.before(), change.after()) {
         (Some(old), Some(new)) if !index.exclusion.is_empty() => layout.has_same_keys(Some(place), old, new),
         _ => change.keeps(&places),
     };

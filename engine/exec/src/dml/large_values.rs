@@ -12,13 +12,13 @@
 //! Invariant: [`row::UNREAD`] is never stored.
 
 use super::copied::PartialRow;
-use super::layout::Pair;
-use super::store::Store;
+use super::layout::PairBuffer;
+use super::store::TableStore;
 use super::{Row, TableLayout};
-use crate::change::Change;
+use crate::change::RowChange;
 use crate::eval::{Context, Env};
-use quorate_storage::large_value::{Envelope, LargeValue};
-use quorate_txn::transaction::MOST_WRITE_BYTES;
+use quorate_storage::large_value::{LargeRow, LargeValue};
+use quorate_txn::transaction::MAX_WRITE_BYTES;
 use quorate_txn::{Client, Transaction, WriteBatch};
 use quorate_types::error::{Error, Result};
 use quorate_types::row::{self, InlineLimits, is_unread};
@@ -33,7 +33,7 @@ const SHORT_KEY_BYTES: usize = 24;
 
 /// The envelope to write for a row, if it is too wide to be written as it is.
 pub fn detached(client: &Client, key: &[u8], row: &[u8]) -> Result<Option<Vec<u8>>> {
-    if client.is_too_wide(row.len()) && Envelope::parse(row).is_none() {
+    if client.is_too_wide(row.len()) && LargeRow::parse(row).is_none() {
         envelope(client, key, row, &[])
     } else {
         Ok(None)
@@ -55,23 +55,23 @@ fn envelope(client: &Client, key: &[u8], row: &[u8], kept: &[LargeValue<'_>]) ->
     let size =
         key.len() + envelope.len() + unattached.map(|(it, _)| size_of::<u32>() + it.length as usize).sum::<usize>();
     match size {
-        ..=MOST_WRITE_BYTES => Ok(Some(envelope)),
+        ..=MAX_WRITE_BYTES => Ok(Some(envelope)),
         _ if kept.is_empty() => Ok(None),
-        _ => Err(quorate_txn::Error::TooLarge { what: "a row", size, limit: MOST_WRITE_BYTES }.into()),
+        _ => Err(quorate_txn::Error::TooLarge { what: "a row", size, limit: MAX_WRITE_BYTES }.into()),
     }
 }
 
 /// New rows that may need an envelope, and wait to be written together.
 #[derive(Default)]
 pub(super) struct WideRows<'c> {
-    rows: Vec<(&'c Change, Pair)>,
+    rows: Vec<(&'c RowChange, PairBuffer)>,
     /// The size of their plain forms.
     pub bytes: usize,
 }
 
 impl<'c> WideRows<'c> {
     /// Adds a change with the key and the plain form of its new row.
-    pub fn push(&mut self, change: &'c Change, pair: Pair) {
+    pub fn push(&mut self, change: &'c RowChange, pair: PairBuffer) {
         self.bytes += pair.0.len() + pair.1.len();
         self.rows.push((change, pair));
     }
@@ -102,13 +102,13 @@ impl<'c> WideRows<'c> {
 /// The large values of the `stored` row that a change leaves as they are. `plain` is the plain form of its new row.
 fn kept_values<'s>(
     layout: &TableLayout,
-    change: &Change,
+    change: &RowChange,
     plain: &[u8],
     stored: &'s [u8],
 ) -> Result<Vec<LargeValue<'s>>> {
     let mut kept = Vec::new();
     let mut unread = change.row().iter().filter(|value| is_unread(value)).count();
-    if let (Change::Update { old, new }, Some(stored)) = (change, Envelope::parse(stored)) {
+    if let (RowChange::Update { old, new }, Some(stored)) = (change, LargeRow::parse(stored)) {
         for (reference, value) in stored.values() {
             // The value of a dropped column is given up.
             let Ok(at) = layout.all_columns.binary_search_by_key(&reference.column, |(id, ..)| *id) else { continue };
@@ -127,7 +127,7 @@ fn kept_values<'s>(
 /// Makes the error of a refused row again with the values that were not read or not decoded, since its DETAIL shows them.
 pub(super) async fn refusal(
     context: &mut Context<'_>,
-    store: Store<'_>,
+    store: TableStore<'_>,
     row: &[Value],
     error: Error,
     refuse: impl FnOnce(&Env, &Row) -> Result<()>,

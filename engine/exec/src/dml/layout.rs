@@ -1,24 +1,24 @@
 //! Rows of one table as keys and values.
 
-use super::copied::{Copied, PartialRow};
-use crate::change::Change;
+use super::copied::{CopiedColumns, PartialRow};
+use crate::change::RowChange;
 use crate::dml::Row;
 use crate::eval::Env;
 use crate::keys::IndexLayout;
 use quorate_planner::catalog::{Column, Index, Table};
 use quorate_planner::plan::{BoundIndex, Expr, WriteRules};
 use quorate_sort::IndirectSort;
-use quorate_txn::{Client, Columns, needs_column};
+use quorate_txn::{Client, UsedColumns, needs_column};
 use quorate_types::Value;
 use quorate_types::error::{Error, Result, SqlState};
 use quorate_types::row;
 use std::sync::Arc;
 
 /// A key and its value; reused from row to row.
-pub type Pair = (Vec<u8>, Vec<u8>);
+pub type PairBuffer = (Vec<u8>, Vec<u8>);
 
 /// A pair with room for most rows.
-pub fn spare_pair() -> Pair {
+pub fn spare_pair() -> PairBuffer {
     (Vec::with_capacity(64), Vec::with_capacity(256))
 }
 
@@ -55,9 +55,9 @@ pub struct TableLayout {
     /// The non-NULL values, by position, of columns that a stored row may lack; `None` if one is damaged.
     defaults: Option<Vec<(usize, Value)>>,
     /// The columns whose large values [`TableLayout::decode`] needs. The others become [`row::UNREAD`].
-    pub loaded: Columns,
+    pub loaded: UsedColumns,
     /// The columns that the statement, an UPDATE, copies as bytes.
-    pub(super) copied: Option<Copied>,
+    pub(super) copied: Option<CopiedColumns>,
     /// Position of the hidden row id, if there is one.
     pub rowid: Option<usize>,
     /// Position of the stamp, if rows have one.
@@ -108,7 +108,7 @@ impl TableLayout {
     }
 
     /// The layout for an UPDATE that copies these columns.
-    pub(crate) fn copying(self, copied: Option<Copied>) -> TableLayout {
+    pub(crate) fn copying(self, copied: Option<CopiedColumns>) -> TableLayout {
         TableLayout { copied, ..self }
     }
 
@@ -137,7 +137,7 @@ impl TableLayout {
 
     /// Sets `pair` to the key and value of a row in an index (`None` is the primary one). Returns whether the row has
     /// an entry there.
-    pub fn set_pair(&self, pair: &mut Pair, index: Option<usize>, row: &[Value]) -> bool {
+    pub fn set_pair(&self, pair: &mut PairBuffer, index: Option<usize>, row: &[Value]) -> bool {
         let has_entry = self.set_keys(pair, index, row);
         if index.is_none() {
             self.encode(row, &mut pair.1);
@@ -176,9 +176,9 @@ impl TableLayout {
     pub(super) fn old_entry(
         &self,
         index: Option<usize>,
-        change: &Change,
-        before: &mut Pair,
-        after: &mut Pair,
+        change: &RowChange,
+        before: &mut PairBuffer,
+        after: &mut PairBuffer,
     ) -> OldEntry {
         let Some(old) = change.before() else { return OldEntry::Absent };
         if change.after().is_some_and(|new| self.has_same_keys(index, old, new)) {
@@ -196,9 +196,9 @@ impl TableLayout {
         &self,
         client: &Client,
         index: Option<usize>,
-        change: &Change,
-        before: &mut Pair,
-        after: &mut Pair,
+        change: &RowChange,
+        before: &mut PairBuffer,
+        after: &mut PairBuffer,
     ) -> Result<NewEntry> {
         let Some(new) = change.after() else { return Ok(NewEntry::Needless) };
         if index.is_none() {
@@ -213,14 +213,14 @@ impl TableLayout {
     }
 
     /// Key and value of a row in the primary index.
-    pub fn row_pair(&self, row: &[Value]) -> Pair {
-        let mut pair = Pair::default();
+    pub fn row_pair(&self, row: &[Value]) -> PairBuffer {
+        let mut pair = PairBuffer::default();
         self.set_pair(&mut pair, None, row);
         pair
     }
 
     /// Like [`TableLayout::set_pair`], without the row's value.
-    pub fn set_keys(&self, pair: &mut Pair, index: Option<usize>, row: &[Value]) -> bool {
+    pub fn set_keys(&self, pair: &mut PairBuffer, index: Option<usize>, row: &[Value]) -> bool {
         pair.1.clear();
         match index {
             Some(place) => self.secondary[place].set_entry(pair, &self.primary, row),
@@ -251,7 +251,7 @@ impl TableLayout {
         Ok(out)
     }
 
-    /// Whether a new key of this index has to be free when it is written. A hidden row id is new by construction (`Sequences::rowid`).
+    /// Whether a new key of this index has to be free when it is written. A hidden row id is new by construction (`SequenceCache::rowid`).
     pub fn checks_keys(&self, index: Option<usize>) -> bool {
         index.map_or(self.rowid.is_none(), |place| self.secondary[place].unique && !self.secondary[place].deferrable)
     }

@@ -1,9 +1,9 @@
 //! MERGE: carries out the action that the source has chosen for each row.
 
-use super::changed_rows::{Source, sets_key};
+use super::changed_rows::{SourceRows, sets_key};
 use super::writer::TableWriter;
 use super::{Row, layout};
-use crate::change::Change;
+use crate::change::RowChange;
 use crate::eval::Context;
 use quorate_planner::plan::{Merge, MergeAction};
 use quorate_types::error::{Error, Result, SqlState};
@@ -11,7 +11,7 @@ use quorate_types::interrupt;
 
 /// Runs a MERGE.
 pub async fn run(context: &mut Context<'_>, merge: &Merge) -> Result<(u64, Option<Vec<Row>>)> {
-    let (mut source, mut count) = (Source::new(context)?, 0);
+    let (mut source, mut count) = (SourceRows::new(context)?, 0);
     let mut writer = TableWriter::new(layout(context)?, &merge.rules);
     while let Some(rows) = source.next(context, || frees_keys(merge)).await? {
         let mut changes = changes(context, merge, &mut source, rows).await?;
@@ -32,19 +32,24 @@ fn frees_keys(merge: &Merge) -> bool {
 }
 
 /// The changes that a batch of the source asks for.
-async fn changes(context: &mut Context<'_>, merge: &Merge, source: &mut Source, rows: Vec<Row>) -> Result<Vec<Change>> {
+async fn changes(
+    context: &mut Context<'_>,
+    merge: &Merge,
+    source: &mut SourceRows,
+    rows: Vec<Row>,
+) -> Result<Vec<RowChange>> {
     let (width, mut changes) = (merge.table.columns.len(), Vec::with_capacity(rows.len()));
     for row in rows {
         interrupt::turn(1).await?;
         let old = || row[..width].to_vec();
         let change = match row[width].as_i64().and_then(|place| merge.actions.get(place as usize)) {
             None | Some(MergeAction::Nothing) => continue,
-            Some(MergeAction::Insert(first)) => Change::Insert(row[*first..*first + width].to_vec()),
-            Some(MergeAction::Delete) => Change::Delete(old()),
+            Some(MergeAction::Insert(first)) => RowChange::Insert(row[*first..*first + width].to_vec()),
+            Some(MergeAction::Delete) => RowChange::Delete(old()),
             Some(MergeAction::Update(set)) => {
                 let mut new = old();
                 set.iter().for_each(|(place, slot)| new[*place] = row[*slot].clone());
-                Change::Update { old: old(), new }
+                RowChange::Update { old: old(), new }
             }
         };
         if let Some(old) = change.before()

@@ -1,14 +1,14 @@
 //! INSERT, UPDATE, DELETE, MERGE: turns rows into keys and values, and enforces all constraints.
 //!
 //! ```text
-//!   statement ─► changes of rows ─► TableWriter ─► Store ─► the transaction's buffer: rows and index entries
+//!   statement ─► changes of rows ─► TableWriter ─► TableStore ─► the transaction's buffer: rows and index entries
 //!                      ▲                 │
 //!                      └─── cascades ─ events ─► checks of constraints and AFTER triggers, at the end of the statement
 //! ```
 //! * Every row meets the same steps in the same order (`writer.rs`), and leaves its events in one queue (`events.rs`).
 //! * Rows go in batches, one index after the other (`store.rs`). The source reads the statement's snapshot (`changed_rows.rs`).
 //! * Reads that a constraint depends on are validated at commit at every isolation level: by the write of the same key,
-//!   or as promises.
+//!   or as reads that must stay valid.
 //!
 //! ```text
 //!   statements    insert.rs, conflict.rs, update.rs, delete.rs, merge.rs, parts.rs (WITH), changed_rows.rs, replica/ (subscriptions)
@@ -59,19 +59,19 @@ mod update;
 mod violation;
 mod writer;
 
-pub use carried::Carried;
-pub use copied::Copied;
-pub use deferred::{Deferred, DeferredMark};
-pub use events::{Events, finish_statement};
-pub use exclusion::Exclusion;
+pub use carried::CarriedColumns;
+pub use copied::CopiedColumns;
+pub use deferred::{DeferredMark, DeferredWork};
+pub use events::{EventQueue, finish_statement};
+pub use exclusion::ExclusionConstraint;
 pub use foreign_key::{check_children, check_children_in, check_parents, check_parents_stay};
 pub use insert::Inserter;
 pub use large_values::detached;
 pub use layout::TableLayout;
 pub use newer_values::refuse_newer_values;
 pub use partition::belongs;
-pub use replica::{Replica, Streamed};
-pub use single::{Pairs, SingleWriter};
+pub use replica::{ReplicatedTable, StreamedChange};
+pub use single::{SingleWriter, WriterBuffers};
 pub use stamp::stamp_of;
 pub use trigger::fire_statement;
 pub use unique::{are_new, find_keys};
@@ -79,7 +79,7 @@ pub use violation::{clashing_keys, duplicated_key};
 pub use writer::TableWriter;
 
 use crate::Row;
-use crate::change::Change;
+use crate::change::RowChange;
 use crate::eval::Context;
 use quorate_planner::plan::{Expr, PlanBody};
 use quorate_types::error::{Error, Result};
@@ -141,7 +141,7 @@ pub async fn finish_copy(context: &mut Context<'_>) -> Result<()> {
 }
 
 /// The triggers of the table that a statement names.
-fn triggers_of(body: &PlanBody) -> Option<&std::sync::Arc<quorate_planner::plan::Triggers>> {
+fn triggers_of(body: &PlanBody) -> Option<&std::sync::Arc<quorate_planner::plan::TableTriggers>> {
     match body {
         PlanBody::Insert(insert) => insert.rules.triggers.as_ref(),
         PlanBody::CopyFrom(copy) => copy.insert.rules.triggers.as_ref(),
@@ -161,7 +161,7 @@ async fn returning(
 ) -> Result<()> {
     if let Some(exprs) = exprs {
         let row = context.evaluate(exprs, row).await?;
-        context.env.memory.charge(&row, crate::memory::LISTED)?;
+        context.env.memory.charge(&row, crate::memory::LIST_ROW_OVERHEAD)?;
         out.push(row);
     }
     Ok(())
@@ -171,7 +171,7 @@ async fn returning(
 async fn return_changed(
     context: &mut Context<'_>,
     exprs: Option<&[Expr]>,
-    changes: Vec<Change>,
+    changes: Vec<RowChange>,
     joined: Vec<Row>,
     out: &mut Vec<Row>,
 ) -> Result<()> {

@@ -5,10 +5,10 @@
 //! has no version above it. So the stamp is at least the commit ID of the version before, which is above that version's stamp.
 //! A build does not write the row, and has no place in this order: its stamp is 0, below that of any writer.
 
-use super::layout::{Pair, TableLayout};
+use super::layout::{PairBuffer, TableLayout};
 use super::store::{BATCH_BYTES, flush};
-use crate::cells::Space;
-use crate::change::Change;
+use crate::cells::VectorSpace;
+use crate::change::RowChange;
 use crate::keys::IndexLayout;
 use quorate_storage::mutation::planted;
 use quorate_txn::{Transaction, TxnId, WriteBatch};
@@ -17,12 +17,12 @@ use quorate_types::{Value, interrupt};
 
 impl IndexLayout {
     /// The vector by which this index holds a row.
-    fn vector<'r>(&self, space: &Space, row: &'r [Value]) -> Option<&'r Value> {
+    fn vector<'r>(&self, space: &VectorSpace, row: &'r [Value]) -> Option<&'r Value> {
         Some(&row[self.columns.first()?.place]).filter(|vector| self.holds(row) && space.holds(vector))
     }
 
     /// Sets the pair to the note that a build writes for a row. Returns whether this is a vector index that holds the row.
-    pub(super) fn set_built_note(&self, pair: &mut Pair, primary: &IndexLayout, row: &[Value]) -> bool {
+    pub(super) fn set_built_note(&self, pair: &mut PairBuffer, primary: &IndexLayout, row: &[Value]) -> bool {
         let Some(space) = self.space.as_deref() else { return false };
         let Some(vector) = self.vector(space, row) else { return false };
         let stamp = TxnId(if planted("build-note-last") { u64::MAX } else { 0 });
@@ -47,8 +47,8 @@ fn key_of(primary: &IndexLayout, row: &[Value]) -> Vec<u8> {
 pub(super) async fn write(
     txn: &mut Transaction,
     layout: &TableLayout,
-    (place, space): (usize, &Space),
-    changes: &[Change],
+    (place, space): (usize, &VectorSpace),
+    changes: &[RowChange],
 ) -> Result<usize> {
     let (index, primary) = (&layout.secondary[place], &layout.primary);
     let places: Vec<usize> = index.places().chain(primary.places()).collect();

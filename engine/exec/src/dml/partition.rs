@@ -1,16 +1,16 @@
 //! Routes a row to its partition, and maps its columns to the partition's.
 //!
-//! A partition is identified by its index in [`Routing::leaves`]. A table without partitions is its own single
+//! A partition is identified by its index in [`PartitionRouting::leaves`]. A table without partitions is its own single
 //! partition, at index 0.
 
-use super::events::Half;
-use super::store::Store;
+use super::events::ChangeHalf;
+use super::store::TableStore;
 use super::{Row, TableLayout, violation};
-use crate::change::Change;
+use crate::change::RowChange;
 use crate::eval::Env;
 use crate::program::Program;
 use quorate_planner::catalog::{CatalogView, Table, TableId};
-use quorate_planner::plan::partition::{Leaf, Route, Routing, Split};
+use quorate_planner::plan::partition::{LeafPartition, PartitionRouting, PartitionedTable, RouteStep};
 use quorate_planner::plan::{ForeignKeyLink, PlanBody, WriteRules};
 use quorate_types::Value;
 use quorate_types::error::{Error, Result};
@@ -22,17 +22,17 @@ use std::sync::{Arc, OnceLock};
 pub struct LeafLayouts(OnceLock<Vec<OnceLock<Box<TableLayout>>>>);
 
 /// A change in the columns of a partition.
-pub(super) struct Routed {
+pub(super) struct RoutedChange {
     pub leaf: usize,
     /// The position of the change that this is a copy of.
     pub origin: usize,
-    pub half: Half,
-    pub change: Change,
+    pub half: ChangeHalf,
+    pub change: RowChange,
 }
 
 /// The partition at an index, for the table with this layout and these rules.
-pub(super) fn store<'s>(layout: &'s TableLayout, rules: &'s WriteRules, place: usize) -> Store<'s> {
-    let Some(routing) = &rules.routing else { return Store { layout, rules, leaf: None } };
+pub(super) fn store<'s>(layout: &'s TableLayout, rules: &'s WriteRules, place: usize) -> TableStore<'s> {
+    let Some(routing) = &rules.routing else { return TableStore { layout, rules, leaf: None } };
     let (all, leaf) = (layout.leaves.0.get_or_init(|| vec_of_locks(routing.leaves.len())), &routing.leaves[place]);
     let is_loaded = |above: usize| quorate_txn::needs_column(&layout.loaded, layout.table.columns[above].id.0);
     // Columns are copied only for a direct partition, which has the same positions.
@@ -41,7 +41,7 @@ pub(super) fn store<'s>(layout: &'s TableLayout, rules: &'s WriteRules, place: u
         own.loading(|own, _| leaf.places[own].is_none_or(is_loaded))
     };
     let layout = all[place].get_or_init(|| Box::new(describe()));
-    Store { layout, rules: &leaf.rules, leaf: Some(leaf) }
+    TableStore { layout, rules: &leaf.rules, leaf: Some(leaf) }
 }
 
 fn vec_of_locks<T>(count: usize) -> Vec<OnceLock<T>> {
@@ -49,22 +49,22 @@ fn vec_of_locks<T>(count: usize) -> Vec<OnceLock<T>> {
 }
 
 /// The partition of the old row of a change, or else of the new one.
-pub(super) fn route(env: &Env, rules: &WriteRules, change: &Change) -> Result<usize> {
+pub(super) fn route(env: &Env, rules: &WriteRules, change: &RowChange) -> Result<usize> {
     match (&rules.routing, change) {
         (None, _) => Ok(0),
         // Refused before a trigger of the partition can see it.
-        (Some(_), Change::Insert(new)) if !belongs(env, rules.table.id, &rules.above, new)? => {
+        (Some(_), RowChange::Insert(new)) if !belongs(env, rules.table.id, &rules.above, new)? => {
             Err(violation::partition(env, &rules.table, new))
         }
-        (Some(routing), Change::Insert(new)) => leaf_of(env, routing, new),
-        (Some(routing), Change::Update { old, .. } | Change::Delete(old)) => leaf_of_stored(env, routing, old),
+        (Some(routing), RowChange::Insert(new)) => leaf_of(env, routing, new),
+        (Some(routing), RowChange::Update { old, .. } | RowChange::Delete(old)) => leaf_of_stored(env, routing, old),
     }
 }
 
 /// The partition of the new row of an update, whose old row is in `source`.
 pub(super) fn route_again(
     env: &Env,
-    (rules, source): (&WriteRules, Store<'_>),
+    (rules, source): (&WriteRules, TableStore<'_>),
     new: &[Value],
     is_upsert: bool,
 ) -> Result<usize> {
@@ -78,10 +78,12 @@ pub(super) fn route_again(
 }
 
 /// To a foreign key that points to a table between the statement's and `source`, a move would be a deletion, even within that table.
-pub(super) fn refuse_move(env: &Env, rules: &WriteRules, source: Store<'_>) -> Result<()> {
+pub(super) fn refuse_move(env: &Env, rules: &WriteRules, source: TableStore<'_>) -> Result<()> {
     let mut between = source.rules.above.iter().take_while(|split| split.table.id != rules.table.id);
     let referred = between.find(|split| !split.table.referenced_by.is_empty());
-    let Some(Split { table, .. }) = referred.filter(|_| !env.settings.derived().is_replica) else { return Ok(()) };
+    let Some(PartitionedTable { table, .. }) = referred.filter(|_| !env.settings.derived().is_replica) else {
+        return Ok(());
+    };
     let message = "cannot move tuple across partitions when a non-root ancestor of the source partition is directly \
         referenced in a foreign key";
     let hint = format!("Consider defining the foreign key on table \"{}\".", rules.table.name);
@@ -89,12 +91,12 @@ pub(super) fn refuse_move(env: &Env, rules: &WriteRules, source: Store<'_>) -> R
 }
 
 /// The index of the partition that stores a row.
-fn leaf_of(env: &Env, routing: &Routing, row: &[Value]) -> Result<usize> {
+fn leaf_of(env: &Env, routing: &PartitionRouting, row: &[Value]) -> Result<usize> {
     let mut route = &routing.root;
     loop {
         match route {
-            Route::Leaf(leaf) => return Ok(*leaf),
-            Route::Split(split, ways) => {
+            RouteStep::Leaf(leaf) => return Ok(*leaf),
+            RouteStep::Split(split, ways) => {
                 let key = env.eval_all(&split.keys, row)?;
                 let way = split.partitioning.route(&key).and_then(|place| ways.get(place));
                 route = way.ok_or_else(|| violation::no_partition(env, &split.table, &key))?;
@@ -104,12 +106,12 @@ fn leaf_of(env: &Env, routing: &Routing, row: &[Value]) -> Result<usize> {
 }
 
 /// Like [`leaf_of`], for a row that exists. It must be found whatever was revoked since it was written.
-fn leaf_of_stored(env: &Env, routing: &Routing, row: &[Value]) -> Result<usize> {
+fn leaf_of_stored(env: &Env, routing: &PartitionRouting, row: &[Value]) -> Result<usize> {
     env.execute_if(false, || leaf_of(env, routing, row))
 }
 
 /// Whether the tables `above` a partition route a row to it.
-pub fn belongs(env: &Env, mut partition: TableId, above: &[Split], row: &[Value]) -> Result<bool> {
+pub fn belongs(env: &Env, mut partition: TableId, above: &[PartitionedTable], row: &[Value]) -> Result<bool> {
     for split in above {
         if split.partitioning.table_for(&env.eval_all(&split.keys, row)?) != Some(partition) {
             return Ok(false);
@@ -120,22 +122,22 @@ pub fn belongs(env: &Env, mut partition: TableId, above: &[Split], row: &[Value]
 }
 
 /// A row of the named table in the columns of a partition, or of the table itself.
-pub(super) fn row_in(leaf: Option<&Leaf>, row: &[Value]) -> Row {
+pub(super) fn row_in(leaf: Option<&LeafPartition>, row: &[Value]) -> Row {
     let Some(leaf) = leaf else { return row.to_vec() };
     leaf.places.iter().map(|place| place.map_or(Value::Null, |place| row[place].clone())).collect()
 }
 
 /// A change of the named table as one of a partition. A row that `arrives` from another is inserted, with a new row id.
-pub(super) fn change_in(leaf: &Leaf, change: &Change, arrives: bool) -> Change {
+pub(super) fn change_in(leaf: &LeafPartition, change: &RowChange, arrives: bool) -> RowChange {
     let own = |row: &Row| row_in(Some(leaf), row);
     match change {
-        Change::Update { old, new } if !arrives => Change::Update { old: own(old), new: own(new) },
-        Change::Delete(old) => Change::Delete(own(old)),
-        Change::Insert(new) | Change::Update { new, .. } => {
+        RowChange::Update { old, new } if !arrives => RowChange::Update { old: own(old), new: own(new) },
+        RowChange::Delete(old) => RowChange::Delete(own(old)),
+        RowChange::Insert(new) | RowChange::Update { new, .. } => {
             let mut row = own(new);
             let columns = leaf.rules.table.columns.iter().zip(&mut row);
             columns.filter(|(column, _)| column.is_rowid()).for_each(|(_, rowid)| *rowid = Value::Null);
-            Change::Insert(row)
+            RowChange::Insert(row)
         }
     }
 }
@@ -152,9 +154,9 @@ pub(super) fn row_above(table: &Table, places: &[Option<usize>], row: Row) -> Ro
     out
 }
 
-/// Gives the new row of a change the values that [`Store::complete`] has put into its copy.
-pub(super) fn copy_completed(store: Store<'_>, copy: &[Value], change: &mut Change) {
-    let (Some(leaf), Change::Insert(new) | Change::Update { new, .. }) = (store.leaf, change) else { return };
+/// Gives the new row of a change the values that [`TableStore::complete`] has put into its copy.
+pub(super) fn copy_completed(store: TableStore<'_>, copy: &[Value], change: &mut RowChange) {
+    let (Some(leaf), RowChange::Insert(new) | RowChange::Update { new, .. }) = (store.leaf, change) else { return };
     for own in store.rules.generated.iter().map(|(place, _)| *place).chain(store.layout.rowid).chain(store.layout.stamp)
     {
         if let Some(place) = leaf.places[own] {
@@ -164,9 +166,11 @@ pub(super) fn copy_completed(store: Store<'_>, copy: &[Value], change: &mut Chan
 }
 
 /// The changes of each partition, in order, with their origins.
-pub(super) fn batches(routed: Vec<Routed>) -> impl Iterator<Item = (usize, Vec<Change>, Vec<(usize, Half)>)> {
-    let mut batches = BTreeMap::<usize, (Vec<Change>, Vec<(usize, Half)>)>::new();
-    for Routed { leaf, origin, half, change } in routed {
+pub(super) fn batches(
+    routed: Vec<RoutedChange>,
+) -> impl Iterator<Item = (usize, Vec<RowChange>, Vec<(usize, ChangeHalf)>)> {
+    let mut batches = BTreeMap::<usize, (Vec<RowChange>, Vec<(usize, ChangeHalf)>)>::new();
+    for RoutedChange { leaf, origin, half, change } in routed {
         batches.entry(leaf).or_default().extend([(change, (origin, half))]);
     }
     batches.into_iter().map(|(leaf, (changes, origins))| (leaf, changes, origins))

@@ -5,13 +5,13 @@
 
 use super::{Row, change_rows, trigger, triggers_of};
 use crate::eval::Context;
-use crate::operator::{Operator, Spool, run_init_up_to};
+use crate::operator::{CteSpool, Operator, run_init_up_to};
 use quorate_net::runtime::boxed;
-use quorate_planner::plan::{Part, PlanBody};
+use quorate_planner::plan::{DmlPart, PlanBody};
 use quorate_types::error::Result;
 
 /// Runs all parts; returns the count and the rows of the main one.
-pub async fn run(context: &mut Context<'_>, parts: &[Part]) -> Result<(u64, Option<Vec<Row>>)> {
+pub async fn run(context: &mut Context<'_>, parts: &[DmlPart]) -> Result<(u64, Option<Vec<Row>>)> {
     let mut result = (0, None);
     // In PostgreSQL the parts before the main one run inside it, and their statement triggers fire there.
     let main = parts.iter().position(|part| part.cte.is_none()).unwrap_or_default();
@@ -30,7 +30,7 @@ pub async fn run(context: &mut Context<'_>, parts: &[Part]) -> Result<(u64, Opti
             _ => boxed(|| change_rows(&mut own)).await?,
         };
         match part.cte {
-            Some(cte) => context.ctes[cte.0] = Spool::of(rows.unwrap_or_default()),
+            Some(cte) => context.ctes[cte.0] = CteSpool::of(rows.unwrap_or_default()),
             None => {
                 result = (count, rows);
                 for inner in &parts[..=main] {

@@ -9,11 +9,11 @@
 //!
 //! Invariant: a step that declines leaves no write and no event.
 
-use super::layout::{NewEntry, OldEntry, Pair};
-use super::store::Store;
+use super::layout::{NewEntry, OldEntry, PairBuffer};
+use super::store::TableStore;
 use super::unique::is_free_now;
 use super::{foreign_key, partition, record, refuse_newer_values};
-use crate::change::Change;
+use crate::change::RowChange;
 use crate::eval::{Context, Env};
 use crate::keys::IndexLayout;
 use quorate_planner::plan::{PlanBody, WriteRules};
@@ -25,20 +25,20 @@ const KEPT_BYTES: usize = 16 << 10;
 
 /// The buffers of a [`SingleWriter`].
 #[derive(Debug, Default)]
-pub struct Pairs {
+pub struct WriterBuffers {
     /// The row in the primary index.
-    row: Pair,
+    row: PairBuffer,
     /// The old and the new entry of the row in a secondary index.
-    entries: [Pair; 2],
+    entries: [PairBuffer; 2],
 }
 
-impl Pairs {
+impl WriterBuffers {
     /// Frees the buffers that a wide row has grown.
     pub fn limit_size(&mut self) {
         let [before, after] = &mut self.entries;
         for pair in [&mut self.row, before, after] {
             if pair.0.capacity() + pair.1.capacity() > KEPT_BYTES {
-                *pair = Pair::default();
+                *pair = PairBuffer::default();
             }
         }
     }
@@ -48,7 +48,7 @@ impl Pairs {
 pub struct SingleWriter<'p> {
     /// The rules of that table. Those of `store` differ if it is partitioned.
     rules: &'p WriteRules,
-    store: Store<'p>,
+    store: TableStore<'p>,
     /// The primary index of the parent, for each foreign key of `store`.
     parents: &'p [IndexLayout],
 }
@@ -70,22 +70,22 @@ impl<'p> SingleWriter<'p> {
     }
 
     /// Takes a change through both steps. If it declines, the change is as good as before.
-    pub(super) fn apply(&self, context: &mut Context<'_>, change: &mut Change) -> Option<()> {
-        let mut pairs = Pairs { row: super::layout::spare_pair(), entries: Default::default() };
+    pub(super) fn apply(&self, context: &mut Context<'_>, change: &mut RowChange) -> Option<()> {
+        let mut pairs = WriterBuffers { row: super::layout::spare_pair(), entries: Default::default() };
         let done = self.check(context, change, &mut pairs).and_then(|()| self.write(context, change, &mut pairs));
         change.truncate(self.store.layout.table.columns.len());
         done
     }
 
     /// Completes a change and checks it against all constraints. Leaves its pair of the primary index in `pairs`.
-    pub fn check(&self, context: &mut Context<'_>, change: &mut Change, pairs: &mut Pairs) -> Option<()> {
+    pub fn check(&self, context: &mut Context<'_>, change: &mut RowChange, pairs: &mut WriterBuffers) -> Option<()> {
         // Spares a wide row a second encoding.
         if context.client.is_too_wide(change.row().iter().map(Value::heap_size).sum()) {
             return None;
         }
         partition::route(context.env, self.rules, change).ok()?;
         self.check_row(context.env, context.txn, change)?;
-        let (layout, Pairs { row, entries: [before, after] }) = (self.store.layout, pairs);
+        let (layout, WriterBuffers { row, entries: [before, after] }) = (self.store.layout, pairs);
         refuse_newer_values(context.client, &layout.table, std::iter::once(change.row().as_slice())).ok()?;
         layout.set_keys(row, None, change.row());
         let Some(new) = change.after() else { return Some(()) };
@@ -109,9 +109,9 @@ impl<'p> SingleWriter<'p> {
     }
 
     /// The steps that read no other row.
-    fn check_row(&self, env: &mut Env, txn: &Transaction, change: &mut Change) -> Option<()> {
-        let Store { layout, rules, .. } = self.store;
-        if let Change::Insert(row) | Change::Update { new: row, .. } = change {
+    fn check_row(&self, env: &mut Env, txn: &Transaction, change: &mut RowChange) -> Option<()> {
+        let TableStore { layout, rules, .. } = self.store;
+        if let RowChange::Insert(row) | RowChange::Update { new: row, .. } = change {
             self.store.complete(env, txn, row).ok()?;
             self.store.check_columns(env, row).ok()?;
             for check in &rules.checks {
@@ -123,15 +123,15 @@ impl<'p> SingleWriter<'p> {
                 layout.compute_new(env, rules, row).ok()?;
             }
         }
-        if let (Change::Update { old, .. } | Change::Delete(old), false) = (change, rules.indexes.is_empty()) {
+        if let (RowChange::Update { old, .. } | RowChange::Delete(old), false) = (change, rules.indexes.is_empty()) {
             layout.compute(env, &rules.indexes, old).ok()?;
         }
         Some(())
     }
 
     /// Writes a change that has passed [`SingleWriter::check`] with these `pairs`.
-    pub fn write(&self, context: &mut Context<'_>, change: &Change, pairs: &mut Pairs) -> Option<()> {
-        let (layout, Pairs { row, entries: [before, after] }) = (self.store.layout, pairs);
+    pub fn write(&self, context: &mut Context<'_>, change: &RowChange, pairs: &mut WriterBuffers) -> Option<()> {
+        let (layout, WriterBuffers { row, entries: [before, after] }) = (self.store.layout, pairs);
         let (client, txn) = (context.client, &mut *context.txn);
         let mark = txn.mark();
         txn.write(&row.0, change.after().map(|_| row.1.as_slice()));

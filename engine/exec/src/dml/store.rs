@@ -1,4 +1,4 @@
-//! `Store`: a table that holds rows, and the steps that concern it alone.
+//! `TableStore`: a table that holds rows, and the steps that concern it alone.
 //!
 //! ```text
 //!   a new row    row id, stamp ─► generated columns  ···  types, NOT NULL, CHECK ─► values of index expressions
@@ -9,19 +9,19 @@
 
 use super::copied::PartialRow;
 use super::large_values::WideRows;
-use super::layout::{NewEntry, OldEntry, Pair, spare_pair};
-use super::unique::{MANY, are_free, is_taken, locks_new_keys, read_new_keys, waits};
+use super::layout::{NewEntry, OldEntry, PairBuffer, spare_pair};
+use super::unique::{MIN_KEYS_FOR_SPAN_CHECK, are_free, is_taken, locks_new_keys, read_new_keys, waits};
 use super::{Row, TableLayout, deferrable_key, exclusion, foreign_key, partition, presence, violation};
 use crate::catalog::enter_partition;
-use crate::change::Change;
+use crate::change::RowChange;
 use crate::eval::{Context, Env};
 use crate::key_changes::note_moves;
 use crate::keys::UniqueKey;
 use quorate_net::runtime::boxed;
 use quorate_planner::plan::WriteRules;
-use quorate_planner::plan::partition::Leaf;
+use quorate_planner::plan::partition::LeafPartition;
 use quorate_storage::Feature;
-use quorate_txn::{LockMode, LockWait, Reliance, Transaction, WriteBatch};
+use quorate_txn::{CatalogUse, LockMode, LockWait, Transaction, WriteBatch};
 use quorate_types::error::Result;
 use quorate_types::{Value, interrupt, row};
 use std::collections::BTreeSet;
@@ -30,7 +30,7 @@ use std::collections::BTreeSet;
 pub(super) const BATCH_BYTES: usize = 1 << 20;
 
 /// Maximum keys that are read ahead of the checks: the transaction's cache of rows must hold them.
-const MOST_AHEAD: usize = 128;
+const MAX_AHEAD: usize = 128;
 
 /// A unique key that a change gives to its row.
 #[derive(Clone, Copy)]
@@ -41,14 +41,14 @@ struct Claim {
 }
 
 #[derive(Clone, Copy)]
-pub(super) struct Store<'r> {
+pub(super) struct TableStore<'r> {
     pub layout: &'r TableLayout,
     pub rules: &'r WriteRules,
     /// Set for a partition of the statement's table.
-    pub leaf: Option<&'r Leaf>,
+    pub leaf: Option<&'r LeafPartition>,
 }
 
-impl Store<'_> {
+impl TableStore<'_> {
     /// Gives a new row its id, its stamp and its generated values.
     pub fn complete(&self, env: &Env, txn: &Transaction, row: &mut Row) -> Result<()> {
         if let Some(stamp) = self.layout.stamp {
@@ -87,33 +87,34 @@ impl Store<'_> {
         if self.is_sole() { Ok(true) } else { partition::belongs(env, self.layout.table.id, &self.rules.above, row) }
     }
 
-    /// See [`Leaf::is_sole`].
+    /// See [`LeafPartition::is_sole`].
     pub fn is_sole(&self) -> bool {
-        matches!(self.leaf, Some(Leaf { is_sole: true, .. }))
+        matches!(self.leaf, Some(LeafPartition { is_sole: true, .. }))
     }
 
     /// Writes changes whose new rows are checked and have their index values, and queues their events. On an error,
     /// `place` is the position of the change that caused it.
-    pub async fn write(&self, context: &mut Context<'_>, changes: &mut [Change], place: &mut usize) -> Result<()> {
+    pub async fn write(&self, context: &mut Context<'_>, changes: &mut [RowChange], place: &mut usize) -> Result<()> {
         super::refuse_newer_values(context.client, &self.layout.table, changes.iter().map(|it| it.row().as_slice()))?;
         if context.env.nesting.retries_steps {
             return super::copy_steps::write(self, context, changes, place).await;
         }
         let (layout, rules) = (self.layout, self.rules);
         if layout.table.partition_of.is_some() && !self.is_sole() {
-            boxed(|| enter_partition(context.txn, context.env, &layout.table, Reliance::Write)).await?;
+            boxed(|| enter_partition(context.txn, context.env, &layout.table, CatalogUse::Write)).await?;
         }
         if rules.locks_changed_keys && context.txn.locks_to_write() {
             boxed(|| self.lock_changed_keys(context.txn, changes)).await?;
         }
         if !rules.indexes.is_empty() {
             for change in changes.iter_mut() {
-                if let Change::Update { old, .. } | Change::Delete(old) = change {
+                if let RowChange::Update { old, .. } | RowChange::Delete(old) = change {
                     layout.compute(context.env, &rules.indexes, old)?;
                 }
             }
         }
-        let moves = |it: &Change| matches!(it, Change::Update { old, new } if !layout.has_same_keys(None, old, new));
+        let moves =
+            |it: &RowChange| matches!(it, RowChange::Update { old, new } if !layout.has_same_keys(None, old, new));
         if changes.iter().any(moves) && context.client.version().has(Feature::LockRules) {
             boxed(|| note_moves(context.txn, &layout.primary, changes)).await?;
         }
@@ -159,7 +160,7 @@ impl Store<'_> {
     }
 
     /// Counts written rows for monitoring and statistics.
-    pub fn count_written(&self, env: &Env, changes: &[Change]) {
+    pub fn count_written(&self, env: &Env, changes: &[RowChange]) {
         env.facts.job.wrote(changes.len());
         env.facts.state.activity.wrote(self.layout.table.id.0, changes);
         if env.settings.derived().refreshes_statistics {
@@ -172,10 +173,10 @@ impl Store<'_> {
         &self,
         context: &mut Context<'_>,
         claims: &[(Claim, UniqueKey)],
-        changes: &[Change],
+        changes: &[RowChange],
     ) -> Result<()> {
         let links = &self.rules.foreign_keys;
-        let is_many = claims.len() + links.len() * changes.len() > MOST_AHEAD;
+        let is_many = claims.len() + links.len() * changes.len() > MAX_AHEAD;
         if is_many || waits(context.txn) || context.env.settings.derived().is_replica {
             return Ok(());
         }
@@ -187,21 +188,21 @@ impl Store<'_> {
     }
 
     /// Takes the strongest lock on the rows that lose a key. Those that keep theirs do not wait for the writers of their children.
-    async fn lock_changed_keys(&self, txn: &mut Transaction, changes: &[Change]) -> Result<()> {
+    async fn lock_changed_keys(&self, txn: &mut Transaction, changes: &[RowChange]) -> Result<()> {
         let table = &self.layout.table;
         let unique = table.all_indexes().filter(|index| index.identifies_rows());
         let places: Vec<usize> = unique.flat_map(|index| table.key_places(index)).collect();
-        let losing = changes.iter().filter(|change| !change.keeps(&places)).filter_map(Change::before);
+        let losing = changes.iter().filter(|change| !change.keeps(&places)).filter_map(RowChange::before);
         let keys = Vec::from_iter(losing.map(|old| self.layout.primary.row_key(old)));
         txn.get_presence(&keys, Some((LockMode::Update, LockWait::Wait)), &None).await?;
         Ok(())
     }
 
     /// Deletes the entries that no longer belong to their rows; returns the new unique keys that have to be looked up.
-    async fn remove_old(&self, txn: &mut Transaction, changes: &[Change]) -> Result<Vec<(Claim, UniqueKey)>> {
+    async fn remove_old(&self, txn: &mut Transaction, changes: &[RowChange]) -> Result<Vec<(Claim, UniqueKey)>> {
         let layout = self.layout;
         let (mut writes, mut claims) = (Writes::of(changes), Vec::new());
-        let (mut before, mut after) = (Pair::default(), Pair::default());
+        let (mut before, mut after) = (PairBuffer::default(), PairBuffer::default());
         for index in layout.indexes() {
             let (first, is_checked) = (claims.len(), layout.checks_keys(index));
             for (place, change) in changes.iter().enumerate() {
@@ -219,7 +220,7 @@ impl Store<'_> {
                 claims.extend(key.map(|key| (Claim { change: place, index }, key)));
             }
             writes.flush(txn).await?;
-            if claims.len() - first >= MANY && !locks_new_keys(txn) {
+            if claims.len() - first >= MIN_KEYS_FOR_SPAN_CHECK && !locks_new_keys(txn) {
                 let keys: Vec<&UniqueKey> = claims[first..].iter().map(|(_, key)| key).collect();
                 if boxed(|| are_free(txn, &keys)).await? {
                     claims.truncate(first);
@@ -230,9 +231,9 @@ impl Store<'_> {
     }
 
     /// Writes the new rows, and their missing index entries.
-    async fn add_new(&self, context: &mut Context<'_>, changes: &[Change]) -> Result<()> {
+    async fn add_new(&self, context: &mut Context<'_>, changes: &[RowChange]) -> Result<()> {
         let layout = self.layout;
-        let (mut writes, mut before, mut after) = (Writes::of(changes), Pair::default(), spare_pair());
+        let (mut writes, mut before, mut after) = (Writes::of(changes), PairBuffer::default(), spare_pair());
         for index in layout.indexes() {
             if let Some(place) = index.filter(|_| !layout.index(index).is_ordered()) {
                 boxed(|| self.write_unordered(context, place, changes)).await?;
@@ -264,7 +265,7 @@ impl Store<'_> {
     }
 
     /// Brings an inverted or a vector index up to date with the changes.
-    async fn write_unordered(&self, context: &mut Context<'_>, place: usize, changes: &[Change]) -> Result<()> {
+    async fn write_unordered(&self, context: &mut Context<'_>, place: usize, changes: &[RowChange]) -> Result<()> {
         let Some(space) = &self.layout.secondary[place].space else {
             return super::inverted::write(context.txn, self.layout, place, changes).await;
         };
@@ -281,7 +282,7 @@ struct Writes {
 }
 
 impl Writes {
-    fn of(changes: &[Change]) -> Writes {
+    fn of(changes: &[RowChange]) -> Writes {
         Writes { batch: (changes.len() > 1).then(WriteBatch::default), is_pending: false }
     }
 

@@ -10,18 +10,18 @@
 //! STATEMENT fires for the first, and AFTER STATEMENT after the last. Once a trigger has seen their transition tables,
 //! the next cascade counts as a new statement.
 
-use super::events::{Turn, Work, queue};
+use super::events::{EventOrder, EventWork, queue};
 use super::partition::row_in;
-use super::store::Store;
+use super::store::TableStore;
 use super::writer::TableWriter;
 use crate::Row;
-use crate::change::Change;
+use crate::change::RowChange;
 use crate::eval::{Authority, Context, Env, as_owner};
-use crate::memory::LISTED;
-use crate::routine::{Host, Invocation};
+use crate::memory::LIST_ROW_OVERHEAD;
+use crate::routine::{CallHost, Invocation};
 use quorate_planner::catalog::trigger::{Events, Timing, Trigger};
-use quorate_planner::catalog::{Deferral, RoleId, TableId};
-use quorate_planner::plan::Triggers;
+use quorate_planner::catalog::{Deferrability, RoleId, TableId};
+use quorate_planner::plan::TableTriggers;
 use quorate_txn::{Client, LockMode, LockWait, Transaction};
 use quorate_types::error::{Error, Result};
 use quorate_types::{Array, Type, Value, interrupt};
@@ -34,7 +34,7 @@ const OF_FOREIGN_KEYS: &str = "RI_ConstraintTrigger";
 /// One trigger for one event.
 #[derive(Clone, Debug)]
 struct Firing {
-    triggers: Arc<Triggers>,
+    triggers: Arc<TableTriggers>,
     place: usize,
     event: Events,
     /// The authority and the role of the statement that has caused the event.
@@ -43,17 +43,17 @@ struct Firing {
 
 /// An AFTER trigger whose WHEN condition was true.
 #[derive(Debug)]
-pub(super) struct Queued {
+pub(super) struct QueuedTrigger {
     firing: Firing,
     /// The old and the new row.
     rows: [Value; 2],
-    /// The index of the firing statement in [`Statements`], and the number of times that it had ended by then.
+    /// The index of the firing statement in [`StatementTriggers`], and the number of times that it had ended by then.
     statement: (usize, u64),
 }
 
 /// The changes that a statement and its cascades make to tables with triggers.
 #[derive(Default)]
-pub(super) struct Statements {
+pub(super) struct StatementTriggers {
     all: Vec<Statement>,
     /// The indexes of the statements that may get more rows, by table and event.
     open: BTreeMap<(TableId, u8), usize>,
@@ -68,18 +68,18 @@ struct Statement {
     ends: u64,
 }
 
-impl Statements {
+impl StatementTriggers {
     pub(super) fn is_empty(&self) -> bool {
         self.all.is_empty() && self.open.is_empty()
     }
 
     /// Whether this is a statement trigger that has been queued again since.
-    pub(super) fn is_replaced(&self, queued: &Queued) -> bool {
+    pub(super) fn is_replaced(&self, queued: &QueuedTrigger) -> bool {
         !queued.firing.trigger().for_each_row && self.all[queued.statement.0].ends != queued.statement.1
     }
 
     /// The transition tables, if the trigger has any. No rows are added to them afterwards.
-    fn tables_for(&mut self, queued: &Queued) -> Option<[Value; 2]> {
+    fn tables_for(&mut self, queued: &QueuedTrigger) -> Option<[Value; 2]> {
         let (firing, statement) = (&queued.firing, &mut self.all[queued.statement.0]);
         firing.triggers.list[firing.place].call.tables.first()?;
         if let Some(rows) = statement.rows.take() {
@@ -92,7 +92,7 @@ impl Statements {
 
 impl Firing {
     /// The enabled triggers of one kind, in order.
-    fn all(env: &Env, triggers: &Arc<Triggers>, event: Events, timing: Timing, for_each_row: bool) -> Vec<Firing> {
+    fn all(env: &Env, triggers: &Arc<TableTriggers>, event: Events, timing: Timing, for_each_row: bool) -> Vec<Firing> {
         let is_replica = env.settings.derived().is_replica;
         let fires = |it: &Trigger| {
             it.events.has(event)
@@ -160,21 +160,21 @@ impl Firing {
         rows: [Value; 2],
         tables: Option<&[Value; 2]>,
     ) -> Result<()> {
-        self.invocation(env, rows, tables)?.run(Host { txn: Some(txn), client }, env).await.map(drop)
+        self.invocation(env, rows, tables)?.run(CallHost { txn: Some(txn), client }, env).await.map(drop)
     }
 }
 
-impl Queued {
+impl QueuedTrigger {
     pub(super) fn table(&self) -> TableId {
         self.firing.triggers.table.id
     }
 
     /// The id and deferral of a constraint trigger; `None` for other triggers.
-    pub(super) fn constraint(&self) -> Option<(u32, Deferral)> {
+    pub(super) fn constraint(&self) -> Option<(u32, Deferrability)> {
         Some((self.firing.trigger().id, self.firing.trigger().deferral?))
     }
 
-    /// Like [`Work::size`].
+    /// Like [`EventWork::size`].
     pub(super) fn size(&self) -> (&[Value], usize) {
         (&self.rows, 0)
     }
@@ -203,7 +203,7 @@ impl Queued {
 /// Fires the statement triggers of one timing at once.
 pub async fn fire_statement(
     context: &mut Context<'_>,
-    triggers: &Arc<Triggers>,
+    triggers: &Arc<TableTriggers>,
     (timing, event): (Timing, Events),
 ) -> Result<()> {
     for firing in Firing::all(context.env, triggers, event, timing, false) {
@@ -215,7 +215,7 @@ pub async fn fire_statement(
 }
 
 /// Begins these kinds of changes to a table.
-pub(super) async fn begin(context: &mut Context<'_>, triggers: &Arc<Triggers>, events: Events) -> Result<()> {
+pub(super) async fn begin(context: &mut Context<'_>, triggers: &Arc<TableTriggers>, events: Events) -> Result<()> {
     for event in [Events::INSERT, Events::UPDATE, Events::DELETE] {
         if events.has(event) {
             begin_one(context, triggers, event).await?;
@@ -224,9 +224,9 @@ pub(super) async fn begin(context: &mut Context<'_>, triggers: &Arc<Triggers>, e
     Ok(())
 }
 
-/// Begins one kind of change unless it is in progress. Returns its index in [`Statements`].
-async fn begin_one(context: &mut Context<'_>, triggers: &Arc<Triggers>, event: Events) -> Result<usize> {
-    let Statements { all, open } = &mut context.env.events.statements;
+/// Begins one kind of change unless it is in progress. Returns its index in [`StatementTriggers`].
+async fn begin_one(context: &mut Context<'_>, triggers: &Arc<TableTriggers>, event: Events) -> Result<usize> {
+    let StatementTriggers { all, open } = &mut context.env.events.statements;
     let place = *open.entry((triggers.table.id, event.0)).or_insert(all.len());
     if place == all.len() {
         let has_tables = triggers.list.iter().any(|it| it.trigger.events.has(event) && !it.call.tables.is_empty());
@@ -237,7 +237,7 @@ async fn begin_one(context: &mut Context<'_>, triggers: &Arc<Triggers>, event: E
 }
 
 /// Ends these kinds of changes, the last first: their AFTER STATEMENT triggers go to the back of the queue.
-pub(super) async fn end(context: &mut Context<'_>, triggers: &Arc<Triggers>, events: Events) -> Result<()> {
+pub(super) async fn end(context: &mut Context<'_>, triggers: &Arc<TableTriggers>, events: Events) -> Result<()> {
     for event in [Events::DELETE, Events::UPDATE, Events::INSERT] {
         if !events.has(event) {
             continue;
@@ -247,32 +247,32 @@ pub(super) async fn end(context: &mut Context<'_>, triggers: &Arc<Triggers>, eve
         let statement = (place, context.env.events.statements.all[place].ends);
         for firing in Firing::all(context.env, triggers, event, Timing::After, false) {
             if firing.applies(context, &Default::default()).await? {
-                let queued = Queued { firing, rows: Default::default(), statement };
-                queue(context.env, 0, Turn::Trigger, Work::Trigger(queued))?;
+                let queued = QueuedTrigger { firing, rows: Default::default(), statement };
+                queue(context.env, 0, EventOrder::Trigger, EventWork::Trigger(queued))?;
             }
         }
     }
     Ok(())
 }
 
-pub(super) fn event_of(change: &Change) -> Events {
+pub(super) fn event_of(change: &RowChange) -> Events {
     match change {
-        Change::Insert(_) => Events::INSERT,
-        Change::Update { .. } => Events::UPDATE,
-        Change::Delete(_) => Events::DELETE,
+        RowChange::Insert(_) => Events::INSERT,
+        RowChange::Update { .. } => Events::UPDATE,
+        RowChange::Delete(_) => Events::DELETE,
     }
 }
 
 /// A row as a trigger of the table sees it, without the hidden columns.
-fn record(triggers: &Triggers, row: Option<&Row>) -> Value {
+fn record(triggers: &TableTriggers, row: Option<&Row>) -> Value {
     row.map_or(Value::Null, |row| Value::Record(row[..triggers.table.visible_columns().count()].into()))
 }
 
 /// Adds rows that were written to the transition tables, and queues their AFTER ROW triggers.
 pub(super) async fn rows_written(
     context: &mut Context<'_>,
-    triggers: &Arc<Triggers>,
-    changes: &[Change],
+    triggers: &Arc<TableTriggers>,
+    changes: &[RowChange],
 ) -> Result<()> {
     let mut end = 0;
     for changes in changes.chunk_by(|one, other| event_of(one) == event_of(other)) {
@@ -287,7 +287,7 @@ pub(super) async fn rows_written(
             interrupt::turn(8).await?;
             let rows = [record(triggers, change.before()), record(triggers, change.after())];
             if let Some(tables) = &mut context.env.events.statements.all[place].rows {
-                context.env.memory.charge(&rows, 2 * LISTED)?;
+                context.env.memory.charge(&rows, 2 * LIST_ROW_OVERHEAD)?;
                 tables
                     .iter_mut()
                     .zip(&rows)
@@ -298,7 +298,7 @@ pub(super) async fn rows_written(
                     queue_row(
                         context.env,
                         at,
-                        Queued { firing: firing.clone(), rows: rows.clone(), statement: (place, 0) },
+                        QueuedTrigger { firing: firing.clone(), rows: rows.clone(), statement: (place, 0) },
                     )?;
                 }
             }
@@ -307,12 +307,12 @@ pub(super) async fn rows_written(
     Ok(())
 }
 
-fn queue_row(env: &mut Env, row: usize, queued: Queued) -> Result<()> {
+fn queue_row(env: &mut Env, row: usize, queued: QueuedTrigger) -> Result<()> {
     if queued.constraint().is_some_and(|(id, deferral)| env.facts.deferred.defers(id, deferral)) {
         env.nesting.authority.refuse_restricted("fire deferred trigger")?;
     }
     let is_early = queued.firing.trigger().name.as_str() < OF_FOREIGN_KEYS;
-    queue(env, row, if is_early { Turn::EarlyTrigger } else { Turn::Trigger }, Work::Trigger(queued))
+    queue(env, row, if is_early { EventOrder::EarlyTrigger } else { EventOrder::Trigger }, EventWork::Trigger(queued))
 }
 
 impl TableWriter<'_> {
@@ -321,9 +321,9 @@ impl TableWriter<'_> {
     pub(super) async fn before_row(
         &mut self,
         context: &mut Context<'_>,
-        store: Store<'_>,
+        store: TableStore<'_>,
         event: Events,
-        changes: &mut [Change],
+        changes: &mut [RowChange],
         at: usize,
     ) -> Result<bool> {
         let Some(triggers) = store.rules.triggers.as_ref().filter(|it| it.precede_rows()) else { return Ok(true) };
@@ -352,7 +352,7 @@ impl TableWriter<'_> {
             {
                 return Err(other_partition(store, &firing));
             }
-            if let (Change::Insert(new) | Change::Update { new, .. }, false) =
+            if let (RowChange::Insert(new) | RowChange::Update { new, .. }, false) =
                 (&mut changes[at], event == Events::DELETE)
             {
                 for (own, value) in values.iter().enumerate() {
@@ -360,7 +360,7 @@ impl TableWriter<'_> {
                 }
             }
         }
-        if let (Change::Update { old, new }, true) = (&changes[at], event == Events::UPDATE) {
+        if let (RowChange::Update { old, new }, true) = (&changes[at], event == Events::UPDATE) {
             lock_changed_key(context, store, old, new).await?;
         }
         Ok(true)
@@ -370,22 +370,22 @@ impl TableWriter<'_> {
         &mut self,
         context: &mut Context<'_>,
         mut invocation: Invocation,
-        changes: &mut [Change],
+        changes: &mut [RowChange],
         at: usize,
     ) -> Result<Value> {
         if self.has_admitted(at) {
-            let host = Host { txn: Some(&mut *context.txn), client: context.client };
+            let host = CallHost { txn: Some(&mut *context.txn), client: context.client };
             if let Some(result) = invocation.compute(host, context.env).await? {
                 return Ok(result);
             }
             self.flush(context, changes, at).await?;
         }
-        invocation.run(Host { txn: Some(&mut *context.txn), client: context.client }, context.env).await
+        invocation.run(CallHost { txn: Some(&mut *context.txn), client: context.client }, context.env).await
     }
 }
 
 /// The error for a BEFORE trigger that moves a row to another partition: it fires after the partition has been chosen.
-fn other_partition(store: Store<'_>, firing: &Firing) -> Error {
+fn other_partition(store: TableStore<'_>, firing: &Firing) -> Error {
     let message = "moving row to another partition during a BEFORE FOR EACH ROW trigger is not supported";
     let (trigger, table) = (&firing.trigger().name, &store.layout.table.name);
     let detail = format!("Before executing trigger \"{trigger}\", the row was to be in partition \"{table}\".");
@@ -393,7 +393,7 @@ fn other_partition(store: Store<'_>, firing: &Firing) -> Error {
 }
 
 /// A trigger that changes a key which may have children needs a stronger lock than its statement took.
-async fn lock_changed_key(context: &mut Context<'_>, store: Store<'_>, old: &Row, new: &Row) -> Result<()> {
+async fn lock_changed_key(context: &mut Context<'_>, store: TableStore<'_>, old: &Row, new: &Row) -> Result<()> {
     let table = &store.layout.table;
     if table.referenced_by.is_empty() && store.rules.above.iter().all(|split| split.table.referenced_by.is_empty()) {
         return Ok(());

@@ -3,12 +3,12 @@
 use super::Row;
 use crate::keys::{IndexLayout, UniqueKey};
 use quorate_storage::Span;
-use quorate_txn::{Extent, Isolation, KeepLocks, LockMode, LockWait, Scan, Transaction};
+use quorate_txn::{Isolation, KeepLocks, LockExtent, LockMode, LockWait, Scan, Transaction};
 use quorate_types::error::{Result, wants_restart};
 use quorate_types::interrupt;
 
 /// From this many keys on, it pays to check first whether the span that they cover is empty.
-pub const MANY: usize = 64;
+pub const MIN_KEYS_FOR_SPAN_CHECK: usize = 64;
 /// Spans that are read at a time.
 const AT_ONCE: usize = 1_024;
 
@@ -93,7 +93,7 @@ async fn read_keys_with(
 ) -> Result<Vec<Option<bytes::Bytes>>> {
     let prefixes = Vec::from_iter(keys.iter().filter(|unique| unique.is_prefix).map(|unique| unique.key.clone()));
     if !prefixes.is_empty() {
-        txn.guard_entries(&prefixes, Extent::WHOLE).await?;
+        txn.guard_entries(&prefixes, LockExtent::WHOLE).await?;
     }
     let found = find_keys(&mut txn.inserter(), keys, lock).await?;
     for (unique, _) in keys.iter().zip(&found).filter(|(unique, found)| !unique.is_prefix && found.is_some()) {
@@ -105,7 +105,7 @@ async fn read_keys_with(
 /// Whether a single scan shows that the keys of these rows in a unique index are distinct and free, as when a table is
 /// empty or loaded in order. If not, they must be read one by one.
 pub async fn are_new(txn: &mut Transaction, index: &IndexLayout, rows: &[Row]) -> Result<bool> {
-    if rows.len() < MANY {
+    if rows.len() < MIN_KEYS_FOR_SPAN_CHECK {
         return Ok(false);
     }
     let unique: Vec<UniqueKey> = rows.iter().filter_map(|row| index.unique_key(row)).collect();

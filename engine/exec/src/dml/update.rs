@@ -1,9 +1,9 @@
 //! UPDATE: computes the new rows, and replaces the old ones.
 
-use super::changed_rows::{Source, sets_key};
+use super::changed_rows::{SourceRows, sets_key};
 use super::writer::TableWriter;
 use super::{Row, layout, return_changed};
-use crate::change::Change;
+use crate::change::RowChange;
 use crate::eval::Context;
 use quorate_planner::plan::Update;
 use quorate_types::error::Result;
@@ -13,7 +13,7 @@ const PART_BYTES: usize = 768 << 10;
 
 /// Runs an UPDATE.
 pub async fn run(context: &mut Context<'_>, update: &Update) -> Result<(u64, Option<Vec<Row>>)> {
-    let (mut source, mut count, mut out) = (Source::new(context)?, 0, Vec::new());
+    let (mut source, mut count, mut out) = (SourceRows::new(context)?, 0, Vec::new());
     let frees_keys = || sets_key(&update.table, &update.rules, update.set.iter().map(|(place, _)| *place));
     while let Some(rows) = source.next(context, frees_keys).await? {
         let mut rows = rows.into_iter();
@@ -28,7 +28,7 @@ pub async fn run(context: &mut Context<'_>, update: &Update) -> Result<(u64, Opt
 async fn change(
     context: &mut Context<'_>,
     update: &Update,
-    (source, rows): (&mut Source, &mut std::vec::IntoIter<Row>),
+    (source, rows): (&mut SourceRows, &mut std::vec::IntoIter<Row>),
     frees_keys: impl Fn() -> bool,
     out: &mut Vec<Row>,
 ) -> Result<u64> {
@@ -52,7 +52,7 @@ async fn change(
             extras.push(row.split_off(width));
         }
         row.truncate(width);
-        changes.push(Change::Update { old: row, new });
+        changes.push(RowChange::Update { old: row, new });
     }
     let mut writer = TableWriter::new(layout(context)?, &update.rules);
     writer.apply(context, &mut changes).await?;

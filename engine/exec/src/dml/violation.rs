@@ -2,7 +2,7 @@
 //!
 //! Invariant: a DETAIL shows only values of columns that the role of the statement may read now, and none under row security.
 
-use super::exclusion::Breach;
+use super::exclusion::ExclusionViolation;
 use crate::eval::Env;
 use crate::function::partition::key_text;
 use crate::function::{key_texts, key_types};
@@ -78,7 +78,7 @@ pub fn unique(env: &Env, table: &Table, index: &Index, key: &[Value]) -> Error {
 }
 
 /// `conflicting key value violates exclusion constraint ...`
-pub fn exclusion(env: &Env, table: &Table, index: &Index, breach: &Breach) -> Error {
+pub fn exclusion(env: &Env, table: &Table, index: &Index, breach: &ExclusionViolation) -> Error {
     let message = format!("conflicting key value violates exclusion constraint \"{}\"", index.name);
     let detail = clashing_keys(env, table, index, breach, "existing key");
     named(env, table, Error::new(SqlState::EXCLUSION_VIOLATION, message))
@@ -87,7 +87,13 @@ pub fn exclusion(env: &Env, table: &Table, index: &Index, breach: &Breach) -> Er
 }
 
 /// `Key (a)=(1) conflicts with key (a)=(1).`, if the role may read the keys. `noun` names the other key.
-pub fn clashing_keys(env: &Env, table: &Table, index: &Index, breach: &Breach, noun: &str) -> Option<String> {
+pub fn clashing_keys(
+    env: &Env,
+    table: &Table,
+    index: &Index,
+    breach: &ExclusionViolation,
+    noun: &str,
+) -> Option<String> {
     let [own, other] = [&breach.own, &breach.other].map(|key| duplicated_key(env, table, index, key));
     Some(format!("{} conflicts with {}.", own?, other?.replacen("Key", noun, 1)))
 }

@@ -13,14 +13,14 @@
 //! statement's only one and has the same columns.
 
 use super::changed_rows::changed_by_trigger;
-use super::check_option::Conditions;
-use super::events::Half;
+use super::check_option::CheckOptionEvaluator;
+use super::events::ChangeHalf;
 use super::large_values::refusal;
-use super::partition::{self, Routed};
+use super::partition::{self, RoutedChange};
 use super::single::SingleWriter;
-use super::store::Store;
+use super::store::TableStore;
 use super::{Row, TableLayout, cascade, record, trigger};
-use crate::change::Change;
+use crate::change::RowChange;
 use crate::eval::{Context, Env};
 use crate::key_changes::note_leaving;
 use quorate_net::runtime::boxed;
@@ -28,7 +28,7 @@ use quorate_planner::catalog::trigger::Events;
 use quorate_planner::plan::security::PolicyEvent;
 use quorate_planner::plan::{ForeignKeyAction, WriteRules};
 use quorate_storage::Feature;
-use quorate_txn::Snapshot;
+use quorate_txn::StatementSnapshot;
 use quorate_types::error::{Error, Result, SqlState};
 use std::sync::Arc;
 
@@ -45,10 +45,10 @@ pub struct TableWriter<'r> {
     /// The first change that is admitted and not written.
     pub(super) first: usize,
     /// The copies of those changes for partitions.
-    pub(super) routed: Vec<Routed>,
+    pub(super) routed: Vec<RoutedChange>,
     /// Whether the updates come from ON CONFLICT.
     pub(super) is_upsert: bool,
-    pub(super) conditions: Conditions,
+    pub(super) conditions: CheckOptionEvaluator,
 }
 
 impl<'r> TableWriter<'r> {
@@ -63,7 +63,7 @@ impl<'r> TableWriter<'r> {
             first: 0,
             routed: Vec::new(),
             is_upsert: false,
-            conditions: Conditions::default(),
+            conditions: CheckOptionEvaluator::default(),
         }
     }
 
@@ -74,7 +74,7 @@ impl<'r> TableWriter<'r> {
 
     /// Checks and writes a batch in which no row occurs twice. Afterwards it holds the rows as they were written. The
     /// statement must end with [`finish_statement`](super::finish_statement).
-    pub async fn apply(&mut self, context: &mut Context<'_>, changes: &mut [Change]) -> Result<()> {
+    pub async fn apply(&mut self, context: &mut Context<'_>, changes: &mut [RowChange]) -> Result<()> {
         self.skipped.clear();
         self.first = 0;
         if let [change] = changes
@@ -108,9 +108,9 @@ impl<'r> TableWriter<'r> {
     pub(super) async fn admit(
         &mut self,
         context: &mut Context<'_>,
-        changes: &mut [Change],
+        changes: &mut [RowChange],
         at: usize,
-        since: Snapshot,
+        since: StatementSnapshot,
     ) -> Result<()> {
         self.place = at;
         let (layout, rules) = (self.layout.clone(), self.rules);
@@ -131,7 +131,8 @@ impl<'r> TableWriter<'r> {
             }
         }
         let mut to = from;
-        if let (Change::Update { new, .. }, false) = (&changes[at], store.rules.above.is_empty() || store.is_sole()) {
+        if let (RowChange::Update { new, .. }, false) = (&changes[at], store.rules.above.is_empty() || store.is_sole())
+        {
             to = partition::route_again(context.env, (rules, store), new, self.is_upsert)?;
         }
         if to != from {
@@ -144,7 +145,7 @@ impl<'r> TableWriter<'r> {
             Some(leaf) if is_copied(rules) => Some(partition::change_in(leaf, &changes[at], to != from)),
             _ => None,
         };
-        if let Change::Insert(row) | Change::Update { new: row, .. } = copy.as_mut().unwrap_or(&mut changes[at]) {
+        if let RowChange::Insert(row) | RowChange::Update { new: row, .. } = copy.as_mut().unwrap_or(&mut changes[at]) {
             store.complete(context.env, context.txn, row)?;
             if let Some(copy) = &copy {
                 partition::copy_completed(store, copy.row(), &mut changes[at]);
@@ -174,12 +175,14 @@ impl<'r> TableWriter<'r> {
         if context.txn.snapshot() != since {
             must_be_unchanged(context, store, own, since)?;
         }
-        if let (Change::Insert(row) | Change::Update { new: row, .. }, false) = (own, store.rules.indexes.is_empty()) {
+        if let (RowChange::Insert(row) | RowChange::Update { new: row, .. }, false) =
+            (own, store.rules.indexes.is_empty())
+        {
             store.layout.compute_new(context.env, store.rules, row)?;
         }
         if let Some(change) = copy {
-            let half = if to == from { Half::Whole } else { Half::Arrives };
-            self.routed.push(Routed { leaf: to, origin: at, half, change });
+            let half = if to == from { ChangeHalf::Whole } else { ChangeHalf::Arrives };
+            self.routed.push(RoutedChange { leaf: to, origin: at, half, change });
         }
         Ok(())
     }
@@ -189,25 +192,25 @@ impl<'r> TableWriter<'r> {
     async fn leave(
         &mut self,
         context: &mut Context<'_>,
-        (leaf, source, target): (usize, Store<'_>, Store<'_>),
-        changes: &mut [Change],
+        (leaf, source, target): (usize, TableStore<'_>, TableStore<'_>),
+        changes: &mut [RowChange],
         at: usize,
-        since: Snapshot,
+        since: StatementSnapshot,
     ) -> Result<bool> {
         partition::refuse_move(context.env, self.rules, source)?;
         if !self.before_row(context, source, Events::DELETE, changes, at).await? {
             return self.skip(context, changes, at).await.map(|()| false);
         }
         let old = changes[at].before().map_or(&[][..], Vec::as_slice);
-        let change = Change::Delete(partition::row_in(source.leaf, old));
+        let change = RowChange::Delete(partition::row_in(source.leaf, old));
         must_be_unchanged(context, source, &change, since)?;
-        self.routed.push(Routed { leaf, origin: at, half: Half::Leaves, change });
+        self.routed.push(RoutedChange { leaf, origin: at, half: ChangeHalf::Leaves, change });
         if self.before_row(context, target, Events::INSERT, changes, at).await? {
             return Ok(true);
         }
         // The row is gone and does not count, as in PostgreSQL.
-        if let Change::Update { old, .. } = &mut changes[at] {
-            changes[at] = Change::Delete(std::mem::take(old));
+        if let RowChange::Update { old, .. } = &mut changes[at] {
+            changes[at] = RowChange::Delete(std::mem::take(old));
         }
         self.flush(context, changes, at + 1).await?;
         self.skipped.push(at);
@@ -215,7 +218,7 @@ impl<'r> TableWriter<'r> {
     }
 
     /// Skips the change at `at`, and keeps the pending changes contiguous.
-    pub(super) async fn skip(&mut self, context: &mut Context<'_>, changes: &mut [Change], at: usize) -> Result<()> {
+    pub(super) async fn skip(&mut self, context: &mut Context<'_>, changes: &mut [RowChange], at: usize) -> Result<()> {
         self.flush(context, changes, at).await?;
         self.skipped.push(at);
         self.first = at + 1;
@@ -228,7 +231,12 @@ impl<'r> TableWriter<'r> {
     }
 
     /// Writes the admitted changes before `end`, and queues their events.
-    pub(super) async fn flush(&mut self, context: &mut Context<'_>, changes: &mut [Change], end: usize) -> Result<()> {
+    pub(super) async fn flush(
+        &mut self,
+        context: &mut Context<'_>,
+        changes: &mut [RowChange],
+        end: usize,
+    ) -> Result<()> {
         if !self.has_admitted(end) {
             return Ok(());
         }
@@ -275,12 +283,13 @@ impl<'r> TableWriter<'r> {
                 (partition::store(&self.layout, self.rules, leaf), context.env.events.len(), 0);
             if record::is_recorded(context, store.layout) {
                 // A row that moves leaves before it arrives.
-                let number = |(origin, half): &(usize, Half)| 2 * *origin as u64 + u64::from(*half == Half::Arrives);
+                let number =
+                    |(origin, half): &(usize, ChangeHalf)| 2 * *origin as u64 + u64::from(*half == ChangeHalf::Arrives);
                 let numbers = Vec::from_iter(origins.iter().map(number));
                 boxed(|| record::batch(context, store, time, &changes, &numbers)).await?;
             }
             for (change, (_, half)) in changes.iter().zip(&origins) {
-                if *half == Half::Leaves && context.client.version().has(Feature::LockRules) {
+                if *half == ChangeHalf::Leaves && context.client.version().has(Feature::LockRules) {
                     note_leaving(context.txn, &store.layout.primary.row_key(change.row())).await?;
                 }
             }
@@ -301,7 +310,7 @@ impl<'r> TableWriter<'r> {
 
 /// Whether the change is that of a plan for one key whose operators have run for the sake of its source. The fused operator gives up
 /// a repeatable INSERT only because of its write.
-fn is_worth_single_try(context: &Context<'_>, change: &Change) -> bool {
+fn is_worth_single_try(context: &Context<'_>, change: &RowChange) -> bool {
     context.program.point.as_ref().is_some_and(|point| !point.is_repeatable || change.before().is_some())
 }
 
@@ -317,7 +326,12 @@ pub(super) fn postponed(error: Error) -> Result<Error> {
 }
 
 /// Fails if code has changed the old row of a change since it was read: its index entries are found by its values.
-fn must_be_unchanged(context: &Context<'_>, store: Store<'_>, change: &Change, since: Snapshot) -> Result<()> {
+fn must_be_unchanged(
+    context: &Context<'_>,
+    store: TableStore<'_>,
+    change: &RowChange,
+    since: StatementSnapshot,
+) -> Result<()> {
     let Some(old) = change.before() else { return Ok(()) };
     if context.txn.written_since(&store.layout.primary.row_key(old), since)?.is_none() {
         return Ok(());

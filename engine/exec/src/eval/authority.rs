@@ -12,11 +12,11 @@
 //! Invariant: restricted code stays restricted in all that it calls, and leaves the session as it found it.
 
 use super::Context;
-use super::env::{Env, Facts};
+use super::env::{Env, SessionFacts};
 use super::nesting::{derive, follow};
 use crate::settings::{Settings, split_names};
 use quorate_planner::catalog::acl::ObjectClass;
-use quorate_planner::catalog::{Actor, CatalogView, RoleId, SearchPath, Table, quote_ident};
+use quorate_planner::catalog::{ActingRole, CatalogView, RoleId, SearchPath, Table, quote_ident};
 use quorate_planner::plan::needs::may_execute;
 use quorate_types::TypeContext;
 use quorate_types::error::{Error, Result, SqlState};
@@ -36,7 +36,7 @@ pub enum Authority {
 }
 
 /// [`Authority::Definer`] or [`Authority::Restricted`].
-pub type Mode = fn(RoleId) -> Authority;
+pub type AuthorityMode = fn(RoleId) -> Authority;
 
 impl Authority {
     /// The role that replaces the session's, if any.
@@ -58,7 +58,7 @@ impl Authority {
 impl Env {
     /// The authority for an owner's code that is called from the current code. Fails if the object or the role no
     /// longer exists.
-    pub(crate) fn authority_of(&self, owner: Option<RoleId>, mode: Mode) -> Result<Authority> {
+    pub(crate) fn authority_of(&self, owner: Option<RoleId>, mode: AuthorityMode) -> Result<Authority> {
         let Some(owner) = owner.filter(|owner| self.facts.rights.role(*owner).is_some()) else {
             let message = "permission denied to run code of an object whose owner no longer exists";
             return Err(Error::new(SqlState::INSUFFICIENT_PRIVILEGE, message));
@@ -102,11 +102,12 @@ impl Env {
             None => Some(facts.session),
             Some(name) => facts.rights.role_named(name).map(|role| role.id),
         };
-        facts.actor = Arc::new(actor.map_or_else(Actor::public, |id| Actor::new(&facts.rights, facts.database_id, id)));
+        facts.actor =
+            Arc::new(actor.map_or_else(ActingRole::public, |id| ActingRole::new(&facts.rights, facts.database_id, id)));
     }
 
     /// The authority and the role of the statement itself, also during a step that [`as_owner`] runs.
-    pub(crate) fn issuer(&self) -> (Authority, &Arc<Actor>) {
+    pub(crate) fn issuer(&self) -> (Authority, &Arc<ActingRole>) {
         let own = (self.nesting.authority, &self.facts.actor);
         self.nesting.issuer.as_ref().map_or(own, |(authority, actor)| (*authority, actor))
     }
@@ -156,8 +157,8 @@ pub struct AsOwner<'h, H: HasEnv> {
 /// The state of an `Env` before it took on an owner's authority.
 struct Outer {
     authority: Authority,
-    issuer: Option<(Authority, Arc<Actor>)>,
-    facts: Arc<Facts>,
+    issuer: Option<(Authority, Arc<ActingRole>)>,
+    facts: Arc<SessionFacts>,
     types: TypeContext,
     settings: Arc<Settings>,
     /// The pending changes of settings, saved so that the owner's own changes can be undone.
@@ -168,7 +169,7 @@ struct Outer {
 ///
 /// # Errors
 /// 42501 if there is no owner.
-pub fn as_owner<H: HasEnv>(holder: &mut H, owner: Option<RoleId>, mode: Mode) -> Result<AsOwner<'_, H>> {
+pub fn as_owner<H: HasEnv>(holder: &mut H, owner: Option<RoleId>, mode: AuthorityMode) -> Result<AsOwner<'_, H>> {
     let env = holder.env();
     let authority = env.authority_of(owner, mode)?;
     if authority == env.nesting.authority && env.nesting.issuer.is_some() {
@@ -192,7 +193,7 @@ pub fn as_owner<H: HasEnv>(holder: &mut H, owner: Option<RoleId>, mode: Mode) ->
     env.nesting.authority = authority;
     if let Some(settings) = trusted {
         let search_path = Arc::new(SearchPath { skips_temporary: true, ..SearchPath::clone(&env.facts.search_path) });
-        env.facts = Arc::new(Facts { search_path, ..Facts::clone(&env.facts) });
+        env.facts = Arc::new(SessionFacts { search_path, ..SessionFacts::clone(&env.facts) });
         (env.effects.get_mut().nested.settings, env.settings) = (Some(settings.clone()), settings);
     }
     derive(env, None);
@@ -203,7 +204,7 @@ pub fn as_owner<H: HasEnv>(holder: &mut H, owner: Option<RoleId>, mode: Mode) ->
 /// owner's routines look their names up there, and were not written to run with more rights than their caller has.
 fn with_trusted_path(env: &Env, owner: RoleId) -> Result<Option<Arc<Settings>>> {
     let (facts, database) = (&env.facts, env.facts.database_id);
-    let actor = Actor::new(&facts.rights, database, owner);
+    let actor = ActingRole::new(&facts.rights, database, owner);
     let trusted = |path: &[String]| {
         let mut names = facts.rights.usable_schemas(&actor, database, path);
         names.retain(|name| facts.catalog.schema_named(database, name).is_some());

@@ -1,16 +1,16 @@
 //! `Context`: a running statement's access to its transaction, and the evaluation of expressions that may have to wait.
 
-use super::{Calls, Env};
+use super::{CalledRoutines, Env};
 use crate::Row;
 use crate::memory::MemoryCharge;
-use crate::operator::Spool;
+use crate::operator::CteSpool;
 use crate::program::Program;
 use crate::routine;
 use crate::sequence;
 use quorate_net::runtime::boxed;
 use quorate_planner::plan::Expr;
-use quorate_txn::admission::{Wait, waiting};
-use quorate_txn::{Client, Reader, Transaction};
+use quorate_txn::admission::{WaitReason, waiting};
+use quorate_txn::{Client, SnapshotReader, Transaction};
 use quorate_types::error::{Error, Result};
 use quorate_types::{Value, interrupt};
 
@@ -23,19 +23,19 @@ pub struct Context<'a> {
     /// The evaluation environment.
     pub env: &'a mut Env,
     /// The rows that WITH queries have produced so far.
-    pub ctes: &'a mut Vec<Spool>,
+    pub ctes: &'a mut Vec<CteSpool>,
     /// The compiled plan that is running.
     pub program: &'a Program,
 }
 
 impl Context<'_> {
     /// The transaction as the statement's snapshot shows it.
-    pub(crate) fn reader(&mut self) -> Reader<'_> {
+    pub(crate) fn reader(&mut self) -> SnapshotReader<'_> {
         self.reader_at(self.env.snapshot)
     }
 
     /// The transaction as another snapshot of the statement shows it.
-    pub(crate) fn reader_at(&mut self, snapshot: Option<quorate_txn::Snapshot>) -> Reader<'_> {
+    pub(crate) fn reader_at(&mut self, snapshot: Option<quorate_txn::StatementSnapshot>) -> SnapshotReader<'_> {
         let mut reader = self.txn.reader(snapshot);
         if matches!(self.program.plan.body, quorate_planner::plan::PlanBody::Query(_)) {
             reader.only_locks();
@@ -45,7 +45,7 @@ impl Context<'_> {
 
     /// Evaluates `exprs` over `row`, waiting for routines, sequences and the cluster as needed.
     pub async fn evaluate(&mut self, exprs: &[Expr], row: &[Value]) -> Result<Row> {
-        if self.env.nesting.calls != Calls::None && exprs.iter().any(Expr::calls_routine) {
+        if self.env.nesting.calls != CalledRoutines::None && exprs.iter().any(Expr::calls_routine) {
             return routine::values(self, exprs, row).await;
         }
         self.compute(|env| env.eval_all(exprs, row)).await
@@ -53,7 +53,7 @@ impl Context<'_> {
 
     /// Like [`Context::evaluate`], of one expression.
     pub async fn value(&mut self, expr: &Expr, row: &[Value]) -> Result<Value> {
-        if self.env.nesting.calls != Calls::None && expr.calls_routine() {
+        if self.env.nesting.calls != CalledRoutines::None && expr.calls_routine() {
             return routine::value(self, expr, row).await;
         }
         self.compute(|env| env.operands.around(|| env.eval(expr, row))).await
@@ -61,7 +61,7 @@ impl Context<'_> {
 
     /// Whether `condition` holds for `row`.
     pub async fn holds(&mut self, condition: &Expr, row: &[Value]) -> Result<bool> {
-        if self.env.nesting.calls != Calls::None && condition.calls_routine() {
+        if self.env.nesting.calls != CalledRoutines::None && condition.calls_routine() {
             return Ok(routine::value(self, condition, row).await?.is_true());
         }
         self.compute(|env| env.holds(condition, row)).await
@@ -131,7 +131,7 @@ impl Context<'_> {
         effects.nested.is_behind = true;
         self.fix_start().await?;
         self.txn.take_postponed().await?;
-        waiting(std::pin::pin!(self.env.facts.runtime.sleep(time)), || Wait::Idle).await;
+        waiting(std::pin::pin!(self.env.facts.runtime.sleep(time)), || WaitReason::Idle).await;
         Ok(())
     }
 

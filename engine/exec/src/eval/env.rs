@@ -1,21 +1,21 @@
 //! `Env`: the environment of synchronous evaluation, with parameters, outer rows and facts of the session.
 
-use super::kept::Kept;
+use super::kept::ExecutionCache;
 use super::notice::Notice;
 use crate::Row;
 use crate::cluster::{ClusterCall, ClusterInfo};
-use crate::dml::{Deferred, Events};
-use crate::memory::hold::{Hold, Origin};
+use crate::dml::{DeferredWork, EventQueue};
+use crate::memory::hold::{MemoryHold, ValueOrigin};
 use crate::memory::{MemoryCharge, SessionMemory};
-use crate::sequence::Sequences;
+use crate::sequence::SequenceCache;
 use crate::session_call::SessionState;
 use crate::settings::Settings;
 use parking_lot::Mutex;
-use quorate_function::regexes::Regexes;
+use quorate_function::regexes::RegexCache;
 use quorate_net::runtime::Runtime;
-use quorate_planner::catalog::{Actor, CatalogView, DatabaseId, RoleId, SearchPath, SequenceId};
-use quorate_planner::plan::Needs;
-use quorate_txn::jobs::{Job, Running};
+use quorate_planner::catalog::{ActingRole, CatalogView, DatabaseId, RoleId, SearchPath, SequenceId};
+use quorate_planner::plan::RequiredPrivileges;
+use quorate_txn::jobs::{Job, JobListing};
 use quorate_types::error::{Result, SqlState};
 use quorate_types::{TypeContext, Value};
 use std::cell::RefCell;
@@ -27,9 +27,9 @@ const KEPT_PARAMS: usize = 64;
 
 /// Facts of a session that stay the same while a statement runs.
 #[derive(Clone)]
-pub struct Facts {
+pub struct SessionFacts {
     /// The role whose rights count.
-    pub actor: Arc<Actor>,
+    pub actor: Arc<ActingRole>,
     /// The role that connected.
     pub login: RoleId,
     /// The session's role after SET SESSION AUTHORIZATION.
@@ -49,11 +49,11 @@ pub struct Facts {
     /// Clock and randomness.
     pub runtime: Runtime,
     /// Sequences of this node.
-    pub sequences: Arc<Sequences>,
+    pub sequences: Arc<SequenceCache>,
     /// Sequences of this session.
     pub session_sequences: Arc<SessionSequences>,
     /// The deferred constraints of the transaction.
-    pub deferred: Arc<Deferred>,
+    pub deferred: Arc<DeferredWork>,
     /// Counts the progress of the statement.
     pub job: Arc<Job>,
     /// Memory that this session holds.
@@ -79,9 +79,9 @@ pub struct Facts {
     pub started: i64,
 }
 
-impl Facts {
+impl SessionFacts {
     /// Fails unless the current role may run a plan that was made with its catalog.
-    pub(crate) fn permit(&self, needs: &Needs) -> Result<()> {
+    pub(crate) fn permit(&self, needs: &RequiredPrivileges) -> Result<()> {
         needs.check_past(&self.rights, &self.catalog, &self.actor, self.is_as_of)
     }
 }
@@ -103,7 +103,7 @@ pub struct Env {
     pub init: Vec<std::result::Result<Value, (SqlState, String)>>,
     /// The snapshot that the statement's queries and stable functions read. A volatile routine has none: each of its
     /// statements takes its own.
-    pub snapshot: Option<quorate_txn::Snapshot>,
+    pub snapshot: Option<quorate_txn::StatementSnapshot>,
     /// Rows of enclosing Applies, the nearest last.
     pub outer: Vec<Row>,
     /// The distinct outer values of the dependent join whose pass is running.
@@ -113,11 +113,11 @@ pub struct Env {
     /// Time of the statement, in microseconds since 2000.
     pub statement_time: i64,
     /// The session.
-    pub facts: Arc<Facts>,
+    pub facts: Arc<SessionFacts>,
     /// Keeps the statement in SHOW JOBS.
-    running: Option<Running>,
+    running: Option<JobListing>,
     /// Compiled patterns.
-    pub regexes: Regexes,
+    pub regexes: RegexCache,
     /// Values of the [`Expr::Share`]s under evaluation, the innermost last.
     ///
     /// [`Expr::Share`]: quorate_planner::plan::Expr::Share
@@ -125,13 +125,13 @@ pub struct Env {
     /// Large values that the expressions under evaluation have computed.
     pub(crate) operands: super::operands::Operands,
     /// Cached sets and relations that were used more than once.
-    pub kept: Kept,
+    pub kept: ExecutionCache,
     /// Memory for rows that stay until the statement ends.
     pub memory: MemoryCharge,
     /// The side effects and pending requests of evaluation.
-    pub effects: RefCell<Effects>,
+    pub effects: RefCell<EvalEffects>,
     /// Work that written rows leave for the end of the statement.
-    pub events: Events,
+    pub events: EventQueue,
     /// The session's settings, as the statement found them.
     pub settings: Arc<Settings>,
     /// Volatile expressions are evaluated for one row at a time, so that rows which are never asked for have no effects.
@@ -139,18 +139,18 @@ pub struct Env {
     /// For the query of a cursor: the rows that the running fetch still wants locked.
     pub(crate) asked_rows: Option<u64>,
     /// The statement's position in the stack of routine calls.
-    pub(crate) nesting: super::Nesting,
+    pub(crate) nesting: super::CallNesting,
     /// Whether the statement is a transaction of its own.
     pub is_alone: bool,
     /// The reads that the runs of a subquery share, while one of them is running.
-    pub(crate) batching: Option<Box<crate::operator::Batching>>,
+    pub(crate) batching: Option<Box<crate::operator::SubqueryBatching>>,
     /// The measurements of EXPLAIN ANALYZE.
-    pub(crate) profile: Option<Box<super::profile::Profile>>,
+    pub(crate) profile: Option<Box<super::profile::ExecutionProfile>>,
 }
 
 /// The side effects and pending requests of evaluation.
 #[derive(Default)]
-pub struct Effects {
+pub struct EvalEffects {
     /// A sequence for which `nextval` had no cached value. The caller fetches some, and evaluates again.
     pub wanted_sequence: Option<SequenceId>,
     /// How often the statement has fetched sequence values.
@@ -159,7 +159,7 @@ pub struct Effects {
     /// replayed.
     pub taken: (Vec<(SequenceId, i64)>, usize),
     /// The values of sequences that the statement has drawn before it had an S; `None` if its start was not deferred.
-    pub(crate) revocable: Option<Vec<Drawn>>,
+    pub(crate) revocable: Option<Vec<SequenceDraw>>,
     /// A cluster call that a function needs. The caller performs it, and evaluates again.
     pub wanted_call: Option<ClusterCall>,
     /// The results of the current row's cluster calls, in order, and how many of them this attempt has replayed.
@@ -175,18 +175,18 @@ pub struct Effects {
     pub notices: Vec<Notice>,
     pub(crate) notice_memory: super::notice::NoticeMemory,
     /// The effects left by routines.
-    pub nested: super::Nested,
+    pub nested: super::NestedEffects,
 }
 
 /// A value of a sequence, and the session's `currval` and `lastval` before it.
 #[derive(Clone, Copy, Debug)]
-pub(crate) struct Drawn {
+pub(crate) struct SequenceDraw {
     pub sequence: SequenceId,
     pub value: i64,
     pub before: (Option<i64>, Option<SequenceId>),
 }
 
-impl Effects {
+impl EvalEffects {
     /// The next value of a sequence for the current row: the one that an earlier attempt got for the same call, or else
     /// a new one from `take`.
     pub fn next_value(&mut self, id: SequenceId, take: impl FnOnce() -> Option<i64>) -> Option<i64> {
@@ -220,7 +220,7 @@ impl Env {
         params: Vec<Value>,
         types: TypeContext,
         statement_time: i64,
-        facts: Arc<Facts>,
+        facts: Arc<SessionFacts>,
         settings: Arc<Settings>,
     ) -> Env {
         Env {
@@ -234,12 +234,12 @@ impl Env {
             memory: facts.memory.reserve("the rows of a statement"),
             running: Some(facts.job.run()),
             facts,
-            regexes: Regexes::default(),
+            regexes: RegexCache::default(),
             shared: RefCell::default(),
             operands: Default::default(),
-            kept: Kept::default(),
+            kept: ExecutionCache::default(),
             effects: RefCell::default(),
-            events: Events::default(),
+            events: EventQueue::default(),
             settings,
             row_by_row: false,
             asked_rows: None,
@@ -286,15 +286,15 @@ impl Env {
         release(outer_values);
         release(shared.get_mut());
         if !kept.is_empty() {
-            *kept = Kept::default();
+            *kept = ExecutionCache::default();
         }
         if events.is_used() {
-            *events = Events::default();
+            *events = EventQueue::default();
         }
         memory.clear();
-        *regexes = Regexes::default();
+        *regexes = RegexCache::default();
         *operands = Default::default();
-        *effects.get_mut() = Effects::default();
+        *effects.get_mut() = EvalEffects::default();
         *nesting = Default::default();
         *running = None;
         (*batching, *profile) = (None, None);
@@ -310,7 +310,7 @@ impl Env {
     /// Replaces the parameters, and forgets the values that were computed from them.
     pub(crate) fn set_params(&mut self, params: Vec<Value>) {
         self.params = params;
-        self.kept = Kept::default();
+        self.kept = ExecutionCache::default();
     }
 
     /// An empty reservation of memory for the running operator.
@@ -381,7 +381,9 @@ impl Env {
     }
 
     /// Charges the memory of values that are held while a routine is called.
-    pub(crate) fn hold(&self, values: &[Value]) -> Result<Option<Hold>> {
-        self.facts.memory.hold_all(values, if self.nesting.depth == 0 { Origin::Statement } else { Origin::Routine })
+    pub(crate) fn hold(&self, values: &[Value]) -> Result<Option<MemoryHold>> {
+        self.facts
+            .memory
+            .hold_all(values, if self.nesting.depth == 0 { ValueOrigin::Statement } else { ValueOrigin::Routine })
     }
 }

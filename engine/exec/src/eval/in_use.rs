@@ -2,7 +2,7 @@
 
 use quorate_planner::catalog::acl::Rights;
 use quorate_planner::catalog::{CatalogView, Table, TableId};
-use quorate_planner::plan::{Ddl, Need, Plan, PlanBody, WriteRules};
+use quorate_planner::plan::{Ddl, Plan, PlanBody, RequiredPrivilege, WriteRules};
 use quorate_types::error::{Error, Result, SqlState};
 use std::collections::BTreeMap;
 use std::sync::Arc;
@@ -44,7 +44,7 @@ fn uses(plan: &Plan, catalog: &CatalogView) -> BTreeMap<TableId, Use> {
         BTreeMap::from_iter(crate::catalog::relied_ids(plan).into_iter().map(|id| (TableId(id), Use::Layout)));
     let mut named = Vec::new();
     for need in plan.needs.iter() {
-        if let Need::Rows { relation, rights, .. } = need {
+        if let RequiredPrivilege::Rows { relation, rights, .. } = need {
             named.push((TableId(*relation), if *rights == Rights::SELECT { Use::Read } else { Use::Written }));
         }
     }

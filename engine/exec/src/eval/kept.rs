@@ -1,7 +1,7 @@
 //! Values that an execution computes once and reuses.
 //!
 //! ```text
-//!   x IN (1, 2, ... 5000)   x = ANY ($1)   x IN (SELECT ...)     Members: the candidates as a set
+//!   x IN (1, 2, ... 5000)   x = ANY ($1)   x IN (SELECT ...)     InSet: the candidates as a set
 //!   a subquery that runs for each row of the query around it     ByKey: the rows of its relations by what they must equal
 //! ```
 //! Parts of a program are identified by address: an execution keeps its program until it ends, and evaluates no other.
@@ -10,7 +10,7 @@
 use super::compare_rows;
 use crate::Row;
 use crate::memory::MemoryCharge;
-use crate::operator::{Hashed, Table, table};
+use crate::operator::{BuildSide, JoinTable, table};
 use quorate_planner::plan::CompareOp;
 use quorate_types::Value;
 use std::cell::RefCell;
@@ -19,16 +19,16 @@ use std::sync::Arc;
 
 /// The cached values of one execution.
 #[derive(Default)]
-pub struct Kept {
-    members: Uses<Members>,
+pub struct ExecutionCache {
+    members: Uses<InSet>,
     relations: Uses<ByKey>,
     /// Hashed sides of joins that are reused across runs.
-    pub hashed: BTreeMap<usize, Arc<Hashed>>,
+    pub hashed: BTreeMap<usize, Arc<BuildSide>>,
     /// The nodes whose column operators have run out of memory.
     pub too_large_for_columns: std::collections::BTreeSet<usize>,
 }
 
-impl Kept {
+impl ExecutionCache {
     /// Whether nothing is kept.
     pub fn is_empty(&self) -> bool {
         let has_no_sets = self.members.borrow().is_empty() && self.relations.borrow().is_empty();
@@ -46,7 +46,7 @@ enum Use<T> {
 }
 
 /// How to evaluate a part of the program this time.
-pub enum Next<T> {
+pub enum EvalStrategy<T> {
     /// Evaluate it without caching.
     Pass,
     /// Build it and cache it.
@@ -55,18 +55,18 @@ pub enum Next<T> {
     Ask(Arc<T>),
 }
 
-impl Kept {
+impl ExecutionCache {
     /// The candidates from `list` as a set, from the second use on. `None` if they must be scanned.
-    pub fn members(&self, part: usize, list: impl FnOnce() -> Option<Vec<Row>>) -> Option<Arc<Members>> {
+    pub fn members(&self, part: usize, list: impl FnOnce() -> Option<Vec<Row>>) -> Option<Arc<InSet>> {
         match next(&self.members, part) {
-            Next::Pass => None,
-            Next::Make => keep(&self.members, part, list().map(Members::new)),
-            Next::Ask(members) => Some(members),
+            EvalStrategy::Pass => None,
+            EvalStrategy::Make => keep(&self.members, part, list().map(InSet::new)),
+            EvalStrategy::Ask(members) => Some(members),
         }
     }
 
     /// How to evaluate a relation that is looked up by key.
-    pub fn relation(&self, part: usize) -> Next<ByKey> {
+    pub fn relation(&self, part: usize) -> EvalStrategy<ByKey> {
         next(&self.relations, part)
     }
 
@@ -76,16 +76,16 @@ impl Kept {
     }
 }
 
-fn next<T>(uses: &Uses<T>, part: usize) -> Next<T> {
+fn next<T>(uses: &Uses<T>, part: usize) -> EvalStrategy<T> {
     let mut uses = uses.borrow_mut();
     match uses.get(&part) {
         None => {
             uses.insert(part, Use::Once);
-            Next::Pass
+            EvalStrategy::Pass
         }
-        Some(Use::Once) => Next::Make,
-        Some(Use::Kept(kept)) => Next::Ask(kept.clone()),
-        Some(Use::Never) => Next::Pass,
+        Some(Use::Once) => EvalStrategy::Make,
+        Some(Use::Kept(kept)) => EvalStrategy::Ask(kept.clone()),
+        Some(Use::Never) => EvalStrategy::Pass,
     }
 }
 
@@ -96,16 +96,16 @@ fn keep<T>(uses: &Uses<T>, part: usize, made: Option<T>) -> Option<Arc<T>> {
 }
 
 /// Candidates of `IN` as a set.
-pub struct Members {
-    whole: Table<()>,
+pub struct InSet {
+    whole: JoinTable<()>,
     /// Candidates that contain a NULL. They equal nothing, but may make the result unknown.
     open: Vec<Row>,
 }
 
-impl Members {
+impl InSet {
     /// Candidates of one value, or of several for `(a, b) IN ...`.
-    pub fn new(rows: Vec<Row>) -> Members {
-        let mut members = Members { whole: table(), open: Vec::new() };
+    pub fn new(rows: Vec<Row>) -> InSet {
+        let mut members = InSet { whole: table(), open: Vec::new() };
         for row in rows {
             if row.iter().any(Value::is_null) {
                 members.open.push(row);
@@ -134,7 +134,7 @@ impl Members {
 /// Rows of a relation by the values of some expressions over them. NULL equals nothing.
 pub struct ByKey {
     rows: Vec<Row>,
-    places: Table<Vec<usize>>,
+    places: JoinTable<Vec<usize>>,
     _memory: MemoryCharge,
 }
 
@@ -165,14 +165,14 @@ mod tests {
     #[test]
     fn nulls_leave_open_what_they_may_equal() {
         let int = |number: i32| Value::Int4(number);
-        let one = |rows: &[Value]| Members::new(rows.iter().map(|value| vec![value.clone()]).collect());
+        let one = |rows: &[Value]| InSet::new(rows.iter().map(|value| vec![value.clone()]).collect());
         assert_eq!(one(&[int(1), int(2)]).contains(&[int(2)]), Some(true));
         assert_eq!(one(&[int(1), int(2)]).contains(&[int(3)]), Some(false));
         assert_eq!(one(&[int(1), Value::Null]).contains(&[int(3)]), None);
         assert_eq!(one(&[int(1), Value::Null]).contains(&[int(1)]), Some(true));
         assert_eq!(one(&[int(1)]).contains(&[Value::Null]), None);
         assert_eq!(one(&[]).contains(&[Value::Null]), Some(false));
-        let pairs = Members::new(vec![vec![int(1), int(2)], vec![int(3), Value::Null]]);
+        let pairs = InSet::new(vec![vec![int(1), int(2)], vec![int(3), Value::Null]]);
         assert_eq!(pairs.contains(&[int(1), Value::Null]), None);
         assert_eq!(pairs.contains(&[int(5), Value::Null]), Some(false));
         assert_eq!(pairs.contains(&[int(3), int(9)]), None);

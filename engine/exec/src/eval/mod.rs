@@ -40,15 +40,15 @@ pub(super) mod step_retry;
 pub(crate) use authority::as_table_owner;
 pub use authority::{AsOwner, Authority, HasEnv, as_owner};
 pub use context::Context;
-pub(crate) use env::Drawn;
-pub use env::{Effects, Env, Facts, SessionSequences, pg_to_wall, wall_to_pg};
+pub(crate) use env::SequenceDraw;
+pub use env::{Env, EvalEffects, SessionFacts, SessionSequences, pg_to_wall, wall_to_pg};
 pub(crate) use nesting::derive;
-pub use nesting::{Calls, Nested, Nesting, abandon};
+pub use nesting::{CallNesting, CalledRoutines, NestedEffects, abandon};
 pub use notice::{Notice, Severity};
 
 use crate::function;
 use quorate_function::json;
-use quorate_function::regexes::Flags;
+use quorate_function::regexes::RegexFlags;
 use quorate_function::syntax::ROW_FIELD;
 pub use quorate_function::value::{as_array, quantify, same};
 use quorate_planner::plan::{CompareOp, Expr, Operator};
@@ -60,7 +60,7 @@ use std::borrow::Cow;
 use std::sync::Arc;
 
 /// Below this length, scanning a list is faster than hashing it.
-const LONG: usize = 24;
+const MIN_HASHED_LIST: usize = 24;
 
 impl Env {
     /// The value of `expr` over `row`.
@@ -182,7 +182,7 @@ impl Env {
             Expr::Regex { input, pattern, case_insensitive, negated } => {
                 let (text, pattern) = (self.look(input, row)?, self.look(pattern, row)?);
                 let (Some(text), Some(pattern)) = (text.as_str(), pattern.as_str()) else { return Ok(Value::Null) };
-                let found = self.regexes.is_match(pattern, Flags::folding(*case_insensitive), text)?;
+                let found = self.regexes.is_match(pattern, RegexFlags::folding(*case_insensitive), text)?;
                 Ok(Value::Bool(found != *negated))
             }
             Expr::Subscript { array, indexes, .. } => self.subscript(array, indexes, row),
@@ -257,7 +257,7 @@ impl Env {
 
     fn in_list(&self, input: &Expr, list: &[Expr], negated: bool, row: &[Value]) -> Result<Value> {
         let input = self.look(input, row)?;
-        if list.len() >= LONG {
+        if list.len() >= MIN_HASHED_LIST {
             let members = self.kept.members(list.as_ptr().addr(), || {
                 list.iter().map(|candidate| Some(vec![self.constant(candidate)?.clone()])).collect()
             });
@@ -290,7 +290,7 @@ impl Env {
         let (left, array) = (self.look(left, row)?, self.look(list, row)?);
         let Some(array) = as_array(&array) else { return Ok(Value::Null) };
         let is_membership = matches!((op, all), (CompareOp::Eq, false) | (CompareOp::Ne, true));
-        if array.values().len() >= LONG && is_membership {
+        if array.values().len() >= MIN_HASHED_LIST && is_membership {
             let members = self.kept.members(std::ptr::from_ref(list).addr(), || {
                 self.constant(list)?;
                 Some(array.values().iter().map(|value| vec![value.clone()]).collect())

@@ -1,14 +1,14 @@
 //! The state that passes between a statement and the routines and statements inside it.
 //!
-//! Only one of them runs at a time, so they share one `Effects`, which moves to the innermost. Changes of settings and of the
+//! Only one of them runs at a time, so they share one `EvalEffects`, which moves to the innermost. Changes of settings and of the
 //! catalog travel in it; each level [follows](follow) them when it resumes, and the session adopts them at the end.
 
 use super::in_use::refuse_in_use;
 use crate::dml::DeferredMark;
-use crate::eval::{Authority, Env, Facts};
+use crate::eval::{Authority, Env, SessionFacts};
 use crate::settings::Settings;
-use quorate_planner::catalog::{Actor, CatalogNames, CatalogView, SchemaId, SearchPath, TableId};
-use quorate_planner::plan::{Need, Plan};
+use quorate_planner::catalog::{ActingRole, CatalogNames, CatalogView, SchemaId, SearchPath, TableId};
+use quorate_planner::plan::{Plan, RequiredPrivilege};
 use quorate_types::error::{Error, Result, wants_restart};
 use quorate_types::{TypeContext, Value};
 use std::cell::Cell;
@@ -17,7 +17,7 @@ use std::sync::Arc;
 
 /// The routines that the expressions of a plan call.
 #[derive(Clone, Copy, Debug, Default, PartialEq, Eq)]
-pub enum Calls {
+pub enum CalledRoutines {
     #[default]
     None,
     /// Only routines that write nothing.
@@ -26,25 +26,27 @@ pub enum Calls {
     Volatile,
 }
 
-impl Calls {
-    pub fn of(plan: &Plan) -> Calls {
-        let call = |need: &Need| if let Need::Call { is_volatile } = need { Some(*is_volatile) } else { None };
+impl CalledRoutines {
+    pub fn of(plan: &Plan) -> CalledRoutines {
+        let call = |need: &RequiredPrivilege| {
+            if let RequiredPrivilege::Call { is_volatile } = need { Some(*is_volatile) } else { None }
+        };
         match plan.needs.iter().filter_map(call).max() {
-            None => Calls::None,
-            Some(false) => Calls::Stable,
-            Some(true) => Calls::Volatile,
+            None => CalledRoutines::None,
+            Some(false) => CalledRoutines::Stable,
+            Some(true) => CalledRoutines::Volatile,
         }
     }
 
     pub fn may_write(self) -> bool {
-        self == Calls::Volatile
+        self == CalledRoutines::Volatile
     }
 }
 
 /// The position of an `Env` in the stack of running calls and statements.
 #[derive(Default)]
-pub struct Nesting {
-    pub calls: Calls,
+pub struct CallNesting {
+    pub calls: CalledRoutines,
     /// The plan of its statement, if that may call routines.
     pub plan: Option<Arc<Plan>>,
     /// The number of enclosing triggers.
@@ -57,7 +59,7 @@ pub struct Nesting {
     pub(crate) retries_steps: bool,
     pub authority: Authority,
     /// The authority and role of its statement, while a step of that runs as an owner.
-    pub(crate) issuer: Option<(Authority, Arc<Actor>)>,
+    pub(crate) issuer: Option<(Authority, Arc<ActingRole>)>,
     /// Whether the routines that it calls directly need no EXECUTE.
     pub(crate) skips_execute: Cell<bool>,
     /// For a statement: the positions of the writes that its functions and triggers have made in the transaction,
@@ -66,12 +68,12 @@ pub struct Nesting {
     /// Values of parts of the expression under evaluation, by the addresses of the parts.
     pub(crate) awaited: Vec<(usize, Value)>,
     /// For the outermost statement: the state before its first call.
-    start: Option<Checkpoint>,
+    start: Option<DeferredCheckpoint>,
     /// For the outermost statement: whether routines had cursors open then.
     has_cursors: bool,
 }
 
-impl Nesting {
+impl CallNesting {
     /// The value of a part of an expression, if it has been waited for.
     #[inline]
     pub fn value_of(&self, part: &quorate_planner::plan::Expr) -> Option<&Value> {
@@ -107,7 +109,7 @@ impl Nesting {
 
 /// The effects of routines that outlast their calls.
 #[derive(Default)]
-pub struct Nested {
+pub struct NestedEffects {
     pub settings: Option<Arc<Settings>>,
     pub catalog: Option<Arc<CatalogView>>,
     /// The temporary schema, if it was made for the session.
@@ -124,22 +126,22 @@ pub struct Nested {
 
 /// The work that waits for the end of the transaction, at one moment.
 #[derive(Clone, Copy)]
-pub(crate) struct Checkpoint {
+pub(crate) struct DeferredCheckpoint {
     deferred: DeferredMark,
     cursors: u64,
     listens: usize,
 }
 
-impl Checkpoint {
-    pub(crate) fn of(facts: &Facts) -> Checkpoint {
-        Checkpoint {
+impl DeferredCheckpoint {
+    pub(crate) fn of(facts: &SessionFacts) -> DeferredCheckpoint {
+        DeferredCheckpoint {
             deferred: facts.deferred.mark(),
             cursors: facts.state.routines.cursors().mark(),
             listens: facts.state.channels.mark(),
         }
     }
 
-    pub(crate) fn restore(self, facts: &Facts) {
+    pub(crate) fn restore(self, facts: &SessionFacts) {
         facts.deferred.rollback_to(self.deferred);
         facts.state.channels.rollback_to(self.listens);
         facts.state.routines.cursors().close_since(self.cursors);
@@ -149,8 +151,8 @@ impl Checkpoint {
 /// The state of an `Env` and its session at one moment, apart from writes and locks.
 #[derive(Clone)]
 pub(crate) struct SavedEnv {
-    checkpoint: Checkpoint,
-    env: (Arc<Facts>, Arc<Settings>, TypeContext),
+    checkpoint: DeferredCheckpoint,
+    env: (Arc<SessionFacts>, Arc<Settings>, TypeContext),
     changed: (Option<Arc<Settings>>, Option<Arc<CatalogView>>, Option<SchemaId>),
 }
 
@@ -158,7 +160,7 @@ impl SavedEnv {
     pub fn of(env: &mut Env) -> SavedEnv {
         let nested = &env.effects.get_mut().nested;
         SavedEnv {
-            checkpoint: Checkpoint::of(&env.facts),
+            checkpoint: DeferredCheckpoint::of(&env.facts),
             env: (env.facts.clone(), env.settings.clone(), env.types.clone()),
             changed: (nested.settings.clone(), nested.catalog.clone(), nested.temporary),
         }
@@ -181,10 +183,17 @@ impl Env {
     pub(crate) fn inner(&self, params: Vec<Value>) -> Env {
         let mut inner =
             Env::new(params, self.types.clone(), self.statement_time, self.facts.clone(), self.settings.clone());
-        let Nesting { triggers, depth, is_detached, retries_steps, authority, .. } = self.nesting;
+        let CallNesting { triggers, depth, is_detached, retries_steps, authority, .. } = self.nesting;
         let skips_execute = self.nesting.skips_execute.clone();
-        inner.nesting =
-            Nesting { triggers, depth, is_detached, retries_steps, authority, skips_execute, ..Nesting::default() };
+        inner.nesting = CallNesting {
+            triggers,
+            depth,
+            is_detached,
+            retries_steps,
+            authority,
+            skips_execute,
+            ..CallNesting::default()
+        };
         inner.snapshot = self.snapshot;
         inner
     }
@@ -203,7 +212,7 @@ impl Env {
     /// Prepares for a call.
     pub(crate) fn before_call(&mut self) -> Result<()> {
         if self.nesting.depth == 0 && self.nesting.start.is_none() {
-            self.nesting.start = Some(Checkpoint::of(&self.facts));
+            self.nesting.start = Some(DeferredCheckpoint::of(&self.facts));
             self.nesting.has_cursors = self.facts.state.routines.cursors().begin_statement();
         }
         follow(self)
@@ -241,7 +250,7 @@ pub(crate) fn follow(env: &mut Env) -> Result<()> {
 
 /// Recomputes the state that depends on the settings, the catalog and the authority.
 pub(crate) fn derive(env: &mut Env, catalog: Option<Arc<CatalogView>>) {
-    let mut facts = Facts::clone(&env.facts);
+    let mut facts = SessionFacts::clone(&env.facts);
     if let Some(catalog) = catalog {
         facts.rights = match Arc::ptr_eq(&facts.rights, &facts.catalog) {
             true => catalog.clone(),
@@ -250,7 +259,7 @@ pub(crate) fn derive(env: &mut Env, catalog: Option<Arc<CatalogView>>) {
         facts.catalog = catalog;
     }
     let role = env.nesting.authority.role().unwrap_or(facts.actor.role);
-    facts.actor = Arc::new(Actor::new(&facts.rights, facts.database_id, role));
+    facts.actor = Arc::new(ActingRole::new(&facts.rights, facts.database_id, role));
     let derived = env.settings.derived();
     let path = SearchPath {
         database: facts.database_id,
@@ -273,5 +282,5 @@ pub fn abandon(env: &mut Env) {
     let Some(start) = env.nesting.start.take() else { return };
     start.restore(&env.facts);
     let nested = &mut env.effects.get_mut().nested;
-    *nested = Nested { closed: nested.closed, ..Nested::default() };
+    *nested = NestedEffects { closed: nested.closed, ..NestedEffects::default() };
 }

@@ -1,7 +1,7 @@
 //! Notices and warnings that accompany the results of a statement.
 
 use super::env::Env;
-use crate::memory::{LISTED, MemoryCharge};
+use crate::memory::{LIST_ROW_OVERHEAD, MemoryCharge};
 use quorate_types::error::{Error, Result, SqlState};
 
 /// The severity of a notice.
@@ -69,7 +69,7 @@ impl Notice {
 }
 
 /// Bytes of notices that a statement may gather. They are sent when it ends, since it may be run again.
-const MOST_BYTES: usize = 64 << 20;
+const MAX_BYTES: usize = 64 << 20;
 
 /// The charge for the notices of a statement.
 #[derive(Default)]
@@ -84,9 +84,9 @@ impl Env {
     pub(crate) fn try_notice(&self, notice: Notice) -> Result<()> {
         let effects = &mut *self.effects.borrow_mut();
         let texts = [&notice.detail, &notice.hint].into_iter().flatten().chain([&notice.message]);
-        let bytes = 4 * LISTED + texts.map(String::len).sum::<usize>();
-        if effects.nested.notice_bytes + bytes > MOST_BYTES {
-            let message = format!("the notices of a statement are limited to {} MiB", MOST_BYTES >> 20);
+        let bytes = 4 * LIST_ROW_OVERHEAD + texts.map(String::len).sum::<usize>();
+        if effects.nested.notice_bytes + bytes > MAX_BYTES {
+            let message = format!("the notices of a statement are limited to {} MiB", MAX_BYTES >> 20);
             return Err(Error::new(SqlState::PROGRAM_LIMIT_EXCEEDED, message).with_hint("Raise client_min_messages."));
         }
         let reserve = || Box::new(self.facts.memory.reserve("the notices of a statement"));

@@ -4,16 +4,16 @@
 //! is done in turn, so that many large operands cannot add up unseen.
 
 use quorate_types::Value;
-use quorate_types::budget::{Budget, weight};
+use quorate_types::budget::{ValueBudget, weight};
 use quorate_types::error::Result;
 use std::cell::{Cell, RefCell};
 
 /// Smaller operands are not charged: their total is bounded by the length of the statement.
-const LARGE: usize = 1 << 10;
+const MIN_CHARGED_BYTES: usize = 1 << 10;
 
 #[derive(Default)]
 pub(crate) struct Operands {
-    budget: RefCell<Budget>,
+    budget: RefCell<ValueBudget>,
     /// Expressions under evaluation.
     depth: Cell<usize>,
 }
@@ -37,8 +37,8 @@ impl Operands {
     #[inline]
     pub fn hold(&self, value: &Value) -> Result<()> {
         match weight(value)? {
-            bytes if bytes < LARGE => quorate_types::interrupt::spend(1 + bytes / 16),
-            bytes if self.depth.get() == 0 => Budget::of(bytes).map(drop),
+            bytes if bytes < MIN_CHARGED_BYTES => quorate_types::interrupt::spend(1 + bytes / 16),
+            bytes if self.depth.get() == 0 => ValueBudget::of(bytes).map(drop),
             bytes => self.budget.borrow_mut().grow(bytes),
         }
     }
@@ -49,9 +49,9 @@ pub(crate) fn check_row(row: &[Value]) -> Result<()> {
     let mut large = 0usize;
     for value in row {
         let bytes = weight(value)?;
-        if bytes >= LARGE {
+        if bytes >= MIN_CHARGED_BYTES {
             large = large.saturating_add(bytes);
         }
     }
-    if large == 0 { Ok(()) } else { Budget::of(large).map(drop) }
+    if large == 0 { Ok(()) } else { ValueBudget::of(large).map(drop) }
 }

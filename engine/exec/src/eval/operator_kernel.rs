@@ -4,7 +4,7 @@ use super::as_array;
 use quorate_function::{array, json, jsonb_text, math};
 use quorate_planner::plan::{Expr, Operator};
 use quorate_types::arith::{self, ArithOp};
-use quorate_types::budget::{Budget, TextBuilder};
+use quorate_types::budget::{TextBuilder, ValueBudget};
 use quorate_types::error::{Error, Result};
 use quorate_types::{Type, TypeContext, Value};
 
@@ -63,7 +63,7 @@ fn unparsed<'v>(operand: &'v Value, expr: &Expr) -> Option<&'v str> {
 fn concat(left: &Value, right: &Value, types: &TypeContext) -> Result<Value> {
     match (left, right) {
         (Value::Bytea(left), Value::Bytea(right)) => {
-            let _budget = Budget::of(left.len() + right.len())?;
+            let _budget = ValueBudget::of(left.len() + right.len())?;
             Ok(Value::bytea(&[left.as_ref(), right].concat()))
         }
         (Value::Jsonb(left), Value::Jsonb(right)) => json::concat(left, right),

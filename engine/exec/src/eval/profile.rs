@@ -1,44 +1,44 @@
-//! The measurements of EXPLAIN ANALYZE, by the address of each plan node ([`Tree::origin`]).
+//! The measurements of EXPLAIN ANALYZE, by the address of each plan node ([`ProgramNode::origin`]).
 //!
 //! The time of an operator includes that of its inputs. Requests, entries and memory count for the operator that is running:
-//! the innermost one, or outside of all the statement itself ([`STATEMENT`]).
+//! the innermost one, or outside of all the statement itself ([`STATEMENT_KEY`]).
 //!
 //! Invariant: a statement that is not analyzed pays one test for each batch.
 
 use super::Context;
 use super::env::Env;
-use crate::memory::Gauges;
-use crate::program::Tree;
+use crate::memory::OperatorGauges;
+use crate::program::ProgramNode;
 use quorate_net::runtime::Instant;
-use quorate_planner::plan::actual::{Actual, Actuals, STATEMENT};
+use quorate_planner::plan::actual::{OperatorActuals, PlanActuals, STATEMENT_KEY};
 use quorate_txn::Transaction;
-use quorate_txn::transaction::Requests;
+use quorate_txn::transaction::ReadRequestCount;
 use std::collections::BTreeMap;
 use std::sync::Arc;
 use std::sync::atomic::Ordering::Relaxed;
 
 /// The measurements of one execution.
 #[derive(Debug, Default)]
-pub struct Profile {
-    operators: BTreeMap<usize, (Actual, Arc<Gauges>)>,
+pub struct ExecutionProfile {
+    operators: BTreeMap<usize, (OperatorActuals, Arc<OperatorGauges>)>,
     running: usize,
     /// The requests of the transaction that have been counted; `None` before the first look at them.
-    counted: Option<Requests>,
+    counted: Option<ReadRequestCount>,
 }
 
 /// A call of an operator that is being measured.
-pub struct Entered {
+pub struct OperatorTimer {
     caller: usize,
     began: Instant,
     is_first: bool,
 }
 
 /// The rows, loops and entries of all operators at one moment.
-pub struct Counts(BTreeMap<usize, [u64; 3]>);
+pub struct OperatorCounts(BTreeMap<usize, [u64; 3]>);
 
-impl Profile {
+impl ExecutionProfile {
     /// The gauges of the running operator.
-    pub fn gauges(&self) -> Option<Arc<Gauges>> {
+    pub fn gauges(&self) -> Option<Arc<OperatorGauges>> {
         self.operators.get(&self.running).map(|(_, gauges)| gauges.clone())
     }
 
@@ -52,17 +52,19 @@ impl Profile {
     }
 
     /// The counts so far, to return to if the work that follows is given up and done again.
-    pub fn counts(&self) -> Counts {
-        Counts(self.operators.iter().map(|(origin, (it, _))| (*origin, [it.rows, it.loops, it.entries])).collect())
+    pub fn counts(&self) -> OperatorCounts {
+        OperatorCounts(
+            self.operators.iter().map(|(origin, (it, _))| (*origin, [it.rows, it.loops, it.entries])).collect(),
+        )
     }
 
-    pub fn return_to(&mut self, counts: &Counts) {
+    pub fn return_to(&mut self, counts: &OperatorCounts) {
         for (origin, (it, _)) in &mut self.operators {
             [it.rows, it.loops, it.entries] = counts.0.get(origin).copied().unwrap_or_default();
         }
     }
 
-    fn of(&mut self, origin: usize) -> &mut Actual {
+    fn of(&mut self, origin: usize) -> &mut OperatorActuals {
         &mut self.operators.entry(origin).or_default().0
     }
 }
@@ -70,18 +72,18 @@ impl Profile {
 impl Env {
     /// Measures the execution from now on.
     pub fn begin_profile(&mut self) {
-        let mut profile = Profile { running: STATEMENT, ..Profile::default() };
-        profile.of(STATEMENT).loops = 1;
+        let mut profile = ExecutionProfile { running: STATEMENT_KEY, ..ExecutionProfile::default() };
+        profile.of(STATEMENT_KEY).loops = 1;
         self.memory.configure(0, profile.gauges());
         self.profile = Some(Box::new(profile));
     }
 
     /// Ends the measuring, and returns its figures.
-    pub fn end_profile(&mut self) -> Actuals {
+    pub fn end_profile(&mut self) -> PlanActuals {
         let operators = self.profile.take().into_iter().flat_map(|profile| profile.operators);
-        let whole = |(origin, (actual, gauges)): (usize, (Actual, Arc<Gauges>))| {
+        let whole = |(origin, (actual, gauges)): (usize, (OperatorActuals, Arc<OperatorGauges>))| {
             let [memory, disk] = [&gauges.memory, &gauges.disk].map(|gauge| gauge.peak.load(Relaxed) as u64);
-            (origin, Actual { memory, disk, ..actual })
+            (origin, OperatorActuals { memory, disk, ..actual })
         };
         operators.map(whole).collect()
     }
@@ -89,16 +91,16 @@ impl Env {
 
 impl Context<'_> {
     /// Begins to measure a call of the operator of a plan node, which is its first or not.
-    pub(crate) fn enter(&mut self, origin: usize, is_first: bool) -> Option<Entered> {
+    pub(crate) fn enter(&mut self, origin: usize, is_first: bool) -> Option<OperatorTimer> {
         let profile = self.env.profile.as_mut()?;
         profile.count_requests(self.txn);
         profile.of(origin).loops += u64::from(is_first);
         let caller = std::mem::replace(&mut profile.running, origin);
-        Some(Entered { caller, began: self.env.facts.runtime.now(), is_first })
+        Some(OperatorTimer { caller, began: self.env.facts.runtime.now(), is_first })
     }
 
     /// Ends the call, which has returned `rows` rows.
-    pub(crate) fn leave(&mut self, entered: Option<Entered>, rows: usize) {
+    pub(crate) fn leave(&mut self, entered: Option<OperatorTimer>, rows: usize) {
         let (Some(entered), Some(profile)) = (entered, &mut self.env.profile) else { return };
         profile.count_requests(self.txn);
         let took = self.env.facts.runtime.now().saturating_duration_since(entered.began);
@@ -113,7 +115,7 @@ impl Context<'_> {
     }
 
     /// Counts rows of a node that is not pulled through `Operator::next`.
-    pub fn count_rows(&mut self, tree: &Tree, rows: usize) {
+    pub fn count_rows(&mut self, tree: &ProgramNode, rows: usize) {
         if let Some(actual) = self.env.profile.as_mut().map(|profile| profile.of(tree.origin)) {
             actual.rows += rows as u64;
             actual.loops = actual.loops.max(1);
@@ -129,7 +131,7 @@ impl Context<'_> {
     }
 
     /// Adds a line to the node in EXPLAIN ANALYZE, or replaces the one of this name.
-    pub fn remark(&mut self, tree: &Tree, name: &'static str, text: impl std::fmt::Display) {
+    pub fn remark(&mut self, tree: &ProgramNode, name: &'static str, text: impl std::fmt::Display) {
         if let Some(profile) = &mut self.env.profile {
             profile.of(tree.origin).remarks.insert(name, text.to_string());
         }

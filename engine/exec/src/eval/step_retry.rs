@@ -6,7 +6,7 @@
 
 use super::Env;
 use super::nesting::SavedEnv;
-use quorate_txn::{Mark, Transaction};
+use quorate_txn::{Transaction, WriteMark};
 use quorate_types::error::{Error, Result, wants_restart};
 
 /// Maximum tries of one step. Each keeps the locks of those before, so the second usually succeeds.
@@ -14,7 +14,7 @@ const MAX_TRIES: u32 = 100;
 
 /// The tries of one step. The steps inside it are repeated only with it.
 pub(crate) struct StepRetry {
-    mark: Mark,
+    mark: WriteMark,
     saved: SavedEnv,
     notices: usize,
     tries: u32,

@@ -5,9 +5,9 @@ use super::definition::{
 };
 use super::index_definition::{index_definition, key_texts};
 use super::routine_definition::{parameter_default, trigger_definition};
-use super::{Call, monitor, text_value};
-use crate::monitor::call::Counter;
-use crate::system::{Describer, type_fact, user_views};
+use super::{HostedCall, monitor, text_value};
+use crate::monitor::call::TableCounter;
+use crate::system::{ObjectDescriber, type_fact, user_views};
 use quorate_planner::binder::{ShownExpression, view_text};
 use quorate_planner::catalog::names::parse_qualified;
 use quorate_planner::catalog::quote_ident;
@@ -17,7 +17,7 @@ use quorate_types::error::{Error, Result, SqlState};
 use quorate_types::{ObjectKind, ObjectNames, Type, Value};
 use std::sync::Arc;
 
-pub fn call(function: CatalogFn, call: &Call<'_>) -> Result<Value> {
+pub fn call(function: CatalogFn, call: &HostedCall<'_>) -> Result<Value> {
     use CatalogFn as F;
     match function {
         F::FormatType => Ok(format_type(call)),
@@ -134,10 +134,10 @@ pub fn call(function: CatalogFn, call: &Call<'_>) -> Result<Value> {
         F::ToRegtype => Ok(named(call, ObjectKind::Type)),
         F::StatGet => Ok(Value::Int8(0)),
         F::StatLive => monitor::live_rows(call),
-        F::StatScans => monitor::count(call, Counter::Scans),
-        F::StatInserted => monitor::count(call, Counter::Inserted),
-        F::StatUpdated => monitor::count(call, Counter::Updated),
-        F::StatDeleted => monitor::count(call, Counter::Deleted),
+        F::StatScans => monitor::count(call, TableCounter::Scans),
+        F::StatInserted => monitor::count(call, TableCounter::Inserted),
+        F::StatUpdated => monitor::count(call, TableCounter::Updated),
+        F::StatDeleted => monitor::count(call, TableCounter::Deleted),
         F::IndexColumnHasProperty => Ok(index_column_property(call)),
         F::IndexHasProperty => Ok(match call.text(1) {
             _ if index_of(catalog(call), oid(call, 0)).is_none() => Value::Null,
@@ -175,22 +175,22 @@ pub fn call(function: CatalogFn, call: &Call<'_>) -> Result<Value> {
         }
         F::DescribeObject if oid(call, 0) == 0 => Ok(Value::Null),
         F::DescribeObject => {
-            let describer = Describer { view: catalog(call), env: call.env };
+            let describer = ObjectDescriber { view: catalog(call), env: call.env };
             describer.address(oid(call, 0), oid(call, 1), call.int(2)).map(Value::from)
         }
     }
 }
 
-fn catalog<'a>(call: &'a Call<'_>) -> &'a Arc<CatalogView> {
+fn catalog<'a>(call: &'a HostedCall<'_>) -> &'a Arc<CatalogView> {
     &call.env.facts.catalog
 }
 
-fn oid(call: &Call<'_>, index: usize) -> u32 {
+fn oid(call: &HostedCall<'_>, index: usize) -> u32 {
     u32::try_from(call.int(index)).unwrap_or_default()
 }
 
 /// `adbin` and `conbin` hold the expression as the catalog keeps it.
-fn get_expr(call: &Call<'_>) -> Value {
+fn get_expr(call: &HostedCall<'_>) -> Value {
     let text = call.text(0);
     let pretty = call.given(2).is_some_and(Value::is_true);
     let table = match catalog(call).relation(oid(call, 1)) {
@@ -201,12 +201,12 @@ fn get_expr(call: &Call<'_>) -> Value {
     text_value(shown_expression(call.env, expression))
 }
 
-fn of_function(call: &Call<'_>, part: FunctionPart) -> Value {
+fn of_function(call: &HostedCall<'_>, part: FunctionPart) -> Value {
     function_definition(call.env, oid(call, 0), part).map_or(Value::Null, text_value)
 }
 
 /// `obj_description(oid, catalog)`
-fn object_description(call: &Call<'_>) -> Value {
+fn object_description(call: &HostedCall<'_>) -> Value {
     let class = match call.given(1) {
         Some(_) => match system::by_name(system::PG_CATALOG_ID, call.text(1)) {
             Some(class) => Some(class.oid),
@@ -217,14 +217,14 @@ fn object_description(call: &Call<'_>) -> Value {
     super::description(call.env, oid(call, 0), class).map_or(Value::Null, text_value)
 }
 
-fn type_is_visible(call: &Call<'_>, oid: u32) -> Value {
+fn type_is_visible(call: &HostedCall<'_>, oid: u32) -> Value {
     match catalog(call).type_by_oid(oid, -1) {
         Some(ty) => Value::Bool(catalog(call).is_type_visible(&call.env.facts.search_path, &ty)),
         None => system::pseudo_type_name(oid).map(|_| true).into(),
     }
 }
 
-fn format_type(call: &Call<'_>) -> Value {
+fn format_type(call: &HostedCall<'_>) -> Value {
     let Some(oid) = call.args.first().and_then(Value::as_i64) else { return Value::Null };
     let oid = u32::try_from(oid).unwrap_or_default();
     // Without a modifier, use the SQL standard's name; with one, even -1, the name of exactly this type.
@@ -246,7 +246,7 @@ fn index_of(catalog: &CatalogView, oid: u32) -> Option<(Arc<Table>, Index)> {
     }
 }
 
-fn get_indexdef(call: &Call<'_>) -> Value {
+fn get_indexdef(call: &HostedCall<'_>) -> Value {
     let Some((table, index)) = index_of(catalog(call), oid(call, 0)) else { return Value::Null };
     let pretty = call.given(2).is_some_and(Value::is_true);
     let Some(place) = call.given(1).and_then(Value::as_i64).filter(|place| *place != 0) else {
@@ -257,13 +257,13 @@ fn get_indexdef(call: &Call<'_>) -> Value {
     text_value(usize::try_from(place - 1).ok().and_then(|place| columns.nth(place)).unwrap_or_default())
 }
 
-fn role_name(call: &Call<'_>, argument: usize) -> String {
+fn role_name(call: &HostedCall<'_>, argument: usize) -> String {
     let oid = oid(call, argument);
     let role = catalog(call).role(RoleId(oid));
     role.map_or_else(|| format!("unknown (OID={oid})"), |role| role.name.clone())
 }
 
-fn table_named(call: &Call<'_>, name: &str) -> Option<Arc<Table>> {
+fn table_named(call: &HostedCall<'_>, name: &str) -> Option<Arc<Table>> {
     let parts = parse_qualified(name)?;
     let (schema, name) = match parts.as_slice() {
         [name] => (None, name),
@@ -280,7 +280,7 @@ fn no_relation(name: &str) -> Error {
     Error::new(SqlState::UNDEFINED_TABLE, format!("relation \"{name}\" does not exist"))
 }
 
-fn serial_sequence(call: &Call<'_>) -> Result<Value> {
+fn serial_sequence(call: &HostedCall<'_>) -> Result<Value> {
     let table = table_named(call, call.text(0)).ok_or_else(|| no_relation(call.text(0)))?;
     let place = table.place_of_name(call.text(1)).ok_or_else(|| {
         let message = format!("column \"{}\" of relation \"{}\" does not exist", call.text(1), table.name);
@@ -294,7 +294,7 @@ fn serial_sequence(call: &Call<'_>) -> Result<Value> {
 }
 
 /// The bytes of a value without compression: those of its type, or of its binary form with a length.
-fn column_size(call: &Call<'_>) -> i32 {
+fn column_size(call: &HostedCall<'_>) -> i32 {
     let (ty, mut bytes) = (call.arg_type(0), Vec::new());
     if ty.type_len() > 0 {
         return ty.type_len().into();
@@ -303,7 +303,7 @@ fn column_size(call: &Call<'_>) -> i32 {
     bytes.len() as i32
 }
 
-fn named(call: &Call<'_>, kind: ObjectKind) -> Value {
+fn named(call: &HostedCall<'_>, kind: ObjectKind) -> Value {
     let names = quorate_planner::catalog::names::CatalogNames {
         view: catalog(call).clone(),
         path: call.env.facts.search_path.as_ref().clone(),
@@ -314,7 +314,7 @@ fn named(call: &Call<'_>, kind: ObjectKind) -> Value {
     names.oid_of(kind, call.text(0)).map_or(Value::Null, Value::Oid)
 }
 
-fn index_column_property(call: &Call<'_>) -> Value {
+fn index_column_property(call: &HostedCall<'_>) -> Value {
     let Some((_, index)) = index_of(catalog(call), oid(call, 0)) else { return Value::Null };
     let key = usize::try_from(call.int(1) - 1).ok().and_then(|place| index.columns.get(place));
     let Some(key) = key else { return Value::Null };
@@ -330,12 +330,12 @@ fn index_column_property(call: &Call<'_>) -> Value {
 }
 
 /// For each column of the relation in the first argument, whether it can be written; `None` if no rows can be changed.
-fn updatable(call: &Call<'_>) -> Option<Vec<bool>> {
+fn updatable(call: &HostedCall<'_>) -> Option<Vec<bool>> {
     user_views::updatable(call.env, catalog(call).table(TableId(oid(call, 0)))?)
 }
 
 /// `pg_get_viewdef` of an OID or a name.
-fn view_definition(call: &Call<'_>) -> Result<Value> {
+fn view_definition(call: &HostedCall<'_>) -> Result<Value> {
     let id = match call.arg(0).as_str() {
         Some(name) => {
             Value::parse(name, &Type::Regclass, &call.env.types)?.as_i64().and_then(|id| u32::try_from(id).ok())
@@ -346,7 +346,7 @@ fn view_definition(call: &Call<'_>) -> Result<Value> {
 }
 
 /// The query of a view. A width of lines as the second argument implies the pretty style.
-fn query_of(call: &Call<'_>, id: u32) -> Option<String> {
+fn query_of(call: &HostedCall<'_>, id: u32) -> Option<String> {
     if let Some(table) = system::by_oid(id) {
         return table.is_view.then(|| user_views::system_query(&table));
     }
@@ -356,7 +356,7 @@ fn query_of(call: &Call<'_>, id: u32) -> Option<String> {
 }
 
 /// The rule that holds the query of a view.
-fn rule_definition(call: &Call<'_>) -> Option<String> {
+fn rule_definition(call: &HostedCall<'_>) -> Option<String> {
     let query = query_of(call, oid(call, 0))?;
     let name = quorate_planner::catalog::names::spelled_name(catalog(call), None, ObjectKind::Relation, oid(call, 0))?;
     Some(format!("CREATE RULE \"{}\" AS\n    ON SELECT TO {name} DO INSTEAD {query}", user_views::RULE))

@@ -5,7 +5,7 @@ use crate::eval::Env;
 use quorate_planner::binder::ShownExpression;
 use quorate_planner::catalog::quote_ident;
 use quorate_planner::catalog::{
-    Check, Column, ColumnId, ForeignKey, ForeignKeyRule, OF_CONSTRAINT, SchemaId, Table, system,
+    CheckConstraint, Column, ColumnId, ForeignKey, ForeignKeyRule, OF_CONSTRAINT, SchemaId, Table, system,
 };
 use quorate_types::{ObjectKind, Type, Value};
 
@@ -56,13 +56,13 @@ pub fn kept_default(env: &Env, table: &Table, column: &Column) -> Option<String>
 }
 
 /// The condition of a check.
-pub fn shown_check(env: &Env, table: &Table, check: &Check, pretty: bool) -> String {
+pub fn shown_check(env: &Env, table: &Table, check: &CheckConstraint, pretty: bool) -> String {
     let text = &check.expression.sql(&env.facts.catalog, env.facts.database_id, Some(table));
     shown_expression(env, ShownExpression { text, table: Some(table), target: Some(&Type::Bool), pretty })
 }
 
 /// The columns that a check looks at, in the order in which it names them.
-pub fn check_columns(env: &Env, table: &Table, check: &Check) -> Vec<ColumnId> {
+pub fn check_columns(env: &Env, table: &Table, check: &CheckConstraint) -> Vec<ColumnId> {
     let text = &check.expression.sql(&env.facts.catalog, env.facts.database_id, Some(table));
     let expression = ShownExpression { text, table: Some(table), target: None, pretty: false };
     expression.columns(&env.facts.catalog, &env.facts.search_path)

@@ -3,7 +3,7 @@
 use super::definition::{column_list, column_name, relation_name, shown_expression};
 use crate::eval::Env;
 use quorate_planner::binder::{ShownExpression, bind_indexes};
-use quorate_planner::catalog::{CatalogView, Index, IndexColumn, Stored, Table, quote_ident, system};
+use quorate_planner::catalog::{CatalogView, Index, IndexColumn, StoredSql, Table, quote_ident, system};
 use quorate_types::{Type, Value};
 
 /// `CREATE UNIQUE INDEX name ON schema.table USING btree (a, b DESC)`; `pretty` names the table as the session would.
@@ -76,7 +76,7 @@ pub fn key_types(catalog: &CatalogView, table: &Table, index: &Index) -> Vec<Typ
 }
 
 /// An expression or the predicate of an index.
-pub fn shown_stored(env: &Env, table: &Table, stored: &Stored, pretty: bool) -> String {
+pub fn shown_stored(env: &Env, table: &Table, stored: &StoredSql, pretty: bool) -> String {
     let text = &stored.sql(&env.facts.catalog, env.facts.database_id, Some(table));
     shown_expression(env, ShownExpression { text, table: Some(table), target: None, pretty })
 }

@@ -19,7 +19,7 @@ pub(crate) mod statistics_definition;
 
 use crate::eval::Env;
 use quorate_function::Body;
-use quorate_function::hosted::Tag;
+use quorate_function::hosted::HostedTag;
 use quorate_function::value::{length, text_value};
 use quorate_planner::plan::{Expr, Function};
 use quorate_types::error::{Error, Result};
@@ -34,14 +34,14 @@ pub use privilege::acl_value;
 pub use routine_definition::{parameter_default, trigger_action, trigger_condition};
 
 /// A call together with the session that makes it.
-pub struct Call<'a> {
+pub struct HostedCall<'a> {
     values: quorate_function::Call<'a>,
     /// The arguments, for their types.
     pub exprs: &'a [Expr],
     pub env: &'a Env,
 }
 
-impl<'a> std::ops::Deref for Call<'a> {
+impl<'a> std::ops::Deref for HostedCall<'a> {
     type Target = quorate_function::Call<'a>;
 
     fn deref(&self) -> &Self::Target {
@@ -75,12 +75,12 @@ pub fn call(env: &Env, function: Function, exprs: &[Expr], ty: &Type, row: &[Val
     }
     let arg_types = &|index: usize| fixed.get(index).map(Expr::ty).or(spread);
     let values = quorate_function::Call { args: &args, arg_types, ty, types: &env.types, regexes: &env.regexes };
-    let call = &Call { values, exprs, env };
+    let call = &HostedCall { values, exprs, env };
     match function.body() {
         Body::Pure(body) => body(call),
         Body::Series => Err(Error::internal("a series is called like a function of one value")),
-        Body::Hosted(Tag::Session(function)) => session::call(function, call),
-        Body::Hosted(Tag::Catalog(function)) => catalog::call(function, call),
-        Body::Hosted(Tag::Privilege(function)) => privilege::call(function, call),
+        Body::Hosted(HostedTag::Session(function)) => session::call(function, call),
+        Body::Hosted(HostedTag::Catalog(function)) => catalog::call(function, call),
+        Body::Hosted(HostedTag::Privilege(function)) => privilege::call(function, call),
     }
 }

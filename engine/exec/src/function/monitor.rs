@@ -1,10 +1,10 @@
 //! The arguments and rights of the functions that [`MonitorCall`] carries out.
 
-use super::Call;
+use super::HostedCall;
 use super::session::{ask_cluster, refuse_others};
 use crate::broadcast::Broadcast;
 use crate::cluster::ClusterCall;
-use crate::monitor::call::{Counter, MonitorCall};
+use crate::monitor::call::{MonitorCall, TableCounter};
 use quorate_planner::catalog::acl::{ObjectClass, Rights};
 use quorate_planner::catalog::{DatabaseId, Index, Relation, RoleId, Table};
 use quorate_planner::plan::CatalogFn;
@@ -15,53 +15,53 @@ use std::time::Duration;
 
 const DEFAULT_TABLESPACE: u32 = 1_663;
 
-fn ask(call: &Call<'_>, wanted: MonitorCall) -> Result<Value> {
+fn ask(call: &HostedCall<'_>, wanted: MonitorCall) -> Result<Value> {
     ask_cluster(call, ClusterCall::Monitor(wanted), "a function that asks all nodes")
 }
 
-fn pid(call: &Call<'_>) -> i32 {
+fn pid(call: &HostedCall<'_>) -> i32 {
     i32::try_from(call.int(0)).unwrap_or(0)
 }
 
-fn oid(call: &Call<'_>) -> u32 {
+fn oid(call: &HostedCall<'_>) -> u32 {
     u32::try_from(call.int(0)).unwrap_or(0)
 }
 
-pub fn cancel(call: &Call<'_>) -> Result<Value> {
+pub fn cancel(call: &HostedCall<'_>) -> Result<Value> {
     ask(call, MonitorCall::Cancel(pid(call)))
 }
 
-pub fn terminate(call: &Call<'_>) -> Result<Value> {
-    let patience = u64::try_from(call.given(1).and_then(Value::as_i64).unwrap_or(0))
+pub fn terminate(call: &HostedCall<'_>) -> Result<Value> {
+    let timeout = u64::try_from(call.given(1).and_then(Value::as_i64).unwrap_or(0))
         .map_err(|_| Error::new(SqlState::NUMERIC_VALUE_OUT_OF_RANGE, "\"timeout\" must not be negative"))?;
-    ask(call, MonitorCall::Terminate(pid(call), Duration::from_millis(patience)))
+    ask(call, MonitorCall::Terminate(pid(call), Duration::from_millis(timeout)))
 }
 
-pub fn blocking_pids(call: &Call<'_>) -> Result<Value> {
+pub fn blocking_pids(call: &HostedCall<'_>) -> Result<Value> {
     ask(call, MonitorCall::Blocking(pid(call)))
 }
 
-pub fn reset(call: &Call<'_>, function: &str, broadcast: Broadcast) -> Result<Value> {
+pub fn reset(call: &HostedCall<'_>, function: &str, broadcast: Broadcast) -> Result<Value> {
     refuse_others(call, function)?;
     ask(call, MonitorCall::Reset(broadcast))
 }
 
-pub fn scrub(call: &Call<'_>) -> Result<Value> {
+pub fn scrub(call: &HostedCall<'_>) -> Result<Value> {
     refuse_others(call, "scrub")?;
     ask(call, MonitorCall::Scrub)
 }
 
-pub fn count(call: &Call<'_>, counter: Counter) -> Result<Value> {
+pub fn count(call: &HostedCall<'_>, counter: TableCounter) -> Result<Value> {
     ask(call, MonitorCall::Count(oid(call), counter))
 }
 
-pub fn live_rows(call: &Call<'_>) -> Result<Value> {
+pub fn live_rows(call: &HostedCall<'_>) -> Result<Value> {
     ask(call, MonitorCall::LiveRows(oid(call)))
 }
 
 /// The size of a table or an index. Rows are stored in the primary index, which counts as the table and has no size of
 /// its own.
-pub fn relation_size(call: &Call<'_>, function: CatalogFn) -> Result<Value> {
+pub fn relation_size(call: &HostedCall<'_>, function: CatalogFn) -> Result<Value> {
     let fork = call.given(1).and_then(Value::as_str).unwrap_or("main");
     let (rows, indexes) = match function {
         CatalogFn::IndexesSize => (false, true),
@@ -79,7 +79,7 @@ pub fn relation_size(call: &Call<'_>, function: CatalogFn) -> Result<Value> {
     size(call, spans)
 }
 
-pub fn database_size(call: &Call<'_>) -> Result<Value> {
+pub fn database_size(call: &HostedCall<'_>) -> Result<Value> {
     let (view, actor) = (&call.env.facts.catalog, &call.env.facts.actor);
     let database = match call.arg(0).as_str() {
         Some(name) => view
@@ -99,14 +99,14 @@ pub fn database_size(call: &Call<'_>) -> Result<Value> {
 }
 
 /// All tables are in the only tablespace, `pg_default`.
-pub fn tablespace_size(call: &Call<'_>) -> Result<Value> {
+pub fn tablespace_size(call: &HostedCall<'_>) -> Result<Value> {
     let is_default = call.arg(0).as_str().map_or_else(|| oid(call) == DEFAULT_TABLESPACE, |name| name == "pg_default");
     let tables = call.env.facts.catalog.tables().filter(|_| is_default);
     size(call, tables.flat_map(|table| spans(table, |_| true)).collect())
 }
 
 /// `pg_ls_tmpdir`. The files of spilled rows have no names, so one row stands for all of the node.
-pub fn spilled_files(call: &Call<'_>) -> Result<Value> {
+pub fn spilled_files(call: &HostedCall<'_>) -> Result<Value> {
     const MONITOR: RoleId = RoleId(3_373);
     if !call.env.facts.actor.holds(MONITOR) {
         refuse_others(call, "pg_ls_tmpdir")?;
@@ -121,6 +121,6 @@ fn spans(table: &Table, wanted: impl Fn(&Index) -> bool) -> Vec<Span> {
     table.all_indexes().filter(|index| wanted(index)).map(|index| crate::catalog::index_span(table, index.id)).collect()
 }
 
-fn size(call: &Call<'_>, spans: Vec<Span>) -> Result<Value> {
+fn size(call: &HostedCall<'_>, spans: Vec<Span>) -> Result<Value> {
     if spans.is_empty() { Ok(Value::Int8(0)) } else { ask(call, MonitorCall::Size(spans)) }
 }

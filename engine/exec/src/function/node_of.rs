@@ -2,9 +2,9 @@
 //!
 //! The first values are the partition keys, level by level. The others continue the primary key of that partition.
 
-use super::Call;
+use super::HostedCall;
 use super::session::ask_cluster;
-use crate::cluster::{ClusterCall, Viewer};
+use crate::cluster::{ClusterCall, KeyViewer};
 use crate::keys::IndexLayout;
 use crate::monitor::call::MonitorCall;
 use quorate_planner::catalog::acl::{ObjectClass, Rights};
@@ -16,7 +16,7 @@ use std::sync::Arc;
 
 /// The arguments that have not been used.
 struct Given<'c, 'a> {
-    call: &'c Call<'a>,
+    call: &'c HostedCall<'a>,
     next: usize,
 }
 
@@ -40,7 +40,7 @@ impl Given<'_, '_> {
 }
 
 /// NULL if no partition takes the key, or its range has no leader now.
-pub fn call(call: &Call<'_>) -> Result<Value> {
+pub fn call(call: &HostedCall<'_>) -> Result<Value> {
     let (facts, id) = (&call.env.facts, u32::try_from(call.int(0)).unwrap_or(0));
     let Some(table) = facts.catalog.table(TableId(id)).filter(|table| table.plain_view().is_none()) else {
         let name = super::definition::relation_name(call.env, id);
@@ -52,7 +52,7 @@ pub fn call(call: &Call<'_>) -> Result<Value> {
     let Some((leaf, values)) = locate(table, Given { call, next: 1 })? else { return Ok(Value::Null) };
     let layout = IndexLayout::new(&leaf, &leaf.primary);
     // Ranges are cut at the keys of rows, which a search with this function would reveal.
-    let values = if Viewer::of(facts).sees_values(&layout.prefix) { &values[..] } else { &[] };
+    let values = if KeyViewer::of(facts).sees_values(&layout.prefix) { &values[..] } else { &[] };
     ask_cluster(call, ClusterCall::Monitor(MonitorCall::Leader(layout.prefix_key(values))), "node_of")
 }
 

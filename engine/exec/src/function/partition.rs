@@ -2,18 +2,18 @@
 
 use super::definition::column_name;
 use super::index_definition::is_call;
-use super::{Call, shown_stored, text_value};
+use super::{HostedCall, shown_stored, text_value};
 use crate::eval::Env;
 use quorate_planner::catalog::stored::quoted;
 use quorate_planner::catalog::{
-    CatalogView, Datum, PartitionBound, PartitionKey, PartitionStrategy, Relation, Table, TableId,
+    BoundDatum, CatalogView, PartitionBound, PartitionKey, PartitionStrategy, Relation, Table, TableId,
 };
 use quorate_planner::plan::CatalogFn;
 use quorate_types::error::Result;
 use quorate_types::{Array, Collation, Type, Value};
 use std::sync::Arc;
 
-pub fn call(function: CatalogFn, call: &Call<'_>) -> Result<Value> {
+pub fn call(function: CatalogFn, call: &HostedCall<'_>) -> Result<Value> {
     let (env, catalog) = (call.env, &*call.env.facts.catalog);
     let id = u32::try_from(call.int(0)).unwrap_or_default();
     let table = catalog.table(TableId(id));
@@ -106,7 +106,7 @@ fn other_order(env: &Env, table: &Table, key: &PartitionKey) -> Option<String> {
 }
 
 /// A value of a bound as a constant, and whether that is quoted.
-fn constant(env: &Env, datum: &Datum, ty: &Type) -> Result<(String, bool)> {
+fn constant(env: &Env, datum: &BoundDatum, ty: &Type) -> Result<(String, bool)> {
     let mut text = String::new();
     let is_bare = match datum.value(ty)? {
         None => return Ok((if datum.is_greatest() { "MAXVALUE" } else { "MINVALUE" }.to_owned(), false)),
@@ -124,7 +124,7 @@ fn constant(env: &Env, datum: &Datum, ty: &Type) -> Result<(String, bool)> {
 /// `FOR VALUES IN (1, 2)`, of a partition.
 pub fn bound_text(env: &Env, table: &Table) -> Result<Option<String>> {
     let Some((partitioning, bound)) = env.facts.catalog.bound_of(table) else { return Ok(None) };
-    let list = |datums: &[Datum]| -> Result<String> {
+    let list = |datums: &[BoundDatum]| -> Result<String> {
         let pairs = datums.iter().zip(partitioning.keys.iter().cycle());
         Ok(pairs.map(|(datum, key)| Ok(constant(env, datum, &key.ty)?.0)).collect::<Result<Vec<_>>>()?.join(", "))
     };
@@ -156,7 +156,7 @@ fn joined(parts: &[String], word: &str) -> String {
 fn conditions(env: &Env, parent: &Table, bound: &PartitionBound) -> Result<Vec<String>> {
     let Some(partitioning) = &parent.partitioning else { return Ok(Vec::new()) };
     let names: Vec<String> = partitioning.keys.iter().map(|key| key_text(env, parent, key)).collect();
-    let typed = |datum: &Datum, place: usize| -> Result<String> {
+    let typed = |datum: &BoundDatum, place: usize| -> Result<String> {
         let ty = &partitioning.keys[place].ty;
         let (text, is_quoted) = constant(env, datum, ty)?;
         Ok(if is_quoted { format!("{text}::{}", ty.sql_name()) } else { text })

@@ -2,11 +2,11 @@
 //!
 //! Roles and objects are given by name or by OID. An unknown OID gives NULL.
 
-use super::{Call, text_value};
+use super::{HostedCall, text_value};
 use crate::eval::Env;
 use quorate_planner::catalog::acl::{Acl, AclItem, ObjectClass, Rights};
 use quorate_planner::catalog::names::parse_qualified;
-use quorate_planner::catalog::{Actor, CatalogView, ColumnId, Relation, RoleId, SequenceId, system};
+use quorate_planner::catalog::{ActingRole, CatalogView, ColumnId, Relation, RoleId, SequenceId, system};
 use quorate_planner::plan::PrivilegeFn;
 use quorate_planner::plan::needs::class_of;
 use quorate_types::budget::ListBuilder;
@@ -15,7 +15,7 @@ use quorate_types::{Array, Type, Value};
 use std::borrow::Cow;
 use std::sync::Arc;
 
-pub fn call(function: PrivilegeFn, call: &Call<'_>) -> Result<Value> {
+pub fn call(function: PrivilegeFn, call: &HostedCall<'_>) -> Result<Value> {
     use PrivilegeFn as F;
     match function {
         F::HasTablePrivilege => has_privilege(call, ObjectClass::Table),
@@ -40,32 +40,32 @@ pub fn call(function: PrivilegeFn, call: &Call<'_>) -> Result<Value> {
     }
 }
 
-fn view<'a>(call: &'a Call<'_>) -> &'a Arc<CatalogView> {
+fn view<'a>(call: &'a HostedCall<'_>) -> &'a Arc<CatalogView> {
     &call.env.facts.catalog
 }
 
 /// The catalog whose rights count. Names come from the statement's catalog, but roles and rights are current even when
 /// it reads the past.
-fn rights<'a>(call: &'a Call<'_>) -> &'a Arc<CatalogView> {
+fn rights<'a>(call: &'a HostedCall<'_>) -> &'a Arc<CatalogView> {
     &call.env.facts.rights
 }
 
 /// The role to check: the first argument if `given`, else the current role. `None` for an OID that is not a role.
-fn asked<'a>(call: &'a Call<'_>, given: bool) -> Result<Option<Cow<'a, Actor>>> {
+fn asked<'a>(call: &'a HostedCall<'_>, given: bool) -> Result<Option<Cow<'a, ActingRole>>> {
     let facts = &call.env.facts;
     if !given {
         return Ok(Some(Cow::Borrowed(&facts.actor)));
     }
     let role = match call.args.first() {
-        Some(Value::Text(name)) if name.as_str() == "public" => return Ok(Some(Cow::Owned(Actor::public()))),
+        Some(Value::Text(name)) if name.as_str() == "public" => return Ok(Some(Cow::Owned(ActingRole::public()))),
         Some(Value::Text(name)) => role_named(call, name.as_str())?,
         other => RoleId(other.and_then(Value::as_i64).and_then(|oid| u32::try_from(oid).ok()).unwrap_or_default()),
     };
     let known = rights(call).role(role).is_some();
-    Ok(known.then(|| Cow::Owned(Actor::new(rights(call), facts.database_id, role))))
+    Ok(known.then(|| Cow::Owned(ActingRole::new(rights(call), facts.database_id, role))))
 }
 
-fn role_named(call: &Call<'_>, name: &str) -> Result<RoleId> {
+fn role_named(call: &HostedCall<'_>, name: &str) -> Result<RoleId> {
     let found = rights(call).role_named(name).map(|role| role.id);
     found.ok_or_else(|| Error::new(SqlState::UNDEFINED_OBJECT, format!("role \"{name}\" does not exist")))
 }
@@ -91,7 +91,7 @@ fn is_any(wanted: &[(Rights, bool)], has: Rights, grantable: Rights) -> Value {
     Value::Bool(wanted.iter().any(|(right, option)| if *option { grantable.has(*right) } else { has.has(*right) }))
 }
 
-fn has_privilege(call: &Call<'_>, class: ObjectClass) -> Result<Value> {
+fn has_privilege(call: &HostedCall<'_>, class: ObjectClass) -> Result<Value> {
     let usual = if class == ObjectClass::Column { 3 } else { 2 };
     let first = usize::from(call.args.len() > usual);
     let wanted = wanted(call.text(call.args.len() - 1), class.every())?;
@@ -114,7 +114,7 @@ fn has_privilege(call: &Call<'_>, class: ObjectClass) -> Result<Value> {
     Ok(is_any(&wanted, has, grantable))
 }
 
-fn has_any_column_privilege(call: &Call<'_>) -> Result<Value> {
+fn has_any_column_privilege(call: &HostedCall<'_>) -> Result<Value> {
     let first = usize::from(call.args.len() > 2);
     let wanted = wanted(call.text(call.args.len() - 1), ObjectClass::Column.all())?;
     let Some(actor) = asked(call, first == 1)? else { return Ok(Value::Null) };
@@ -125,13 +125,13 @@ fn has_any_column_privilege(call: &Call<'_>) -> Result<Value> {
 }
 
 /// Rights on settings cannot be granted, so only superusers have them. Other roles need none for the ordinary settings.
-fn has_parameter_privilege(call: &Call<'_>) -> Result<Value> {
+fn has_parameter_privilege(call: &HostedCall<'_>) -> Result<Value> {
     wanted(call.text(call.args.len() - 1), ObjectClass::Parameter.all())?;
     Ok(asked(call, call.args.len() > 2)?.map(|actor| actor.superuser).into())
 }
 
 /// The object that the argument at this position names; `None` for an unknown OID.
-fn object(call: &Call<'_>, class: ObjectClass, place: usize) -> Result<Option<u32>> {
+fn object(call: &HostedCall<'_>, class: ObjectClass, place: usize) -> Result<Option<u32>> {
     let (view, facts) = (view(call), &call.env.facts);
     let Some(Value::Text(name)) = call.args.get(place) else {
         let id = u32::try_from(call.int(place)).unwrap_or_default();
@@ -193,7 +193,7 @@ fn object(call: &Call<'_>, class: ObjectClass, place: usize) -> Result<Option<u3
 }
 
 /// The column that the argument names, or numbers.
-fn column(call: &Call<'_>, relation: u32, place: usize) -> Result<Option<ColumnId>> {
+fn column(call: &HostedCall<'_>, relation: u32, place: usize) -> Result<Option<ColumnId>> {
     let found = view(call).relation(relation);
     let Some(Value::Text(name)) = call.args.get(place) else {
         let number = ColumnId::of_number(call.int(place));
@@ -221,7 +221,7 @@ fn column(call: &Call<'_>, relation: u32, place: usize) -> Result<Option<ColumnI
 }
 
 /// `pg_has_role([user,] role, privilege)`
-fn has_role(call: &Call<'_>) -> Result<Value> {
+fn has_role(call: &HostedCall<'_>) -> Result<Value> {
     let first = usize::from(call.args.len() > 2);
     let database = call.env.facts.database_id;
     let Some(actor) = asked(call, first == 1)? else { return Ok(Value::Null) };
@@ -264,7 +264,7 @@ fn role_text(view: &CatalogView, role: RoleId) -> String {
 }
 
 /// `acldefault(kind, owner)`: the default privileges of an object's owner and of PUBLIC.
-fn default_access(call: &Call<'_>) -> Value {
+fn default_access(call: &HostedCall<'_>) -> Value {
     let owner = RoleId(u32::try_from(call.int(1)).unwrap_or_default());
     let class = match call.text(0) {
         "c" => ObjectClass::Column,
@@ -284,7 +284,7 @@ fn default_access(call: &Call<'_>) -> Value {
 }
 
 /// `makeaclitem(grantee, grantor, privilege, is_grantable)`
-fn make_item(call: &Call<'_>) -> Result<Value> {
+fn make_item(call: &HostedCall<'_>) -> Result<Value> {
     let role = |place| RoleId(u32::try_from(call.int(place)).unwrap_or_default());
     let name = call.text(2);
     let rights = Rights::named(name).ok_or_else(|| {
@@ -296,7 +296,7 @@ fn make_item(call: &Call<'_>) -> Result<Value> {
 }
 
 /// `aclexplode(acl)`: grantor, grantee, privilege, grantable, of each right in the list.
-fn explode(call: &Call<'_>) -> Result<Value> {
+fn explode(call: &HostedCall<'_>) -> Result<Value> {
     let (view, Value::Array(acl)) = (view(call), call.arg(0)) else { return Ok(Value::Null) };
     let role = |name: &str| {
         let by_number = || name.parse().ok().map(RoleId);

@@ -7,7 +7,7 @@ use quorate_planner::catalog::names::spelled_name;
 use quorate_planner::catalog::routine::{Mode, Parameter, Routine};
 use quorate_planner::catalog::stored::quoted;
 use quorate_planner::catalog::trigger::{Events, Trigger};
-use quorate_planner::catalog::{Deferral, Table, quote_ident};
+use quorate_planner::catalog::{Deferrability, Table, quote_ident};
 use quorate_planner::plan::Volatility;
 use quorate_types::{ObjectKind, Type};
 
@@ -144,9 +144,9 @@ pub fn trigger_definition(env: &Env, oid: u32, pretty: bool) -> Option<String> {
     ];
     words.extend(trigger.deferral.map(|deferral| {
         match deferral {
-            Deferral::Never => "NOT DEFERRABLE INITIALLY IMMEDIATE",
-            Deferral::Immediate => "DEFERRABLE INITIALLY IMMEDIATE",
-            Deferral::Deferred => "DEFERRABLE INITIALLY DEFERRED",
+            Deferrability::Never => "NOT DEFERRABLE INITIALLY IMMEDIATE",
+            Deferrability::Immediate => "DEFERRABLE INITIALLY IMMEDIATE",
+            Deferrability::Deferred => "DEFERRABLE INITIALLY DEFERRED",
         }
         .to_owned()
     }));

@@ -1,10 +1,10 @@
 //! Functions of the session: roles, database, settings, sequences.
 
 use super::privilege::check_sequence;
-use super::{Call, monitor, text_value};
+use super::{HostedCall, monitor, text_value};
 use crate::broadcast::Broadcast;
 use crate::cluster::{ClusterCall, call_is_misplaced};
-use crate::eval::Drawn;
+use crate::eval::SequenceDraw;
 use crate::monitor::address;
 use crate::session_call::{SessionCall, advisory_claim, advisory_name, sharing};
 use crate::settings::table::SERVER_VERSION;
@@ -26,9 +26,9 @@ fn version() -> String {
 }
 
 /// Maximum values of sequences that a statement draws before it chooses its S.
-const MOST_REVOCABLE: usize = 1_024;
+const MAX_REVOCABLE: usize = 1_024;
 
-pub fn call(function: SessionFn, call: &Call<'_>) -> Result<Value> {
+pub fn call(function: SessionFn, call: &HostedCall<'_>) -> Result<Value> {
     use SessionFn as F;
     let facts = &call.env.facts;
     match function {
@@ -132,14 +132,14 @@ pub fn call(function: SessionFn, call: &Call<'_>) -> Result<Value> {
     }
 }
 
-fn random_bytes(call: &Call<'_>) -> Result<Value> {
+fn random_bytes(call: &HostedCall<'_>) -> Result<Value> {
     let bytes = call.env.facts.runtime.random_bytes::<1024>();
     let wanted = usize::try_from(call.int(0)).ok().filter(|length| *length > 0).and_then(|length| bytes.get(..length));
     wanted.map(Value::bytea).ok_or_else(|| Error::new(SqlState::INVALID_PARAMETER_VALUE, "Length not in range"))
 }
 
 /// A random UUID, version 4.
-fn random_uuid(call: &Call<'_>) -> Value {
+fn random_uuid(call: &HostedCall<'_>) -> Value {
     let mut bytes = call.env.facts.runtime.random_bytes::<16>();
     bytes[6] = (bytes[6] & 0x0f) | 0x40;
     bytes[8] = (bytes[8] & 0x3f) | 0x80;
@@ -147,7 +147,7 @@ fn random_uuid(call: &Call<'_>) -> Value {
 }
 
 /// `uuidv7([shift])`
-fn ordered_uuid(call: &Call<'_>) -> Result<Value> {
+fn ordered_uuid(call: &HostedCall<'_>) -> Result<Value> {
     let (facts, now) = (&call.env.facts, call.env.clock());
     let shifted = match call.args.first() {
         Some(Value::Interval(shift)) => add_interval_zoned(now, *shift, &call.env.types.zone)?,
@@ -157,7 +157,7 @@ fn ordered_uuid(call: &Call<'_>) -> Result<Value> {
     uuid::of_ticks(own + uuid::ticks(shifted.saturating_sub(now)), facts.runtime.random_bytes())
 }
 
-fn sequence(call: &Call<'_>) -> Result<SequenceId> {
+fn sequence(call: &HostedCall<'_>) -> Result<SequenceId> {
     let oid = u32::try_from(call.int(0)).unwrap_or_default();
     match call.env.facts.catalog.sequence(SequenceId(oid)) {
         Some(sequence) => Ok(sequence.id),
@@ -172,13 +172,13 @@ fn sequence(call: &Call<'_>) -> Result<SequenceId> {
 }
 
 /// `nextval`: returns a cached value, or requests more and fails so that the row is evaluated again.
-fn next_value(call: &Call<'_>) -> Result<Value> {
+fn next_value(call: &HostedCall<'_>) -> Result<Value> {
     refuse_in_read_only(call, "nextval()")?;
     let id = sequence(call)?;
     check_sequence(call.env, id, Rights::USAGE.and(Rights::UPDATE))?;
     let facts = &call.env.facts;
     let mut effects = call.env.effects.borrow_mut();
-    let (mut is_new, is_full) = (false, effects.revocable.as_ref().is_some_and(|drawn| drawn.len() >= MOST_REVOCABLE));
+    let (mut is_new, is_full) = (false, effects.revocable.as_ref().is_some_and(|drawn| drawn.len() >= MAX_REVOCABLE));
     let has_refilled = effects.refills > 0;
     let take = || {
         is_new = true;
@@ -189,7 +189,7 @@ fn next_value(call: &Call<'_>) -> Result<Value> {
             let mut last = facts.session_sequences.values.lock();
             let before = (last.0.insert(id, value), last.1.replace(id));
             if let Some(drawn) = effects.revocable.as_mut().filter(|_| is_new) {
-                drawn.push(Drawn { sequence: id, value, before });
+                drawn.push(SequenceDraw { sequence: id, value, before });
             }
             Ok(Value::Int8(value))
         }
@@ -201,14 +201,14 @@ fn next_value(call: &Call<'_>) -> Result<Value> {
 }
 
 /// Only superusers change the membership of the cluster.
-pub(super) fn refuse_others(call: &Call<'_>, function: &str) -> Result<()> {
+pub(super) fn refuse_others(call: &HostedCall<'_>, function: &str) -> Result<()> {
     if call.env.facts.actor.superuser {
         return Ok(());
     }
     Err(Error::new(SqlState::INSUFFICIENT_PRIVILEGE, format!("permission denied for function {function}")))
 }
 
-pub(super) fn refuse_in_read_only(call: &Call<'_>, function: &str) -> Result<()> {
+pub(super) fn refuse_in_read_only(call: &HostedCall<'_>, function: &str) -> Result<()> {
     if !call.env.facts.read_only {
         return Ok(());
     }
@@ -217,14 +217,14 @@ pub(super) fn refuse_in_read_only(call: &Call<'_>, function: &str) -> Result<()>
 }
 
 /// A change of the member with the id that is the argument.
-fn change_cluster(call: &Call<'_>, function: &str, change: impl FnOnce(u64) -> ClusterCall) -> Result<Value> {
+fn change_cluster(call: &HostedCall<'_>, function: &str, change: impl FnOnce(u64) -> ClusterCall) -> Result<Value> {
     let shown = format!("{function}(id)");
     refuse_in_read_only(call, &shown)?;
     refuse_others(call, function)?;
     ask_cluster(call, change(u64::try_from(call.int(0)).unwrap_or(0)), &shown)
 }
 
-fn set_cluster_setting(call: &Call<'_>) -> Result<Value> {
+fn set_cluster_setting(call: &HostedCall<'_>) -> Result<Value> {
     let shown = "set_cluster_setting(name, value)";
     refuse_in_read_only(call, shown)?;
     refuse_others(call, "set_cluster_setting")?;
@@ -233,7 +233,7 @@ fn set_cluster_setting(call: &Call<'_>) -> Result<Value> {
 
 /// Returns the result of a cluster call if it was made already. Otherwise requests it, and fails so that the row is
 /// evaluated again.
-pub(super) fn ask_cluster(call: &Call<'_>, wanted: ClusterCall, function: &str) -> Result<Value> {
+pub(super) fn ask_cluster(call: &HostedCall<'_>, wanted: ClusterCall, function: &str) -> Result<Value> {
     let mut effects = call.env.effects.borrow_mut();
     let (answers, taken) = &mut effects.answers;
     if let Some(answer) = answers.get(*taken) {
@@ -244,7 +244,7 @@ pub(super) fn ask_cluster(call: &Call<'_>, wanted: ClusterCall, function: &str) 
     Err(call_is_misplaced(function))
 }
 
-fn ask_session(call: &Call<'_>, wanted: SessionCall, function: &str) -> Result<Value> {
+fn ask_session(call: &HostedCall<'_>, wanted: SessionCall, function: &str) -> Result<Value> {
     ask_cluster(call, ClusterCall::Session(wanted), function)
 }
 
@@ -256,7 +256,7 @@ fn commit_token(text: &str) -> Result<CommitToken> {
     })
 }
 
-fn current_value(call: &Call<'_>) -> Result<Value> {
+fn current_value(call: &HostedCall<'_>) -> Result<Value> {
     let id = sequence(call)?;
     check_sequence(call.env, id, Rights::USAGE.and(Rights::SELECT))?;
     let value = call.env.facts.session_sequences.values.lock().0.get(&id).copied();
@@ -270,7 +270,7 @@ fn current_value(call: &Call<'_>) -> Result<Value> {
 }
 
 /// `pg_sequence_last_value`: the column `last_value` of `pg_sequences`.
-pub(super) fn reserved_value(call: &Call<'_>) -> Result<Value> {
+pub(super) fn reserved_value(call: &HostedCall<'_>) -> Result<Value> {
     let id = sequence(call)?;
     if !crate::sequence::may_see_value(&call.env.facts, id) {
         quorate_planner::plan::needs::denied_object(&call.env.facts.rights, ObjectClass::Sequence, id.0)?;
@@ -279,7 +279,7 @@ pub(super) fn reserved_value(call: &Call<'_>) -> Result<Value> {
 }
 
 /// The sequence may be one that a SECURITY DEFINER routine has used.
-fn last_value(call: &Call<'_>) -> Result<Value> {
+fn last_value(call: &HostedCall<'_>) -> Result<Value> {
     let last = call.env.facts.session_sequences.values.lock();
     let Some((id, value)) = last.1.and_then(|id| Some((id, *last.0.get(&id)?))) else {
         let message = "lastval is not yet defined in this session";
@@ -288,7 +288,7 @@ fn last_value(call: &Call<'_>) -> Result<Value> {
     check_sequence(call.env, id, Rights::USAGE.and(Rights::SELECT)).map(|()| Value::Int8(value))
 }
 
-fn set_value(call: &Call<'_>) -> Result<Value> {
+fn set_value(call: &HostedCall<'_>) -> Result<Value> {
     refuse_in_read_only(call, "setval()")?;
     let id = sequence(call)?;
     check_sequence(call.env, id, Rights::UPDATE)?;
@@ -312,7 +312,7 @@ fn set_value(call: &Call<'_>) -> Result<Value> {
     Ok(set)
 }
 
-fn current_schemas(call: &Call<'_>) -> Value {
+fn current_schemas(call: &HostedCall<'_>) -> Value {
     let facts = &call.env.facts;
     let implicit = call.args.first().is_some_and(Value::is_true);
     let ids = facts.catalog.path_schemas(&facts.search_path, implicit);
@@ -320,7 +320,7 @@ fn current_schemas(call: &Call<'_>) -> Value {
     Value::Array(Arc::new(Array::new(Type::Name, names.map(text_value).collect())))
 }
 
-fn current_setting(call: &Call<'_>) -> Result<Value> {
+fn current_setting(call: &HostedCall<'_>) -> Result<Value> {
     may_read(&call.env.facts.actor, call.text(0))?;
     match call.env.setting(call.text(0)) {
         Some(value) => Ok(text_value(value)),
@@ -330,7 +330,7 @@ fn current_setting(call: &Call<'_>) -> Result<Value> {
 }
 
 /// Undone like SET: a statement that stands alone is a transaction, too.
-fn set_config(call: &Call<'_>) -> Result<Value> {
+fn set_config(call: &HostedCall<'_>) -> Result<Value> {
     let local = call.given(2).is_some_and(Value::is_true);
     if call.args.first().is_none_or(Value::is_null) {
         return Err(Error::new(SqlState::NULL_VALUE_NOT_ALLOWED, "SET requires parameter name"));
@@ -341,7 +341,7 @@ fn set_config(call: &Call<'_>) -> Result<Value> {
     Ok(text_value(settings.get(call.text(0)).unwrap_or_default()))
 }
 
-fn type_of(call: &Call<'_>) -> Value {
+fn type_of(call: &HostedCall<'_>) -> Value {
     let ty = call.exprs.first().map_or(Type::Unknown, |expr| expr.declared_ty().clone());
     Value::Oid(ty.oid())
 }

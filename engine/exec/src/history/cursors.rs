@@ -7,7 +7,7 @@ use super::rows::shown_tables;
 use super::timeline::lineage;
 use super::{SlotCall, descriptors, id_value, need_changes, of_history};
 use crate::Row;
-use crate::cluster::Layout;
+use crate::cluster::ClusterTableColumns;
 use crate::eval::{Context, wall_to_pg};
 use futures::future::BoxFuture;
 use quorate_planner::catalog::Table;
@@ -23,9 +23,9 @@ use std::time::Duration;
 /// The kind of the holds that are cursors: a hold's name is its kind, a colon, and the rest.
 const CURSOR: &str = "cursor";
 /// Bytes of a cursor's name, as of any identifier.
-const MOST_NAME_BYTES: usize = 63;
+const MAX_NAME_BYTES: usize = 63;
 /// How far a feed trails the oracle. A writer that takes longer between getting its ID and voting must get a new ID.
-const TRAIL: Duration = Duration::from_millis(20);
+const FEED_LAG: Duration = Duration::from_millis(20);
 /// The pause between two polls of an idle oracle.
 const IDLE_PAUSE: Duration = Duration::from_millis(40);
 
@@ -77,10 +77,10 @@ async fn find(context: &mut Context<'_>, name: &str) -> Result<Option<TxnId>> {
         return Err(Error::new(SqlState::INSUFFICIENT_PRIVILEGE, "permission denied to change cursors")
             .with_detail("A cursor keeps the history of the whole cluster, which needs the attribute REPLICATION."));
     }
-    if !(1..=MOST_NAME_BYTES).contains(&name.len()) {
+    if !(1..=MAX_NAME_BYTES).contains(&name.len()) {
         return Err(Error::new(
             SqlState::INVALID_NAME,
-            format!("the name of a cursor has 1 to {MOST_NAME_BYTES} bytes"),
+            format!("the name of a cursor has 1 to {MAX_NAME_BYTES} bytes"),
         ));
     }
     Ok(holds::get(context.txn, &hold_name(name)).await?.map(|hold| hold.id))
@@ -135,7 +135,7 @@ async fn wait(context: &mut Context<'_>, after: TxnId, timeout: Duration, relati
     loop {
         let newest = newest_beyond(context, after).await?;
         if newest > after {
-            facts.runtime.sleep(TRAIL).await;
+            facts.runtime.sleep(FEED_LAG).await;
             let reached = context.client.frontier(&spans, newest).await?.reached;
             if reached > after {
                 return Ok(reached);
@@ -161,7 +161,7 @@ pub async fn hold_rows(context: &mut Context<'_>) -> Result<Vec<Row>> {
         Some(attempt) => cluster.prepared().await?.into_iter().find(|txn| txn.attempt == attempt).map(|txn| txn.gid),
         None => None,
     };
-    let (layout, mut rows) = (Layout::of("holds"), Vec::new());
+    let (layout, mut rows) = (ClusterTableColumns::of("holds"), Vec::new());
     for hold in holds {
         let marks = client.time_marks(TxnId(hold.id.0.saturating_sub(1)), hold.id, Duration::ZERO).await?;
         let (kind, name) = hold.name.split_once(':').unwrap_or(("", hold.name.as_str()));

@@ -1,8 +1,8 @@
 //! Rows and definitions of tables as the documents of `quorate.changes`.
 
-use super::timeline::Placed;
+use super::timeline::QualifiedTable;
 use crate::dml::TableLayout;
-use quorate_function::json_write::Trees;
+use quorate_function::json_write::JsonBuilder;
 use quorate_planner::catalog::{Column, Table};
 use quorate_types::error::Result;
 use quorate_types::json::check_depth;
@@ -14,14 +14,14 @@ pub(super) fn object(table: &Table, places: impl Iterator<Item = usize>, row: &[
     let field = |place: usize| {
         let (column, value) = (&table.columns[place], &row[place]);
         // One value that jsonb cannot hold, such as `\u0000` in a json column, must not stop a feed for ever.
-        let tree = Trees::new(types).of(value, &column.ty).ok().filter(|tree| check_depth(tree).is_ok());
+        let tree = JsonBuilder::new(types).of(value, &column.ty).ok().filter(|tree| check_depth(tree).is_ok());
         (Text::from(column.name.as_str()), tree.unwrap_or_else(|| Json::String(Text::from(value.to_text(types)))))
     };
     Json::object(places.map(field).collect())
 }
 
 /// The name, columns and key of a table. A column keeps its number when it is renamed.
-pub(super) fn definition(Placed { table, schema, parent }: &Placed) -> Json {
+pub(super) fn definition(QualifiedTable { table, schema, parent }: &QualifiedTable) -> Json {
     let column = |(_, column): (usize, &Column)| {
         let number = Json::Number(Numeric::from(i64::from(column.id.0)));
         let labels = column.ty.element().unwrap_or(&column.ty).labels();

@@ -33,7 +33,7 @@ pub use slot_calls::SlotCall;
 pub(crate) use slot_calls::slot_rows;
 pub use space::{are_of_dropped_indexes, free_space};
 pub use timeline::with_dropped;
-pub(crate) use timeline::{Timeline, lineage, needed_rights, object_of, own_rights};
+pub(crate) use timeline::{CatalogTimeline, lineage, needed_rights, object_of, own_rights};
 pub(crate) use undo::undo;
 
 use crate::catalog::store::descriptor_key;

@@ -6,11 +6,11 @@
 //! A partition is shown while it belongs to a table that is shown, so it may appear and disappear like a new or a dropped table.
 
 use super::stored::{StoredChange, StoredChanges};
-use super::timeline::{Placed, Timeline, lasting_tables, needed_rights, own_rights};
+use super::timeline::{CatalogTimeline, QualifiedTable, lasting_tables, needed_rights, own_rights};
 use super::{id_of, id_value, json, need_changes, newest_state, of_history, steps};
 use crate::Row;
 use crate::dml::TableLayout;
-use crate::eval::{Context, Facts, wall_to_pg};
+use crate::eval::{Context, SessionFacts, wall_to_pg};
 use quorate_planner::catalog::acl::Rights;
 use quorate_planner::catalog::{CatalogView, ColumnId, TableId};
 use quorate_txn::history::{TimeMarks, holds};
@@ -22,16 +22,16 @@ use std::sync::Arc;
 use std::time::Duration;
 
 /// Rows, and their stored bytes, after which a batch ends.
-const BATCH: (usize, usize) = (512, 1 << 20);
+const BATCH_SIZE: (usize, usize) = (512, 1 << 20);
 /// The precision of the column `time`.
 const TIME_STEP: Duration = Duration::from_millis(1);
 /// Attempts to begin at the horizon, which may move meanwhile.
-const ATTEMPTS: u32 = 3;
+const MAX_ATTEMPTS: u32 = 3;
 
 /// The state of one call.
 pub struct ChangeRows {
     interval: (TxnId, TxnId),
-    timeline: Timeline,
+    timeline: CatalogTimeline,
     /// The tables that are shown with their partitions.
     roots: BTreeSet<u32>,
     /// Dropped columns whose values the role is not shown.
@@ -45,7 +45,7 @@ pub struct ChangeRows {
 
 /// A table as it is at the ID reached.
 struct Source {
-    placed: Placed,
+    placed: QualifiedTable,
     layout: TableLayout,
     /// The positions of the columns that are shown, and of the key columns.
     shown: Vec<usize>,
@@ -75,7 +75,7 @@ impl ChangeRows {
         loop {
             let horizon = holds::horizon(&mut newest_state(context.client).await?).await?;
             match ChangeRows::between(context, (horizon, upto), relation).await {
-                Err(error) if error.is(SqlState::SNAPSHOT_TOO_OLD) && attempt < ATTEMPTS => {
+                Err(error) if error.is(SqlState::SNAPSHOT_TOO_OLD) && attempt < MAX_ATTEMPTS => {
                     // An earlier release has collected old versions without recording a horizon.
                     context.client.advance_horizon().await?;
                     attempt += 1;
@@ -92,7 +92,7 @@ impl ChangeRows {
             // A cursor that a recovery has invalidated fails here, even if no version has been collected.
             holds::require(&mut newest_state(context.client).await?, after).await.map_err(of_history)?;
         }
-        let timeline = Timeline::read(context, after, upto).await?;
+        let timeline = CatalogTimeline::read(context, after, upto).await?;
         let roots = shown_tables(&timeline.known, &context.env.facts, relation)?;
         let wanted = timeline.with_partitions(&roots);
         let withdrawn = timeline.withdrawn(context.client, &context.env.facts, &wanted).await?;
@@ -113,7 +113,7 @@ impl ChangeRows {
     pub async fn next(&mut self, context: &mut Context<'_>) -> Result<Vec<Row>> {
         let (mut events, mut bytes) = (Vec::new(), 0);
         // Skipped changes count too, but must not end a batch that is still empty: that would end the call.
-        while events.is_empty() || events.len() < BATCH.0 && bytes < BATCH.1 {
+        while events.is_empty() || events.len() < BATCH_SIZE.0 && bytes < BATCH_SIZE.1 {
             let next_row = self.changes.peek(context.client).await?;
             if let Some(id) = self.timeline.next_commit().filter(|id| next_row.is_none_or(|row| *id <= row)) {
                 self.change_catalog(id, &context.env.types, &mut events)?;
@@ -132,7 +132,7 @@ impl ChangeRows {
     }
 
     /// A table at the ID reached, if it stores rows and is shown there.
-    fn shown(&self, table: u32) -> Option<Placed> {
+    fn shown(&self, table: u32) -> Option<QualifiedTable> {
         let is_shown = self.timeline.lineage(table).any(|above| self.roots.contains(&above.id.0));
         is_shown.then(|| self.timeline.table(table))?.filter(|placed| placed.table.partitioning.is_none())
     }
@@ -149,7 +149,7 @@ impl ChangeRows {
     /// Applies the next change of the catalog, and adds what it means for each table.
     fn change_catalog(&mut self, id: TxnId, types: &TypeContext, events: &mut Vec<Event>) -> Result<()> {
         let concerned = self.timeline.concerned();
-        let before: Vec<Option<Placed>> = concerned.iter().map(|table| self.shown(*table)).collect();
+        let before: Vec<Option<QualifiedTable>> = concerned.iter().map(|table| self.shown(*table)).collect();
         self.timeline.apply_next();
         self.sources.retain(|table, _| !concerned.contains(table));
         let steps = steps::in_order(before.into_iter().zip(concerned.iter().map(|table| self.shown(*table))));
@@ -193,7 +193,7 @@ impl ChangeRows {
 }
 
 impl Source {
-    fn of(placed: Placed, withdrawn: &BTreeSet<(TableId, ColumnId)>) -> Arc<Source> {
+    fn of(placed: QualifiedTable, withdrawn: &BTreeSet<(TableId, ColumnId)>) -> Arc<Source> {
         let table = &placed.table;
         let is_shown = |place: &usize| !withdrawn.contains(&(table.id, table.columns[*place].id));
         let shown = table.visible_columns().map(|(place, _)| place).filter(is_shown).collect();
@@ -235,14 +235,19 @@ impl Event {
     /// The columns are those of the function's declaration.
     fn into_row(self, marks: Option<&TimeMarks>) -> Row {
         let time = marks.and_then(|marks| marks.time_of(self.id)).map(|time| Value::Timestamptz(wall_to_pg(time)));
-        let ([old, new, key], Placed { table, schema, .. }) = (self.documents.map(json::value), &self.source.placed);
+        let ([old, new, key], QualifiedTable { table, schema, .. }) =
+            (self.documents.map(json::value), &self.source.placed);
         let (name, schema) = (table.name.as_str().into(), schema.as_str().into());
         vec![id_value(self.id), time.into(), name, self.op.into(), old, new, key, schema]
     }
 }
 
 /// The tables whose changes a role is shown with those of their partitions: all that it may read whole, or the one that it names.
-pub(super) fn shown_tables(catalog: &CatalogView, facts: &Facts, relation: Option<u32>) -> Result<BTreeSet<u32>> {
+pub(super) fn shown_tables(
+    catalog: &CatalogView,
+    facts: &SessionFacts,
+    relation: Option<u32>,
+) -> Result<BTreeSet<u32>> {
     let tables = || lasting_tables(catalog, facts.database_id);
     if let Some(id) = relation {
         let Some(table) = tables().find(|table| table.id.0 == id) else {

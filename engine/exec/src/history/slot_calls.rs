@@ -4,7 +4,7 @@ use super::newest_state;
 use super::slots::{self, PLUGIN, SlotUser, end_of, newest_position};
 use crate::Row;
 use crate::eval::Context;
-use crate::monitor::{Question, SlotUse, ask_all};
+use crate::monitor::{MonitorRequest, SlotUse, ask_all};
 use quorate_pgclient::replication::Lsn;
 use quorate_storage::Feature;
 use quorate_types::Value;
@@ -53,7 +53,7 @@ pub async fn slot_rows(context: &mut Context<'_>) -> Result<Vec<Row>> {
         return Ok(Vec::new());
     }
     let slots = slots::list(&mut newest_state(context.client).await?).await?;
-    let uses = if slots.is_empty() { Vec::new() } else { ask_all::<SlotUse>(context.env, Question::Slots).await };
+    let uses = if slots.is_empty() { Vec::new() } else { ask_all::<SlotUse>(context.env, MonitorRequest::Slots).await };
     let (catalog, mut rows) = (&context.env.facts.rights, Vec::new());
     for slot in slots {
         let user = uses.iter().map(|(_, user)| user).find(|user| user.name == slot.name);

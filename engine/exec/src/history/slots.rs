@@ -16,8 +16,8 @@
 use super::{need_feature, newest_state};
 use crate::catalog::store::descriptor_key;
 use crate::cluster::ClusterInfo;
-use crate::eval::Facts;
-use crate::monitor::{Question, SlotClaim, SlotUse};
+use crate::eval::SessionFacts;
+use crate::monitor::{MonitorRequest, SlotClaim, SlotUse};
 use crate::retry::retry;
 use crate::session_call::SessionState;
 use parking_lot::Mutex;
@@ -25,8 +25,10 @@ use quorate_pgclient::replication::Lsn;
 use quorate_planner::catalog::{CatalogView, Database, DatabaseId, RoleId};
 use quorate_storage::keys::CATALOG_PREFIX;
 use quorate_storage::{Feature, Span, codec};
-use quorate_txn::history::holds::{self, Hold};
-use quorate_txn::{Claim, Client, Keeper, LockWait, Scan, Scope, Sharing, Transaction, TxnId, TxnOptions};
+use quorate_txn::history::holds::{self, RetentionHold};
+use quorate_txn::{
+    Client, LockScope, LockSharing, LockWait, NamedLockRequest, Scan, SessionLocks, Transaction, TxnId, TxnOptions,
+};
 use quorate_types::error::{Error, Result, SqlState};
 use std::sync::Arc;
 use std::time::Duration;
@@ -37,14 +39,14 @@ pub const SLOT_HOLD: &str = "slot:";
 /// The only output plugin.
 pub const PLUGIN: &str = "pgoutput";
 /// `max_replication_slots`
-const MOST_SLOTS: usize = 256;
-const MOST_NAME_BYTES: usize = 63;
+const MAX_SLOTS: usize = 256;
+const MAX_NAME_BYTES: usize = 63;
 /// The low bits of a position, which tell the messages of one commit apart.
 pub(crate) const WINDOW_BITS: u32 = 16;
 /// How long a request waits for a slot that is in use: a consumer that has just left still has its position stored.
-const HANDOVER: Duration = Duration::from_secs(1);
+const HANDOVER_TIMEOUT: Duration = Duration::from_secs(1);
 /// The pause between two requests for the lock.
-const AGAIN: Duration = Duration::from_millis(100);
+const RETRY_PAUSE: Duration = Duration::from_millis(100);
 
 /// The position behind a commit.
 pub fn end_of(commit: TxnId) -> Lsn {
@@ -80,7 +82,7 @@ pub struct SlotUser {
 }
 
 /// A slot that a session has locked.
-pub struct Slot {
+pub struct LockedSlot {
     pub(crate) record: SlotRecord,
     pub(crate) claim: Arc<SlotClaim>,
     pub(crate) client: Client,
@@ -101,7 +103,7 @@ pub(crate) fn permit(rights: &CatalogView, role: RoleId) -> Result<()> {
 
 impl SlotUser {
     /// The session of a statement.
-    pub(crate) fn of(facts: &Facts) -> Result<SlotUser> {
+    pub(crate) fn of(facts: &SessionFacts) -> Result<SlotUser> {
         let role = (facts.rights.as_ref(), facts.actor.role);
         SlotUser::new(facts.state.clone(), facts.cluster.clone(), role, facts.database_id, facts.process_id)
     }
@@ -130,7 +132,7 @@ impl SlotUser {
         }
         let (client, database) = (&self.state.client, self.database);
         let known = list(&mut newest_state(client).await?).await?;
-        let is_in_the_way = |slot: &&SlotRecord| slot.name == name || known.len() >= MOST_SLOTS;
+        let is_in_the_way = |slot: &&SlotRecord| slot.name == name || known.len() >= MAX_SLOTS;
         for slot in known.iter().filter(is_in_the_way).filter(|slot| slot.is_temporary) {
             drop_if_orphaned(client, &slot.name).await?;
         }
@@ -159,7 +161,7 @@ impl SlotUser {
 
     /// Locks a slot of the session's database that has its history.
     #[crate::boxed]
-    pub async fn acquire(&self, name: &str) -> Result<(Slot, TxnId)> {
+    pub async fn acquire(&self, name: &str) -> Result<(LockedSlot, TxnId)> {
         let slot = self.lock(name, false).await?;
         let error = match slot.record.position {
             Some(position) if slot.record.database == self.database => return Ok((slot, position)),
@@ -190,10 +192,10 @@ impl SlotUser {
         moved.map(|()| end_of(commit_before(to)))
     }
 
-    async fn lock(&self, name: &str, waits: bool) -> Result<Slot> {
+    async fn lock(&self, name: &str, waits: bool) -> Result<LockedSlot> {
         let client = &self.state.client;
         let (runtime, missing) = (client.router().runtime(), || does_not_exist(name));
-        let due = runtime.now() + HANDOVER;
+        let due = runtime.now() + HANDOVER_TIMEOUT;
         let own = self.state.temporary_slots.lock().get(name).filter(|claim| !claim.keeper.is_lost()).cloned();
         let is_own = own.is_some();
         let claim = match own {
@@ -202,13 +204,13 @@ impl SlotUser {
                 find(&mut newest_state(client).await?, name).await?.ok_or_else(missing)?;
                 match self.try_claim(name).await? {
                     Some(claim) => break claim,
-                    None if waits || runtime.now() < due => runtime.sleep(AGAIN).await,
+                    None if waits || runtime.now() < due => runtime.sleep(RETRY_PAUSE).await,
                     None => return Err(in_use(self.cluster.as_ref(), name).await),
                 }
             },
         };
         match find(&mut newest_state(client).await?, name).await? {
-            Some(record) if is_own || !record.is_temporary => Ok(Slot { record, claim, client: client.clone() }),
+            Some(record) if is_own || !record.is_temporary => Ok(LockedSlot { record, claim, client: client.clone() }),
             _ => {
                 erase(client, &claim.keeper, name).await?;
                 unlock(&claim.keeper).await;
@@ -228,7 +230,7 @@ impl SlotUser {
     }
 }
 
-impl Slot {
+impl LockedSlot {
     /// Moves the slot forward to a commit.
     pub(crate) async fn store(&self, id: TxnId) -> Result<()> {
         let moved = retry(&self.client, |txn| {
@@ -254,7 +256,7 @@ impl Slot {
 }
 
 /// The claim of a temporary slot outlives its stream.
-impl Drop for Slot {
+impl Drop for LockedSlot {
     fn drop(&mut self) {
         self.claim.status.lock().stream = None;
     }
@@ -274,7 +276,7 @@ pub async fn drop_temporary(state: &SessionState) {
 /// Drops the temporary slots whose sessions are gone. `held` are the holds of the cluster: without a slot among them, this
 /// costs no request.
 #[crate::boxed]
-pub async fn drop_orphans(client: &Client, held: &[Hold]) -> Result<()> {
+pub async fn drop_orphans(client: &Client, held: &[RetentionHold]) -> Result<()> {
     if held.iter().any(|hold| hold.name.starts_with(SLOT_HOLD)) {
         for slot in list(&mut newest_state(client).await?).await?.iter().filter(|slot| slot.is_temporary) {
             drop_if_orphaned(client, &slot.name).await?;
@@ -291,12 +293,12 @@ pub(crate) async fn drop_with(txn: &mut Transaction, client: &Client, database: 
     }
     txn.must_stay_valid(Span::prefix(&RECORDS), &None);
     let runtime = client.router().runtime();
-    let due = runtime.now() + HANDOVER;
+    let due = runtime.now() + HANDOVER_TIMEOUT;
     for slot in list(txn).await?.iter().filter(|slot| slot.database == database.id) {
         loop {
             match try_lock(client, &slot.name).await? {
                 Some(keeper) => break unlock(&keeper).await,
-                None if runtime.now() < due => runtime.sleep(AGAIN).await,
+                None if runtime.now() < due => runtime.sleep(RETRY_PAUSE).await,
                 None => {
                     let message =
                         format!("database \"{}\" is used by an active logical replication slot", database.name);
@@ -328,14 +330,14 @@ pub(crate) async fn list(txn: &mut Transaction) -> Result<Vec<SlotRecord>> {
 }
 
 async fn find(txn: &mut Transaction, name: &str) -> Result<Option<SlotRecord>> {
-    if name.len() > MOST_NAME_BYTES {
+    if name.len() > MAX_NAME_BYTES {
         return Ok(None);
     }
     let Some(value) = txn.get(&key(name), None).await? else { return Ok(None) };
     decode(name, &value, holds::get(txn, &hold_name(name)).await?.as_ref()).map(Some)
 }
 
-fn decode(name: &str, value: &[u8], hold: Option<&Hold>) -> Result<SlotRecord> {
+fn decode(name: &str, value: &[u8], hold: Option<&RetentionHold>) -> Result<SlotRecord> {
     let &[1, a, b, c, d, is_temporary] = value else {
         return Err(Error::new(SqlState::DATA_CORRUPTED, format!("replication slot \"{name}\" is damaged")));
     };
@@ -352,9 +354,9 @@ async fn insert(txn: &mut Transaction, slot: SlotRecord) -> Result<TxnId> {
     if known.iter().any(|other| other.name == slot.name) {
         return Err(name_taken(&slot.name));
     }
-    if known.len() >= MOST_SLOTS {
+    if known.len() >= MAX_SLOTS {
         let error = Error::new(SqlState::CONFIGURATION_LIMIT_EXCEEDED, "all replication slots are in use");
-        return Err(error.with_hint(format!("A cluster has {MOST_SLOTS} slots. Drop one.")));
+        return Err(error.with_hint(format!("A cluster has {MAX_SLOTS} slots. Drop one.")));
     }
     if txn.get(&descriptor_key(slot.database.0), None).await?.is_none() {
         return Err(database_gone());
@@ -371,11 +373,11 @@ fn delete(txn: &mut Transaction, name: &str) {
 }
 
 /// Drops a slot, if it exists, while `keeper` has its lock.
-async fn erase(client: &Client, keeper: &Keeper, name: &str) -> Result<()> {
+async fn erase(client: &Client, keeper: &SessionLocks, name: &str) -> Result<()> {
     erase_if(client, keeper, name, |_| true).await
 }
 
-async fn erase_if(client: &Client, keeper: &Keeper, name: &str, is_meant: fn(&SlotRecord) -> bool) -> Result<()> {
+async fn erase_if(client: &Client, keeper: &SessionLocks, name: &str, is_meant: fn(&SlotRecord) -> bool) -> Result<()> {
     let erased = retry(client, |txn| {
         let name = name.to_owned();
         txn.belongs_to(keeper);
@@ -397,10 +399,10 @@ async fn drop_if_orphaned(client: &Client, name: &str) -> Result<()> {
 }
 
 /// Locks a slot, unless another session has it. That of a session whose node is silent is taken over after a wait.
-async fn try_lock(client: &Client, name: &str) -> Result<Option<Keeper>> {
-    let keeper = Keeper::new(client.clone());
+async fn try_lock(client: &Client, name: &str) -> Result<Option<SessionLocks>> {
+    let keeper = SessionLocks::new(client.clone());
     let name = [&b"s"[..], name.as_bytes(), &[0]].concat();
-    let claim = Claim { name, sharing: Sharing::Exclusive, scope: Scope::Session };
+    let claim = NamedLockRequest { name, sharing: LockSharing::Exclusive, scope: LockScope::Session };
     let mut txn = client.begin(TxnOptions::default()).await?;
     txn.belongs_to(&keeper);
     let granted = txn.claim(&claim, LockWait::NoWait).await;
@@ -408,7 +410,7 @@ async fn try_lock(client: &Client, name: &str) -> Result<Option<Keeper>> {
     Ok(granted?.then_some(keeper))
 }
 
-async fn unlock(keeper: &Keeper) {
+async fn unlock(keeper: &SessionLocks) {
     keeper.give_up_all();
     keeper.settle().await;
 }
@@ -425,7 +427,7 @@ fn check_name(name: &str) -> Result<()> {
     let refused = |state, fault: &str| Error::new(state, format!("replication slot name \"{name}\" {fault}"));
     if name.is_empty() {
         Err(refused(SqlState::INVALID_NAME, "is too short"))
-    } else if name.len() > MOST_NAME_BYTES {
+    } else if name.len() > MAX_NAME_BYTES {
         Err(refused(SqlState::NAME_TOO_LONG, "is too long"))
     } else if !name.bytes().all(|byte| matches!(byte, b'a'..=b'z' | b'0'..=b'9' | b'_')) {
         let hint = "The name of a slot consists of lower case letters, digits and underscores.";
@@ -462,7 +464,7 @@ pub(crate) fn lost(name: &str) -> Error {
 }
 
 async fn in_use(cluster: &dyn ClusterInfo, name: &str) -> Error {
-    let answers = cluster.ask(&Question::Slots).await.answers;
+    let answers = cluster.ask(&MonitorRequest::Slots).await.answers;
     let uses = answers.iter().filter_map(|(_, answer)| codec::decode::<Vec<SlotUse>>(answer).ok());
     let holder = uses.flatten().find(|slot| slot.name == name).map(|slot| format!(" for PID {}", slot.pid));
     Error::new(SqlState::OBJECT_IN_USE, format!("replication slot \"{name}\" is active{}", holder.unwrap_or_default()))

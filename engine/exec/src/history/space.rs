@@ -13,19 +13,19 @@
 
 use super::descriptors;
 use crate::catalog::store::descriptor_key;
-use crate::dml::record::format::Entry;
+use crate::dml::record::format::RecordedEntry;
 use quorate_planner::catalog::Descriptor;
 use quorate_storage::keys::{END_PREFIX, USER_PREFIX};
 use quorate_storage::mutation::planted;
 use quorate_storage::{Feature, Span};
-use quorate_txn::history::{ChangeScan, Interval};
+use quorate_txn::history::{ChangeInterval, ChangeScan};
 use quorate_txn::{Client, Scan, TxnId, TxnOptions};
 use quorate_types::error::Result;
 use quorate_types::row::TableKey;
 use std::collections::BTreeSet;
 
 /// Descriptors that are read at a time.
-const LOOKUPS: usize = 256;
+const KEYS_PER_REQUEST: usize = 256;
 
 /// Storage IDs, each with the ID of an index.
 type Indexes = BTreeSet<(u32, u32)>;
@@ -49,14 +49,14 @@ pub async fn free_space(client: &Client) -> Result<usize> {
     }
     let now = keep_unlisted(client, &mut unused).await?;
     let mut dropped =
-        ChangeScan::new(Interval { spans: vec![descriptors()], after: horizon, upto: now, old_values: true })
+        ChangeScan::new(ChangeInterval { spans: vec![descriptors()], after: horizon, upto: now, old_values: true })
             .with_records(true);
     while let Some(page) = dropped.next(client).await? {
         for change in page.iter().filter(|_| !planted("freed-above-horizon")) {
             remove_listed(&mut unused, change.old.as_deref())?;
             // A slot may need an index that a table has had only in the middle of a transaction.
-            for entry in Entry::all(change.entries().unwrap_or_default())? {
-                if let Entry::Edit { before, .. } = entry {
+            for entry in RecordedEntry::all(change.entries().unwrap_or_default())? {
+                if let RecordedEntry::Edit { before, .. } = entry {
                     remove_listed(&mut unused, before.as_deref())?;
                 }
             }
@@ -66,7 +66,7 @@ pub async fn free_space(client: &Client) -> Result<usize> {
     for (storage, index) in unused {
         let span = TableKey::span(storage, index);
         let mut written =
-            ChangeScan::new(Interval { spans: vec![span.clone()], after: horizon, upto: now, old_values: false });
+            ChangeScan::new(ChangeInterval { spans: vec![span.clone()], after: horizon, upto: now, old_values: false });
         if written.next(client).await?.is_none() && client.discard(&span, horizon).await? {
             tracing::debug!(storage, index, "the space of an index is freed");
             freed += 1;
@@ -108,7 +108,7 @@ async fn keep_unlisted(client: &Client, indexes: &mut Indexes) -> Result<TxnId> 
     if indexes.iter().any(|(storage, _)| TableKey::is_group(*storage)) {
         let mut rest = Some(descriptors());
         while let Some(span) = rest.filter(|_| !indexes.is_empty()) {
-            let page = txn.scan(Scan { limit: Some(LOOKUPS as u64), ..Scan::all(span) }).await?;
+            let page = txn.scan(Scan { limit: Some(KEYS_PER_REQUEST as u64), ..Scan::all(span) }).await?;
             page.pairs.iter().try_for_each(|(_, stored)| remove_listed(indexes, Some(stored)))?;
             rest = page.resume;
             tokio::task::yield_now().await;
@@ -116,7 +116,7 @@ async fn keep_unlisted(client: &Client, indexes: &mut Indexes) -> Result<TxnId> 
         return Ok(txn.read_id());
     }
     let tables = Vec::from_iter(BTreeSet::from_iter(indexes.iter().map(|(table, _)| *table)));
-    for some in tables.chunks(LOOKUPS) {
+    for some in tables.chunks(KEYS_PER_REQUEST) {
         let keys = some.iter().map(|table| descriptor_key(*table)).collect();
         for stored in txn.get_many(keys, None).await? {
             remove_listed(indexes, stored.as_deref())?;

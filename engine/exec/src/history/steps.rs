@@ -2,17 +2,17 @@
 //!
 //! Invariant: when a step gives a table a name, no other table has it.
 
-use super::timeline::Placed;
+use super::timeline::QualifiedTable;
 use quorate_planner::catalog::Table;
 use quorate_types::Type;
 use std::collections::BTreeMap;
 
 /// A table before and after a commit; `None` where it is not shown.
-pub(super) type Step = (Option<Placed>, Option<Placed>);
+pub(super) type TableTransition = (Option<QualifiedTable>, Option<QualifiedTable>);
 
 /// Drops first, then changes, then new tables. Of tables that exchange their names, one is dropped and recreated.
-pub(super) fn in_order(steps: impl Iterator<Item = Step>) -> Vec<Step> {
-    let name = |placed: &Placed| (placed.schema.clone(), placed.table.name.clone());
+pub(super) fn in_order(steps: impl Iterator<Item = TableTransition>) -> Vec<TableTransition> {
+    let name = |placed: &QualifiedTable| (placed.schema.clone(), placed.table.name.clone());
     let (mut ordered, mut created, mut names, mut waiting) = (Vec::new(), Vec::new(), Vec::new(), BTreeMap::new());
     for step in steps {
         match step {

@@ -4,13 +4,13 @@
 //! has written its rows under lower IDs. Its changes in that commit are skipped.
 
 use super::of_history;
-use super::timeline::Primaries;
+use super::timeline::PrimaryIndexes;
 use crate::catalog::rows_span;
 use bytes::Bytes;
 use quorate_planner::catalog::Table;
 use quorate_storage::Span;
 use quorate_storage::mutation::planted;
-use quorate_txn::history::{Interval, KeyChange, OrderedChanges};
+use quorate_txn::history::{ChangeInterval, KeyChange, OrderedChanges};
 use quorate_txn::{Client, Scan, TxnId};
 use quorate_types::error::Result;
 use quorate_types::interrupt;
@@ -32,7 +32,7 @@ pub(crate) struct StoredChange {
 pub(crate) struct StoredChanges {
     /// `None` after its last page.
     changes: Option<OrderedChanges>,
-    primaries: Primaries,
+    primaries: PrimaryIndexes,
     page: VecDeque<StoredChange>,
     loads: VecDeque<TableRows>,
     /// Rows of those tables, which come before `page`.
@@ -49,8 +49,13 @@ struct TableRows {
 
 impl StoredChanges {
     /// Reads the first page, so that an interval which is no longer kept fails here.
-    pub async fn open(client: &Client, primaries: Primaries, (after, upto): (TxnId, TxnId)) -> Result<StoredChanges> {
-        let changes = Some(OrderedChanges::new(Interval { spans: primaries.spans(), after, upto, old_values: true }));
+    pub async fn open(
+        client: &Client,
+        primaries: PrimaryIndexes,
+        (after, upto): (TxnId, TxnId),
+    ) -> Result<StoredChanges> {
+        let changes =
+            Some(OrderedChanges::new(ChangeInterval { spans: primaries.spans(), after, upto, old_values: true }));
         let (page, loads, loaded, skipped) = Default::default();
         let mut opened = StoredChanges { changes, primaries, page, loads, loaded, skipped };
         opened.peek(client).await?;
@@ -101,7 +106,7 @@ impl StoredChanges {
 }
 
 impl StoredChange {
-    fn of(KeyChange { key, id, value, old }: KeyChange, primaries: &Primaries) -> Option<StoredChange> {
+    fn of(KeyChange { key, id, value, old }: KeyChange, primaries: &PrimaryIndexes) -> Option<StoredChange> {
         let (table, index) = primaries.of_key(&key)?;
         Some(StoredChange { id, table, index, old, new: value })
     }
@@ -118,7 +123,7 @@ impl TableRows {
     }
 
     /// The next rows, of which there may be none; `None` at the end.
-    async fn next(&mut self, client: &Client, primaries: &Primaries) -> Result<Option<VecDeque<StoredChange>>> {
+    async fn next(&mut self, client: &Client, primaries: &PrimaryIndexes) -> Result<Option<VecDeque<StoredChange>>> {
         let Some(span) = self.rest.clone() else { return Ok(None) };
         let mut txn = client.begin_as_of(self.id).await?;
         let page = txn.scan(Scan { limit: Some(PAGE_ROWS), ..Scan::all(span) }).await.map_err(of_history)?;

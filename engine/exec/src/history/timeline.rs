@@ -6,14 +6,15 @@
 use super::{descriptors, of_history};
 use crate::catalog::CatalogCache;
 use crate::catalog::store::{descriptor_key, record_key};
-use crate::eval::{Context, Facts};
+use crate::eval::{Context, SessionFacts};
 use quorate_planner::catalog::acl::{ObjectClass, Rights};
 use quorate_planner::catalog::{
-    Actor, CatalogView, ColumnId, DatabaseId, Descriptor, Record, Schema, SchemaId, Shared, Table, TableId,
+    ActingRole, CatalogView, ColumnId, DatabaseId, Descriptor, OwnershipRecord, Schema, SchemaId, SharedDescriptor,
+    Table, TableId,
 };
 use quorate_planner::plan::needs::denied_object;
 use quorate_storage::{Feature, Span};
-use quorate_txn::history::{Interval, KeyChange, OrderedChanges};
+use quorate_txn::history::{ChangeInterval, KeyChange, OrderedChanges};
 use quorate_txn::{Client, Error as TxnError, TxnId, TxnOptions};
 use quorate_types::error::{Error, Result, SqlState};
 use quorate_types::row::TableKey;
@@ -24,7 +25,7 @@ use std::sync::Arc;
 type Edit = (u32, Option<Descriptor>);
 
 /// The catalog at one ID, and its later changes within an interval.
-pub(crate) struct Timeline {
+pub(crate) struct CatalogTimeline {
     /// The newest catalog, and the objects that were dropped since the interval began with their last rights.
     pub known: CatalogView,
     tables: BTreeMap<u32, Arc<Table>>,
@@ -37,16 +38,16 @@ pub(crate) struct Timeline {
 
 /// A table with the names of its schema and of the table that it is a partition of.
 #[derive(Clone)]
-pub(crate) struct Placed {
+pub(crate) struct QualifiedTable {
     pub table: Arc<Table>,
     pub schema: String,
     pub parent: Option<String>,
 }
 
 /// Primary indexes, by the storage ID and the index ID of their keys, each with its table.
-pub(crate) struct Primaries(BTreeMap<(u32, u32), u32>);
+pub(crate) struct PrimaryIndexes(BTreeMap<(u32, u32), u32>);
 
-impl Primaries {
+impl PrimaryIndexes {
     /// Their keys, in order.
     pub fn spans(&self) -> Vec<Span> {
         self.0.keys().map(|(storage, index)| TableKey::span(*storage, *index)).collect()
@@ -59,9 +60,9 @@ impl Primaries {
     }
 }
 
-impl Timeline {
+impl CatalogTimeline {
     /// The catalog at `after`, with the changes up to `upto`.
-    pub async fn read(context: &mut Context<'_>, after: TxnId, upto: TxnId) -> Result<Timeline> {
+    pub async fn read(context: &mut Context<'_>, after: TxnId, upto: TxnId) -> Result<CatalogTimeline> {
         let txn = context.client.begin(TxnOptions { read_only: true, ..TxnOptions::default() }).await?;
         if let Some(read_id) = Some(after.max(upto)).filter(|id| *id > txn.read_id()) {
             return Err(quorate_txn::Error::NotYet { read_id, newest: txn.read_id() }.into());
@@ -69,22 +70,22 @@ impl Timeline {
         let planned = context.env.facts.catalog.clone();
         let is_newest = planned.version() == txn.catalog_id().0 && !context.txn.is_changing_catalog();
         let newest = if is_newest { planned } else { CatalogCache::new().at(&txn).await? };
-        Timeline::behind(context.client, &newest, after, upto).await
+        CatalogTimeline::behind(context.client, &newest, after, upto).await
     }
 
     /// The catalog at `after`, without later changes: for the rights on what has been dropped since.
-    pub async fn since(client: &Client, newest: &CatalogView, after: TxnId) -> Result<Timeline> {
-        Timeline::behind(client, newest, after, after).await
+    pub async fn since(client: &Client, newest: &CatalogView, after: TxnId) -> Result<CatalogTimeline> {
+        CatalogTimeline::behind(client, newest, after, after).await
     }
 
-    async fn behind(client: &Client, newest: &CatalogView, after: TxnId, upto: TxnId) -> Result<Timeline> {
+    async fn behind(client: &Client, newest: &CatalogView, after: TxnId, upto: TxnId) -> Result<CatalogTimeline> {
         let spans = vec![Span::new(descriptor_key(0), Span::point(&record_key(u32::MAX)).end)];
-        let interval = Interval { spans, after, upto: TxnId(newest.version()), old_values: true };
-        Timeline::of(newest, &all_changes(client, interval).await.map_err(of_history)?, upto)
+        let interval = ChangeInterval { spans, after, upto: TxnId(newest.version()), old_values: true };
+        CatalogTimeline::of(newest, &all_changes(client, interval).await.map_err(of_history)?, upto)
     }
 
-    fn of(newest: &CatalogView, changes: &[KeyChange], upto: TxnId) -> Result<Timeline> {
-        let mut timeline = Timeline {
+    fn of(newest: &CatalogView, changes: &[KeyChange], upto: TxnId) -> Result<CatalogTimeline> {
+        let mut timeline = CatalogTimeline {
             known: newest.clone(),
             tables: newest.tables().map(|table| (table.id.0, table.clone())).collect(),
             schemas: newest.all::<Schema>().map(|schema| (schema.id.0, schema.clone())).collect(),
@@ -130,7 +131,7 @@ impl Timeline {
     pub async fn withdrawn(
         &self,
         client: &Client,
-        facts: &Facts,
+        facts: &SessionFacts,
         tables: &BTreeSet<u32>,
     ) -> Result<BTreeSet<(TableId, ColumnId)>> {
         let mut withdrawn = BTreeSet::new();
@@ -139,7 +140,7 @@ impl Timeline {
                 continue;
             }
             let then = CatalogCache::new().at(&client.begin_as_of(TxnId(commit.0 - 1)).await?).await?;
-            let actor = Actor::new(&then, facts.database_id, facts.actor.role);
+            let actor = ActingRole::new(&then, facts.database_id, facts.actor.role);
             let could_read =
                 |table| then.table(table).is_some_and(|it| whole_rights(&then, &actor, it).has(Rights::SELECT));
             withdrawn.extend(columns.iter().filter(|(table, _)| !could_read(*table)));
@@ -148,11 +149,11 @@ impl Timeline {
     }
 
     /// A table as it is at the ID reached.
-    pub fn table(&self, id: u32) -> Option<Placed> {
+    pub fn table(&self, id: u32) -> Option<QualifiedTable> {
         let table = self.tables.get(&id)?.clone();
         let schema = self.schemas.get(&table.schema.0).map(|schema| schema.name.clone()).unwrap_or_default();
         let parent = table.partition_of.and_then(|parent| self.tables.get(&parent.0)).map(|parent| parent.name.clone());
-        Some(Placed { table, schema, parent })
+        Some(QualifiedTable { table, schema, parent })
     }
 
     /// A table and the partitioned ones above it, at the ID reached.
@@ -175,9 +176,9 @@ impl Timeline {
     }
 
     /// The indexes in which these tables have had their rows during the interval.
-    pub fn primaries(&self, wanted: &BTreeSet<u32>) -> Primaries {
+    pub fn primaries(&self, wanted: &BTreeSet<u32>) -> PrimaryIndexes {
         let tables = self.versions().filter(|table| wanted.contains(&table.id.0) && table.partitioning.is_none());
-        Primaries(tables.map(|table| ((table.storage_id(), table.primary.id.0), table.id.0)).collect())
+        PrimaryIndexes(tables.map(|table| ((table.storage_id(), table.primary.id.0), table.id.0)).collect())
     }
 
     /// The ID of the next change of the catalog.
@@ -236,7 +237,7 @@ fn keep_last(known: &mut CatalogView, change: &KeyChange) -> Result<()> {
         return Ok(());
     };
     if change.key == record_key(id) {
-        known.set_record(id, Record::from_bytes(last)?);
+        known.set_record(id, OwnershipRecord::from_bytes(last)?);
     } else if change.key == descriptor_key(id) {
         match Descriptor::from_bytes(last)? {
             Descriptor::Role(_) => {}
@@ -250,7 +251,7 @@ fn keep_last(known: &mut CatalogView, change: &KeyChange) -> Result<()> {
 /// The catalog `newest` with the objects of `then` that have been dropped, each with its last definition and rights. An object
 /// whose last state cannot be read stays out, and so gives no rights.
 pub async fn with_dropped(client: &Client, newest: Arc<CatalogView>, then: &CatalogView) -> Result<Arc<CatalogView>> {
-    let is_lasting = |it: &&Shared| !then.is_temporary(it.schema().unwrap_or(SchemaId(it.id())));
+    let is_lasting = |it: &&SharedDescriptor| !then.is_temporary(it.schema().unwrap_or(SchemaId(it.id())));
     let ids: BTreeSet<u32> = then.dropped_in(&newest).filter(is_lasting).map(|it| it.id()).collect();
     if ids.is_empty() || !client.version().has(Feature::Changes) {
         return Ok(newest);
@@ -259,7 +260,7 @@ pub async fn with_dropped(client: &Client, newest: Arc<CatalogView>, then: &Cata
     let spans: Vec<Span> = keys.map(|key| Span::point(&key)).collect();
     let (mut after, upto) = (TxnId(then.version()), TxnId(newest.version()));
     let changes = loop {
-        match all_changes(client, Interval { spans: spans.clone(), after, upto, old_values: true }).await {
+        match all_changes(client, ChangeInterval { spans: spans.clone(), after, upto, old_values: true }).await {
             // The version of a catalog may be much older than the state that is read with it.
             Err(TxnError::TooOld { floor, .. }) if floor > after => after = floor,
             changes => break changes?,
@@ -273,7 +274,7 @@ pub async fn with_dropped(client: &Client, newest: Arc<CatalogView>, then: &Cata
     Ok(Arc::new(known))
 }
 
-async fn all_changes(client: &Client, interval: Interval) -> std::result::Result<Vec<KeyChange>, TxnError> {
+async fn all_changes(client: &Client, interval: ChangeInterval) -> std::result::Result<Vec<KeyChange>, TxnError> {
     let (mut read, mut changes) = (OrderedChanges::new(interval), Vec::new());
     while let Some(page) = read.next(client).await? {
         changes.extend(page);
@@ -300,12 +301,12 @@ pub(crate) fn lineage<'c>(catalog: &'c CatalogView, table: &'c Table) -> impl It
 
 /// The rights of a role on all rows and columns of a table, directly or through a partitioned table above it. Rights that row
 /// security narrows do not count.
-fn whole_rights(catalog: &CatalogView, actor: &Actor, table: &Table) -> Rights {
+fn whole_rights(catalog: &CatalogView, actor: &ActingRole, table: &Table) -> Rights {
     lineage(catalog, table).map(|table| own_rights(catalog, actor, table)).fold(Rights::NONE, Rights::and)
 }
 
 /// Like [`whole_rights`], but ignores the partitioned tables above.
-pub(crate) fn own_rights(catalog: &CatalogView, actor: &Actor, table: &Table) -> Rights {
+pub(crate) fn own_rights(catalog: &CatalogView, actor: &ActingRole, table: &Table) -> Rights {
     let is_open = actor.rights_on(catalog, ObjectClass::Schema, table.schema.0).has(Rights::USAGE)
         && !catalog.hides_rows(actor, table);
     if is_open { actor.rights_on(catalog, ObjectClass::Table, table.id.0) } else { Rights::NONE }
@@ -315,7 +316,7 @@ pub(crate) fn own_rights(catalog: &CatalogView, actor: &Actor, table: &Table) ->
 ///
 /// # Errors
 /// 42501 unless they include SELECT.
-pub(crate) fn needed_rights(catalog: &CatalogView, actor: &Actor, table: &Table) -> Result<Rights> {
+pub(crate) fn needed_rights(catalog: &CatalogView, actor: &ActingRole, table: &Table) -> Result<Rights> {
     let rights = whole_rights(catalog, actor, table);
     if rights.has(Rights::SELECT) {
         Ok(rights)

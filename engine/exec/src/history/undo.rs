@@ -9,11 +9,11 @@
 //! This works however the rows exchanged unique keys. Neither cascades nor triggers fire: their effects are part of the
 //! commit. Only the owner of a table may bypass its triggers, and its checks and indexes are evaluated as that role.
 
-use super::timeline::{Primaries, Timeline, lasting_tables, lineage, needed_rights};
+use super::timeline::{CatalogTimeline, PrimaryIndexes, lasting_tables, lineage, needed_rights};
 use super::{id_of, need_changes, of_history};
 use crate::catalog::store::descriptor_key;
 use crate::catalog::{GATE_OF_ROW_LOCKS, GATE_OF_WRITES};
-use crate::change::Change;
+use crate::change::RowChange;
 use crate::cluster::key_text;
 use crate::dml::{TableLayout, TableWriter, finish_statement};
 use crate::eval::{Authority, Context, Env, Notice, as_owner};
@@ -21,12 +21,12 @@ use crate::memory::MemoryCharge;
 use bytes::Bytes;
 use quorate_planner::binder::{UndoRules, bind_undo_rules};
 use quorate_planner::catalog::acl::{ObjectClass, Rights};
-use quorate_planner::catalog::trigger::{Events, Inherited, Trigger};
+use quorate_planner::catalog::trigger::{Events, InheritedTrigger, Trigger};
 use quorate_planner::catalog::{CatalogView, RoleId, Table, TableId};
 use quorate_planner::plan::Expr;
 use quorate_planner::plan::needs::{denied_object, denied_owner};
 use quorate_storage::Span;
-use quorate_txn::history::{ChangeScan, Interval, KeyChange};
+use quorate_txn::history::{ChangeInterval, ChangeScan, KeyChange};
 use quorate_txn::{Error as TxnError, Gate, Isolation, LockMode, LockWait, RetryReason, TxnId};
 use quorate_types::error::{Error, Result, SqlState};
 use quorate_types::row::{plain_row, same_columns};
@@ -35,17 +35,17 @@ use std::collections::{BTreeMap, BTreeSet};
 use std::sync::Arc;
 
 /// Rows that are looked up and written at a time.
-const BATCH: usize = 2_048;
+const BATCH_ROWS: usize = 2_048;
 /// Rows after which a serializable undo relies on the validation at its commit instead of locks.
-const MOST_LOCKS: u64 = 4_096;
+const MAX_LOCKS: u64 = 4_096;
 /// Changed rows that an error names.
-const MOST_NAMED: usize = 5;
+const MAX_NAMED: usize = 5;
 
 /// One run of the statement.
 struct Undo {
     id: TxnId,
     skip_changed: bool,
-    timeline: Timeline,
+    timeline: CatalogTimeline,
     targets: BTreeMap<u32, Arc<Target>>,
     /// The keys of the rows that have changed since.
     skipped: BTreeSet<Bytes>,
@@ -86,7 +86,7 @@ pub async fn undo(context: &mut Context<'_>, id: Option<&Expr>, skip_changed: bo
     need_changes(context.client, "UNDO TRANSACTION")?;
     let id = commit_id(context, id).await?;
     let before = TxnId(id.0.saturating_sub(1));
-    let timeline = Timeline::read(context, before, id).await?;
+    let timeline = CatalogTimeline::read(context, before, id).await?;
     let _beginning = context.client.begin_as_of(before).await?;
     if timeline.next_commit().is_some() {
         let hint = format!(
@@ -96,7 +96,7 @@ pub async fn undo(context: &mut Context<'_>, id: Option<&Expr>, skip_changed: bo
     }
     let tables = lasting_tables(&timeline.known, context.env.facts.database_id).map(|table| table.id.0).collect();
     let primaries = timeline.primaries(&tables);
-    let interval = Interval { spans: primaries.spans(), after: before, upto: id, old_values: true };
+    let interval = ChangeInterval { spans: primaries.spans(), after: before, upto: id, old_values: true };
     let ((targets, skipped, moves), memory) = (Default::default(), context.reserve("UNDO TRANSACTION"));
     let mut undo = Undo { id, skip_changed, timeline, targets, skipped, memory, undone: 0, inserts: false, moves };
     undo.pass(context, &primaries, &interval, false).await?;
@@ -136,8 +136,8 @@ impl Undo {
     async fn pass(
         &mut self,
         context: &mut Context<'_>,
-        primaries: &Primaries,
-        interval: &Interval,
+        primaries: &PrimaryIndexes,
+        interval: &ChangeInterval,
         inserts: bool,
     ) -> Result<()> {
         let table_of = |change: &KeyChange| primaries.of_key(&change.key).map_or(0, |(table, _)| table);
@@ -146,7 +146,7 @@ impl Undo {
             page.retain(|change| change.old.is_some() || change.value.is_some());
             let mut rest = page.as_slice();
             while let Some(table) = rest.first().map(table_of) {
-                let count = rest.iter().take(BATCH).take_while(|change| table_of(change) == table).count();
+                let count = rest.iter().take(BATCH_ROWS).take_while(|change| table_of(change) == table).count();
                 let (batch, target) = (&rest[..count], self.target(context, table).await?);
                 let mut changes = if inserts {
                     self.bring_back(&target, batch)?
@@ -154,7 +154,7 @@ impl Undo {
                     self.take_back(context, &target, batch).await?
                 };
                 let context = &mut *as_owner(context, target.owner, Authority::Restricted)?;
-                for row in changes.iter().filter_map(Change::after) {
+                for row in changes.iter().filter_map(RowChange::after) {
                     for check in &target.rules.domains {
                         context.value(check, row).await?;
                     }
@@ -172,7 +172,7 @@ impl Undo {
         context: &mut Context<'_>,
         target: &Target,
         batch: &[KeyChange],
-    ) -> Result<Vec<Change>> {
+    ) -> Result<Vec<RowChange>> {
         if !batch.iter().all(|change| target.rights.has(right_for(change))) {
             return denied_object(&context.env.facts.catalog, ObjectClass::Table, target.layout.table.id.0);
         }
@@ -180,7 +180,7 @@ impl Undo {
             let denied = denied_owner(&context.env.facts.catalog, ObjectClass::Table, target.layout.table.id.0);
             return denied.map_err(|error| error.with_detail("An undo does not fire the triggers of the table."));
         }
-        let locks = self.undone < MOST_LOCKS || context.txn.isolation() != Isolation::Serializable;
+        let locks = self.undone < MAX_LOCKS || context.txn.isolation() != Isolation::Serializable;
         let lock = locks.then_some((LockMode::Update, LockWait::Wait));
         let keys = Vec::from_iter(batch.iter().map(|change| change.key.to_vec()));
         let mut part = Vec::new().into_iter();
@@ -214,7 +214,7 @@ impl Undo {
     }
 
     /// The writes of pass 2.
-    fn bring_back(&self, target: &Target, batch: &[KeyChange]) -> Result<Vec<Change>> {
+    fn bring_back(&self, target: &Target, batch: &[KeyChange]) -> Result<Vec<RowChange>> {
         let undone = batch.iter().filter(|change| !self.skipped.contains(&change.key));
         undone.filter_map(|change| target.reverse(change).map(|(_, second)| second).transpose()).collect()
     }
@@ -262,13 +262,13 @@ impl Target {
     }
 
     /// The writes that reverse a change, in pass 1 and in pass 2.
-    fn reverse(&self, change: &KeyChange) -> Result<(Option<Change>, Option<Change>)> {
+    fn reverse(&self, change: &KeyChange) -> Result<(Option<RowChange>, Option<RowChange>)> {
         let decode = |value: &Option<Bytes>| value.as_deref().map(|value| self.layout.decode(value)).transpose();
         Ok(match (decode(&change.value)?, decode(&change.old)?) {
             (Some(old), Some(new)) if self.unique.iter().all(|place| old[*place] == new[*place]) => {
-                (Some(Change::Update { old, new }), None)
+                (Some(RowChange::Update { old, new }), None)
             }
-            (present, earlier) => (present.map(Change::Delete), earlier.map(Change::Insert)),
+            (present, earlier) => (present.map(RowChange::Delete), earlier.map(RowChange::Insert)),
         })
     }
 }
@@ -278,7 +278,7 @@ fn watched_writes(env: &Env, catalog: &CatalogView, table: &Table) -> Rights {
     let is_foreign = |owner: &Table| !env.facts.actor.owns(catalog, ObjectClass::Table, owner.id.0);
     let inherited = catalog.inherited_triggers(table);
     let firing = |trigger: &Trigger| {
-        inherited.iter().find(|it| it.trigger.id == trigger.id).map_or(trigger.firing, Inherited::firing)
+        inherited.iter().find(|it| it.trigger.id == trigger.id).map_or(trigger.firing, InheritedTrigger::firing)
     };
     let triggers = lineage(catalog, table).filter(|it| is_foreign(it)).flat_map(|it| &it.triggers);
     let triggers = triggers.filter(|it| firing(it).is_enabled(env.settings.derived().is_replica));
@@ -332,14 +332,14 @@ fn replaced(id: TxnId, table: &Table, exists: bool) -> Error {
 /// The error for rows that are no longer as the transaction left them; it names the last writer of some.
 async fn changed_since(context: &mut Context<'_>, id: TxnId, keys: &[Bytes]) -> Result<Error> {
     let mut lines = Vec::new();
-    for key in keys.iter().take(MOST_NAMED) {
+    for key in keys.iter().take(MAX_NAMED) {
         let interval =
-            Interval { spans: vec![Span::point(key)], after: id, upto: context.txn.read_id(), old_values: false };
+            ChangeInterval { spans: vec![Span::point(key)], after: id, upto: context.txn.read_id(), old_values: false };
         let page = ChangeScan::new(interval).next(context.client).await.map_err(of_history)?.unwrap_or_default();
         let writer = page.first().map_or("this transaction".to_owned(), |last| format!("transaction {}", last.id));
         lines.push(format!("Row {} was changed by {writer}.", key_text(&context.env.facts.catalog, key)));
     }
-    lines.extend((keys.len() > MOST_NAMED).then(|| "There are more such rows.".to_owned()));
+    lines.extend((keys.len() > MAX_NAMED).then(|| "There are more such rows.".to_owned()));
     let message = format!("cannot undo transaction {id} because its rows were changed since");
     Ok(Error::new(SqlState::OBJECT_NOT_IN_PREREQUISITE_STATE, message)
         .with_detail(lines.join("\n"))

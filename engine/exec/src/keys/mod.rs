@@ -17,13 +17,13 @@
 mod scan_layout;
 mod spans;
 
-use crate::cells::Space;
-use quorate_function::inverted::{Class, term};
-use quorate_planner::catalog::{Clash, Grouping, Index, IndexColumn, Table};
+use crate::cells::VectorSpace;
+use quorate_function::inverted::{TermClass, term};
+use quorate_planner::catalog::{ExclusionOperator, GroupingKeys, Index, IndexColumn, Table};
 use quorate_types::error::Result;
 use quorate_types::{Collation, Type, Value, row};
 
-pub use scan_layout::{KeyPart, Partial, ScanLayout, Unparsed, decode_parts};
+pub use scan_layout::{KeyPart, LazyJsonDecoding, PartialDecoding, ScanLayout, decode_parts};
 pub use spans::{elementwise, point_key, scan_spans, set_point_key};
 
 /// One column of a key.
@@ -92,12 +92,12 @@ pub struct IndexLayout {
     /// The key columns.
     pub columns: Vec<KeyColumn>,
     /// The operator class of each key column, if the index is inverted.
-    pub classes: Vec<Class>,
-    pub grouping: Option<Box<Grouping>>,
+    pub classes: Vec<TermClass>,
+    pub grouping: Option<Box<GroupingKeys>>,
     /// The stored form of a vector index.
-    pub space: Option<Box<Space>>,
+    pub space: Option<Box<VectorSpace>>,
     /// The operator of each key column, if the index is that of an exclusion constraint.
-    pub exclusion: Vec<Clash>,
+    pub exclusion: Vec<ExclusionOperator>,
     /// Whether keys without NULL are unique.
     pub unique: bool,
     /// Whether keys with NULL are unique, too.
@@ -126,7 +126,7 @@ impl IndexLayout {
             columns: key_columns(table, index, computed + usize::from(predicate.is_some())),
             classes: index.columns.iter().filter_map(IndexColumn::terms).collect(),
             grouping: index.grouping().map(Box::new),
-            space: Space::of(table, index).map(Box::new),
+            space: VectorSpace::of(table, index).map(Box::new),
             exclusion: index.exclusion.clone(),
             unique: index.unique,
             nulls_equal: index.nulls_equal,

@@ -3,7 +3,7 @@
 use super::{IndexLayout, KeyColumn, key_columns};
 use quorate_planner::plan::Scan;
 use quorate_sort::IndirectSort;
-use quorate_txn::{Columns, needs_column};
+use quorate_txn::{UsedColumns, needs_column};
 use quorate_types::error::{Error, Result, SqlState};
 use quorate_types::{Json, Type, Value, row};
 
@@ -21,20 +21,20 @@ pub struct ScanLayout {
     /// The non-NULL values, by output position, of those columns that a stored row may lack.
     pub defaults: Vec<(usize, Value)>,
     /// The ids of those columns: all that this scan uses of a row.
-    pub used: Columns,
+    pub used: UsedColumns,
     /// If the index holds all that is needed: how to decode its key.
     pub covering: Option<Vec<KeyPart>>,
     /// If a search needs only columns of the primary key above its filter: how to decode them from the key of a row.
     pub key_only: Option<Vec<KeyPart>>,
-    pub unparsed: Option<Box<Unparsed>>,
-    pub partial: Option<Box<Partial>>,
+    pub unparsed: Option<Box<LazyJsonDecoding>>,
+    pub partial: Option<Box<PartialDecoding>>,
     /// Length of an output row.
     pub width: usize,
 }
 
 /// The decoding of rows whose jsonb values the filter, or the whole plan, takes as text (`operator/scan/uses.rs`).
 #[derive(Clone, Debug)]
-pub struct Unparsed {
+pub struct LazyJsonDecoding {
     /// Reads those values as json.
     pub layout: ScanLayout,
     /// The slots of those that are needed as trees above the filter.
@@ -43,7 +43,7 @@ pub struct Unparsed {
 
 /// The decoding of the plain rows that an UPDATE changes, without the columns that it does not read (`dml/copied.rs`).
 #[derive(Clone, Debug)]
-pub struct Partial {
+pub struct PartialDecoding {
     /// The decoded ones among [`ScanLayout::row_columns`].
     pub columns: Vec<(u32, usize, Type)>,
     /// The slot that gets the stored row, if columns are copied from it.

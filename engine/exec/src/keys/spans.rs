@@ -2,7 +2,7 @@
 
 use super::{IndexLayout, KeyColumn};
 use crate::eval::Env;
-use quorate_planner::plan::{Bound, Expr, IndexSpan};
+use quorate_planner::plan::{Expr, IndexSpan, SpanBound};
 use quorate_storage::Span;
 use quorate_storage::keys::prefix_end;
 use quorate_types::Value;
@@ -95,7 +95,7 @@ enum BoundKey {
     At { key: Vec<u8>, inclusive: bool },
 }
 
-fn bound_key(prefix: &[u8], bound: &Bound, column: &KeyColumn, env: &Env) -> Result<BoundKey> {
+fn bound_key(prefix: &[u8], bound: &SpanBound, column: &KeyColumn, env: &Env) -> Result<BoundKey> {
     let Some(expr) = bound.value() else { return Ok(BoundKey::None) };
     let value = env.look(expr, &[])?;
     if value.is_null() {
@@ -103,7 +103,7 @@ fn bound_key(prefix: &[u8], bound: &Bound, column: &KeyColumn, env: &Env) -> Res
     }
     let mut key = prefix.to_vec();
     column.encode(&mut key, &value);
-    Ok(BoundKey::At { key, inclusive: matches!(bound, Bound::Inclusive(_)) })
+    Ok(BoundKey::At { key, inclusive: matches!(bound, SpanBound::Inclusive(_)) })
 }
 
 /// The span between two bounds of one column; NULLs are outside.

@@ -4,12 +4,12 @@ use std::sync::atomic::{AtomicUsize, Ordering::Relaxed};
 
 /// The current and the peak number of bytes.
 #[derive(Debug, Default)]
-pub struct Gauge {
+pub struct ByteGauge {
     now: AtomicUsize,
     pub(crate) peak: AtomicUsize,
 }
 
-impl Gauge {
+impl ByteGauge {
     pub fn add(&self, bytes: usize) {
         self.peak.fetch_max(self.now.fetch_add(bytes, Relaxed) + bytes, Relaxed);
     }
@@ -21,7 +21,7 @@ impl Gauge {
 
 /// The memory and the disk of one operator.
 #[derive(Debug, Default)]
-pub struct Gauges {
-    pub memory: Gauge,
-    pub disk: Gauge,
+pub struct OperatorGauges {
+    pub memory: ByteGauge,
+    pub disk: ByteGauge,
 }

@@ -17,12 +17,12 @@ use std::collections::BTreeMap;
 use std::sync::Arc;
 
 /// Values below this many bytes need no hold.
-pub(crate) const LIGHT: usize = 256;
+pub(crate) const MIN_HELD_BYTES: usize = 256;
 const PURPOSE: &str = "the variables of routines";
 
 /// The large values that a session holds, by address. The lock is held for one look-up.
 #[derive(Debug, Default)]
-pub(crate) struct Held(Mutex<BTreeMap<usize, Entry>>);
+pub(crate) struct HeldValues(Mutex<BTreeMap<usize, Entry>>);
 
 #[derive(Debug)]
 struct Entry {
@@ -32,7 +32,7 @@ struct Entry {
 
 /// The charge for one value.
 #[derive(Debug)]
-pub struct Hold {
+pub struct MemoryHold {
     session: Arc<SessionMemory>,
     /// Bytes of the cells and the short fields of a row.
     own: usize,
@@ -41,7 +41,7 @@ pub struct Hold {
 
 /// The origin of a value.
 #[derive(Clone, Copy, PartialEq, Eq)]
-pub(crate) enum Origin {
+pub(crate) enum ValueOrigin {
     Routine,
     /// The outermost statement. It accounts for the arrays and documents that it shares with a call; measuring them for
     /// each call would take longer than most calls.
@@ -50,7 +50,7 @@ pub(crate) enum Origin {
 
 impl SessionMemory {
     /// Charges a value until the result is dropped; 53200 if it does not fit.
-    pub(crate) fn hold(self: &Arc<Self>, value: &Value, origin: Origin) -> Result<Option<Hold>> {
+    pub(crate) fn hold(self: &Arc<Self>, value: &Value, origin: ValueOrigin) -> Result<Option<MemoryHold>> {
         match value {
             Value::Record(fields) => self.hold_all(fields, origin),
             _ => self.hold_all(std::slice::from_ref(value), origin),
@@ -58,7 +58,7 @@ impl SessionMemory {
     }
 
     /// Charges the values of a row.
-    pub(crate) fn hold_all(self: &Arc<Self>, values: &[Value], origin: Origin) -> Result<Option<Hold>> {
+    pub(crate) fn hold_all(self: &Arc<Self>, values: &[Value], origin: ValueOrigin) -> Result<Option<MemoryHold>> {
         let (mut own, mut large) = (0, 0);
         for value in values {
             match address(value) {
@@ -66,11 +66,11 @@ impl SessionMemory {
                 None => own += value.size(),
             }
         }
-        if own < LIGHT && large == 0 {
+        if own < MIN_HELD_BYTES && large == 0 {
             return Ok(None);
         }
         self.take(own, PURPOSE)?;
-        let mut hold = Hold { session: self.clone(), own, addresses: Vec::with_capacity(large) };
+        let mut hold = MemoryHold { session: self.clone(), own, addresses: Vec::with_capacity(large) };
         for value in values {
             if let Some(address) = address(value) {
                 self.enter(address, value, origin)?;
@@ -80,12 +80,12 @@ impl SessionMemory {
         Ok(Some(hold))
     }
 
-    fn enter(&self, address: usize, value: &Value, origin: Origin) -> Result<()> {
+    fn enter(&self, address: usize, value: &Value, origin: ValueOrigin) -> Result<()> {
         if let Some(entry) = self.held.0.lock().get_mut(&address) {
             entry.holds += 1;
             return Ok(());
         }
-        let bytes = if origin == Origin::Statement && is_shared(value) { 0 } else { weight(value)? };
+        let bytes = if origin == ValueOrigin::Statement && is_shared(value) { 0 } else { weight(value)? };
         self.take(bytes, PURPOSE)?;
         self.held.0.lock().insert(address, Entry { holds: 1, bytes });
         Ok(())
@@ -106,7 +106,7 @@ impl SessionMemory {
     }
 }
 
-impl Drop for Hold {
+impl Drop for MemoryHold {
     fn drop(&mut self) {
         let (mut held, mut bytes) = (self.session.held.0.lock(), self.own);
         for address in &self.addresses {
@@ -142,13 +142,13 @@ mod tests {
         node.limit(3 << 20);
         let session = node.session();
         let [one, other] = ["a", "b"].map(|letter| Value::text(letter.repeat(2 << 20)));
-        let first = session.hold(&one, Origin::Routine).unwrap();
-        let second = session.hold(&Value::Record([Value::Int4(1), one.clone()].into()), Origin::Routine).unwrap();
+        let first = session.hold(&one, ValueOrigin::Routine).unwrap();
+        let second = session.hold(&Value::Record([Value::Int4(1), one.clone()].into()), ValueOrigin::Routine).unwrap();
         drop(first);
-        assert!(session.hold(&other, Origin::Routine).is_err());
+        assert!(session.hold(&other, ValueOrigin::Routine).is_err());
         assert!(session.resize(&one, 2 << 20, 0).is_err());
         drop(second);
-        assert!(session.hold(&other, Origin::Routine).unwrap().is_some());
+        assert!(session.hold(&other, ValueOrigin::Routine).unwrap().is_some());
         assert!(session.held.0.lock().is_empty());
     }
 }

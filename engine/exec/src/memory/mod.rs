@@ -2,7 +2,7 @@
 //!
 //! ```text
 //!   MemoryCharge     one sort, hash table or buffer    counts bytes, and returns them when it is dropped
-//!   SessionMemory   all reservations of a session     charges the node for each full `STEP`
+//!   SessionMemory   all reservations of a session     charges the node for each full `STEP_BYTES`
 //!   QueryMemory     all sessions of a node            refuses a step beyond its limit: 53200
 //! ```
 //! A session that holds less than one step never touches the node's account, so small statements cost no shared write
@@ -18,25 +18,25 @@
 mod gauge;
 pub(super) mod hold;
 
-pub use gauge::Gauges;
+pub use gauge::OperatorGauges;
 
 use crate::Row;
-use hold::Held;
+use hold::HeldValues;
 use parking_lot::Mutex;
 use quorate_storage::spill::SpillArea;
 use quorate_types::Value;
-use quorate_types::budget::Account;
+use quorate_types::budget::MemoryAccount;
 use quorate_types::error::{Error, Result, SqlState};
 use std::sync::Arc;
 use std::sync::atomic::Ordering::Relaxed;
 use std::sync::atomic::{AtomicBool, AtomicUsize};
 
 /// One MiB, the unit of the node's account.
-const STEP: usize = 1 << 20;
+const STEP_BYTES: usize = 1 << 20;
 /// Overhead of a row in a list: its allocation, and its slot in a list that grows by doubling.
-pub const LISTED: usize = 64;
+pub const LIST_ROW_OVERHEAD: usize = 64;
 /// Overhead of a row in a hash table.
-pub const HASHED: usize = 160;
+pub const HASH_ROW_OVERHEAD: usize = 160;
 /// Shorter strings are counted for each row that shares them.
 const SHARED_BYTES: usize = 256;
 
@@ -62,12 +62,12 @@ impl Default for QueryMemory {
 impl QueryMemory {
     /// Sets the limit, in bytes.
     pub fn limit(&self, bytes: u64) {
-        self.limit.store(usize::try_from(bytes).unwrap_or(usize::MAX) / STEP, Relaxed);
+        self.limit.store(usize::try_from(bytes).unwrap_or(usize::MAX) / STEP_BYTES, Relaxed);
     }
 
     /// The bytes that count against the limit now.
     pub fn used(&self) -> u64 {
-        self.used.load(Relaxed).saturating_mul(STEP) as u64
+        self.used.load(Relaxed).saturating_mul(STEP_BYTES) as u64
     }
 
     /// Sets the area for spilled rows.
@@ -83,7 +83,7 @@ impl QueryMemory {
 
     /// Bytes that one operator may hold before it spills.
     fn share(&self) -> usize {
-        self.limit.load(Relaxed).max(1).saturating_mul(STEP) / 4
+        self.limit.load(Relaxed).max(1).saturating_mul(STEP_BYTES) / 4
     }
 
     /// The account of a new session.
@@ -92,7 +92,7 @@ impl QueryMemory {
             node: self.clone(),
             bytes: AtomicUsize::new(0),
             spilled: AtomicUsize::new(0),
-            held: Held::default(),
+            held: HeldValues::default(),
         })
     }
 }
@@ -104,7 +104,7 @@ pub struct SessionMemory {
     bytes: AtomicUsize,
     /// Bytes of its spilled rows.
     pub(crate) spilled: AtomicUsize,
-    pub(crate) held: Held,
+    pub(crate) held: HeldValues,
 }
 
 impl SessionMemory {
@@ -119,8 +119,8 @@ impl SessionMemory {
 
     pub(crate) fn take(&self, bytes: usize, purpose: &str) -> Result<()> {
         let before = self.bytes.fetch_add(bytes, Relaxed);
-        let own = (before + bytes) / STEP;
-        let steps = own - before / STEP;
+        let own = (before + bytes) / STEP_BYTES;
+        let steps = own - before / STEP_BYTES;
         if steps == 0 {
             return Ok(());
         }
@@ -140,14 +140,14 @@ impl SessionMemory {
 
     pub(crate) fn give_back(&self, bytes: usize) {
         let before = self.bytes.fetch_sub(bytes, Relaxed);
-        let steps = before / STEP - (before - bytes) / STEP;
+        let steps = before / STEP_BYTES - (before - bytes) / STEP_BYTES;
         if steps > 0 {
             self.node.used.fetch_sub(steps, Relaxed);
         }
     }
 }
 
-impl Account for SessionMemory {
+impl MemoryAccount for SessionMemory {
     fn charge_for(&self, bytes: usize, purpose: &str) -> Result<()> {
         self.take(bytes, purpose)
     }
@@ -167,7 +167,7 @@ pub struct MemoryCharge {
     shared: Vec<usize>,
     /// `operator_memory`, in bytes; 0 leaves the share to the node.
     share: usize,
-    gauges: Option<Arc<Gauges>>,
+    gauges: Option<Arc<OperatorGauges>>,
 }
 
 impl MemoryCharge {
@@ -176,7 +176,7 @@ impl MemoryCharge {
     }
 
     /// Sets the share of an empty charge, and the gauges of its operator under EXPLAIN ANALYZE.
-    pub(crate) fn configure(&mut self, share: usize, gauges: Option<Arc<Gauges>>) {
+    pub(crate) fn configure(&mut self, share: usize, gauges: Option<Arc<OperatorGauges>>) {
         (self.share, self.gauges) = (share, gauges);
     }
 
@@ -191,7 +191,7 @@ impl MemoryCharge {
         &self.session
     }
 
-    pub(crate) fn gauges(&self) -> Option<&Arc<Gauges>> {
+    pub(crate) fn gauges(&self) -> Option<&Arc<OperatorGauges>> {
         self.gauges.as_ref()
     }
 
@@ -218,7 +218,7 @@ impl MemoryCharge {
     pub fn is_node_short(&self) -> bool {
         let node = &self.session.node;
         self.bytes > node.share() / 16
-            && node.used.load(Relaxed) * STEP / 3 >= node.share()
+            && node.used.load(Relaxed) * STEP_BYTES / 3 >= node.share()
             && node.has_disk.load(Relaxed)
     }
 
@@ -240,7 +240,7 @@ impl MemoryCharge {
 
     /// Grows by rows that are kept in a list.
     pub fn charge_rows(&mut self, rows: &[Row]) -> Result<()> {
-        let bytes = rows.iter().map(|row| self.size(row) + LISTED).sum();
+        let bytes = rows.iter().map(|row| self.size(row) + LIST_ROW_OVERHEAD).sum();
         self.grow(bytes)
     }
 
@@ -295,13 +295,13 @@ mod tests {
         let node = Arc::new(QueryMemory::default());
         node.limit(3 << 20);
         let [mut large, mut small] = [(); 2].map(|()| node.session().reserve("a sort"));
-        large.grow(3 * STEP).unwrap();
-        small.grow(STEP - 1).unwrap();
+        large.grow(3 * STEP_BYTES).unwrap();
+        small.grow(STEP_BYTES - 1).unwrap();
         let error = small.grow(1).unwrap_err();
         assert_eq!(error.to_string().lines().next(), Some("ERROR 53200: out of memory for a sort"));
         assert!(error.detail().unwrap().ends_with("needs at least 1 MiB, and others hold 3 MiB."));
         drop(large);
-        small.grow(3 * STEP).unwrap();
+        small.grow(3 * STEP_BYTES).unwrap();
         drop(small);
         assert_eq!(node.used.load(Relaxed), 0);
     }

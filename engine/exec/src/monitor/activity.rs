@@ -4,18 +4,18 @@
 //! that ended sessions have left behind.
 
 use super::Monitor;
-use super::progress::{Command, Progress, Tracker};
-use super::statements::Finished;
-use crate::change::Change;
+use super::progress::{CommandProgress, ProgressCommand, ProgressTracker};
+use super::statements::FinishedStatement;
+use crate::change::RowChange;
 use crate::eval::wall_to_pg;
 use bincode::{Decode, Encode};
 use parking_lot::Mutex;
 use quorate_net::Runtime;
 use quorate_net::runtime::Instant;
-use quorate_planner::plan::{Bound, IndexSpan, Scan};
+use quorate_planner::plan::{IndexSpan, Scan, SpanBound};
 use quorate_storage::Histogram;
 use quorate_txn::inspect::shown_statement;
-use quorate_txn::{Attempt, Keeper};
+use quorate_txn::{Attempt, SessionLocks};
 use quorate_types::error::SqlState;
 use std::collections::BTreeMap;
 use std::net::IpAddr;
@@ -29,7 +29,7 @@ const OWN_TABLES: usize = 256;
 
 /// The column `state` of `pg_stat_activity`.
 #[derive(Clone, Copy, Debug, Default, PartialEq, Eq, PartialOrd, Ord, Encode, Decode)]
-pub enum State {
+pub enum ActivityState {
     Active,
     #[default]
     Idle,
@@ -37,24 +37,25 @@ pub enum State {
     Failed,
 }
 
-impl State {
+impl ActivityState {
     /// All states.
-    pub const ALL: [State; 4] = [State::Active, State::Idle, State::InTransaction, State::Failed];
+    pub const ALL: [ActivityState; 4] =
+        [ActivityState::Active, ActivityState::Idle, ActivityState::InTransaction, ActivityState::Failed];
 
     /// PostgreSQL's words for it.
     pub fn name(self) -> &'static str {
         match self {
-            State::Active => "active",
-            State::Idle => "idle",
-            State::InTransaction => "idle in transaction",
-            State::Failed => "idle in transaction (aborted)",
+            ActivityState::Active => "active",
+            ActivityState::Idle => "idle",
+            ActivityState::InTransaction => "idle in transaction",
+            ActivityState::Failed => "idle in transaction (aborted)",
         }
     }
 }
 
 /// The connection of a session that is not embedded.
 #[derive(Clone, Copy, Debug, PartialEq, Eq, Encode, Decode)]
-pub struct Peer {
+pub struct ClientPeer {
     pub client: std::net::SocketAddr,
     pub server_port: u16,
     pub uses_tls: bool,
@@ -68,7 +69,7 @@ pub struct SessionStatus {
     pub role: u32,
     pub database: u32,
     pub application: String,
-    pub peer: Option<Peer>,
+    pub peer: Option<ClientPeer>,
     pub connected: i64,
     /// The start of its transaction block.
     pub transaction: Option<i64>,
@@ -76,14 +77,14 @@ pub struct SessionStatus {
     pub statement: Option<i64>,
     /// The last change of its state.
     pub changed: Option<i64>,
-    pub state: State,
+    pub state: ActivityState,
     pub query: String,
     pub query_id: Option<i64>,
 }
 
 /// Counters of statements and transactions.
 #[derive(Clone, Debug, Default, PartialEq, Eq, Encode, Decode)]
-pub struct Counts {
+pub struct ActivityCounts {
     /// All statements, failed ones too.
     pub statements: Histogram,
     pub errors: u64,
@@ -113,14 +114,14 @@ pub struct TableCounts {
 
 /// The counters of a database.
 #[derive(Clone, Debug, Default, PartialEq, Eq, Encode, Decode)]
-pub struct Tally {
-    pub counts: Counts,
+pub struct DatabaseCounters {
+    pub counts: ActivityCounts,
     /// Counters by table and index. The entry without an index counts writes, and scans of the whole table.
     pub tables: BTreeMap<(u32, Option<u32>), TableCounts>,
 }
 
-impl Counts {
-    fn merge(&mut self, other: &Counts) {
+impl ActivityCounts {
+    fn merge(&mut self, other: &ActivityCounts) {
         self.statements.merge(&other.statements);
         self.errors += other.errors;
         self.retries += other.retries;
@@ -148,8 +149,8 @@ impl TableCounts {
     }
 }
 
-impl Tally {
-    pub(super) fn merge(&mut self, other: &Tally) {
+impl DatabaseCounters {
+    pub(super) fn merge(&mut self, other: &DatabaseCounters) {
         self.counts.merge(&other.counts);
         for (key, counts) in &other.tables {
             let own = self.tables.entry(*key).or_default();
@@ -165,7 +166,7 @@ impl Tally {
     /// Resets the counters, except those exported as metrics, which must never decrease.
     fn reset(&mut self) {
         self.tables.clear();
-        let Counts { deadlocks, commits, rollbacks, sessions, .. } = &mut self.counts;
+        let ActivityCounts { deadlocks, commits, rollbacks, sessions, .. } = &mut self.counts;
         (*deadlocks, *commits, *rollbacks, *sessions) = (0, 0, 0, 0);
     }
 }
@@ -175,14 +176,14 @@ struct Live {
     status: SessionStatus,
     began: Option<Instant>,
     changed: Option<Instant>,
-    tally: Tally,
+    tally: DatabaseCounters,
     server: Option<IpAddr>,
-    progress: Weak<Mutex<Progress>>,
+    progress: Weak<Mutex<CommandProgress>>,
 }
 
 /// The sessions of a node.
 #[derive(Debug, Default)]
-pub(super) struct Sessions(
+pub(super) struct SessionList(
     /// Held while sessions are added up; their own mutexes are locked inside.
     Mutex<Register>,
 );
@@ -190,9 +191,9 @@ pub(super) struct Sessions(
 #[derive(Debug, Default)]
 struct Register {
     serial: u64,
-    present: BTreeMap<u64, (Arc<Mutex<Live>>, Keeper)>,
+    present: BTreeMap<u64, (Arc<Mutex<Live>>, SessionLocks)>,
     /// The counters that sessions have handed over to the node, by database.
-    retired: BTreeMap<u32, Tally>,
+    retired: BTreeMap<u32, DatabaseCounters>,
 }
 
 impl Register {
@@ -201,11 +202,11 @@ impl Register {
     }
 }
 
-impl Sessions {
+impl SessionList {
     pub(super) fn list(&self, runtime: &Runtime) -> Vec<SessionStatus> {
         let (now, wall) = (runtime.now(), wall_to_pg(runtime.wall()));
         let time = |at: Instant| wall - now.saturating_duration_since(at).as_micros() as i64;
-        let status = |(live, _): &(Arc<Mutex<Live>>, Keeper)| {
+        let status = |(live, _): &(Arc<Mutex<Live>>, SessionLocks)| {
             let live = live.lock();
             let (statement, changed) = (live.began.map(time), live.changed.map(time));
             SessionStatus { statement, changed, query: shown_statement(&live.status.query), ..live.status.clone() }
@@ -213,7 +214,7 @@ impl Sessions {
         self.0.lock().present.values().map(status).collect()
     }
 
-    pub(super) fn progress(&self) -> Vec<Progress> {
+    pub(super) fn progress(&self) -> Vec<CommandProgress> {
         let register = self.0.lock();
         let running = register.present.values().filter_map(|(live, _)| live.lock().progress.upgrade());
         running.map(|progress| *progress.lock()).collect()
@@ -229,7 +230,7 @@ impl Sessions {
         holders
     }
 
-    pub(super) fn tallies(&self) -> BTreeMap<u32, Tally> {
+    pub(super) fn tallies(&self) -> BTreeMap<u32, DatabaseCounters> {
         let register = self.0.lock();
         let mut all = register.retired.clone();
         for (live, _) in register.present.values() {
@@ -239,8 +240,9 @@ impl Sessions {
         all
     }
 
-    pub(super) fn totals(&self) -> (Counts, BTreeMap<State, u64>) {
-        let (mut counts, mut states) = (Counts::default(), BTreeMap::from(State::ALL.map(|state| (state, 0))));
+    pub(super) fn totals(&self) -> (ActivityCounts, BTreeMap<ActivityState, u64>) {
+        let (mut counts, mut states) =
+            (ActivityCounts::default(), BTreeMap::from(ActivityState::ALL.map(|state| (state, 0))));
         let register = self.0.lock();
         register.retired.values().for_each(|tally| counts.merge(&tally.counts));
         for (live, _) in register.present.values() {
@@ -253,7 +255,7 @@ impl Sessions {
 
     pub(super) fn reset(&self, database: u32) {
         let mut register = self.0.lock();
-        register.retired.entry(database).and_modify(Tally::reset);
+        register.retired.entry(database).and_modify(DatabaseCounters::reset);
         for (live, _) in register.present.values() {
             let mut live = live.lock();
             if live.status.database == database {
@@ -267,22 +269,22 @@ impl Sessions {
     }
 }
 
-/// A session's entry in the monitor of its node. It is listed from [`Activity::enter`] until it is dropped.
+/// A session's entry in the monitor of its node. It is listed from [`SessionActivity::enter`] until it is dropped.
 #[derive(Debug)]
-pub struct Activity {
+pub struct SessionActivity {
     monitor: Arc<Monitor>,
     live: Arc<Mutex<Live>>,
     serial: std::sync::OnceLock<u64>,
 }
 
-impl Activity {
+impl SessionActivity {
     /// An entry that is not listed yet.
-    pub fn new(monitor: Arc<Monitor>) -> Activity {
-        Activity { monitor, live: Arc::default(), serial: std::sync::OnceLock::new() }
+    pub fn new(monitor: Arc<Monitor>) -> SessionActivity {
+        SessionActivity { monitor, live: Arc::default(), serial: std::sync::OnceLock::new() }
     }
 
     /// Lists the session, which has logged in.
-    pub fn enter(&self, pid: i32, role: u32, database: u32, keeper: &Keeper) {
+    pub fn enter(&self, pid: i32, role: u32, database: u32, keeper: &SessionLocks) {
         self.serial.get_or_init(|| {
             let connected = wall_to_pg(self.monitor.runtime.wall());
             let mut register = self.monitor.sessions.0.lock();
@@ -297,7 +299,7 @@ impl Activity {
     }
 
     /// Notes the session's connection, and the address at which that has reached the node.
-    pub fn set_peer(&self, peer: Peer, server: IpAddr) {
+    pub fn set_peer(&self, peer: ClientPeer, server: IpAddr) {
         let mut live = self.live.lock();
         (live.status.peer, live.server) = (Some(peer), Some(server));
     }
@@ -307,15 +309,15 @@ impl Activity {
     }
 
     /// Lists a command of the session on a relation, until the result is dropped.
-    pub fn track(&self, command: Command, relation: u32) -> Tracker {
+    pub fn track(&self, command: ProgressCommand, relation: u32) -> ProgressTracker {
         let mut live = self.live.lock();
         let SessionStatus { pid, role, database, .. } = live.status;
-        let tracker = Tracker::new(Progress::new((pid, role, database), command, relation));
+        let tracker = ProgressTracker::new(CommandProgress::new((pid, role, database), command, relation));
         live.progress = tracker.watch();
         tracker
     }
 
-    pub(crate) fn peer(&self) -> Option<Peer> {
+    pub(crate) fn peer(&self) -> Option<ClientPeer> {
         self.live.lock().status.peer
     }
 
@@ -329,12 +331,18 @@ impl Activity {
         let mut live = self.live.lock();
         text[..text.floor_char_boundary(TEXT_BYTES)].clone_into(&mut live.status.query);
         (live.status.state, live.status.query_id, live.began, live.changed) =
-            (State::Active, None, Some(now), Some(now));
+            (ActivityState::Active, None, Some(now), Some(now));
     }
 
     /// Marks the session as waiting for its client. `transaction` is the start of its transaction block, if any.
     /// `finished` is the statement that has just ended, with its id.
-    pub fn rest(&self, state: State, transaction: Option<i64>, now: Instant, finished: Option<(i64, &Finished)>) {
+    pub fn rest(
+        &self,
+        state: ActivityState,
+        transaction: Option<i64>,
+        now: Instant,
+        finished: Option<(i64, &FinishedStatement)>,
+    ) {
         let mut live = self.live.lock();
         (live.status.state, live.status.transaction, live.changed) = (state, transaction, Some(now));
         let Some((query_id, finished)) = finished else { return };
@@ -361,7 +369,7 @@ impl Activity {
     /// Counts `scans` searches of the index of `scan`, and the `read` entries that they returned.
     pub(crate) fn scanned(&self, scan: &Scan, scans: usize, read: usize) {
         let is_whole = |span: &IndexSpan| {
-            span.equal.is_empty() && matches!((&span.lower, &span.upper), (Bound::Unbounded, Bound::Unbounded))
+            span.equal.is_empty() && matches!((&span.lower, &span.upper), (SpanBound::Unbounded, SpanBound::Unbounded))
         };
         let is_sequential = scan.index == scan.table.primary.id && scan.spans.iter().any(is_whole);
         let searched = scan.search.as_ref().and_then(|search| Some(search.keys().first()?.index.0));
@@ -371,13 +379,13 @@ impl Activity {
     }
 
     /// Counts written rows, whether their transaction will commit or not.
-    pub(crate) fn wrote(&self, table: u32, changes: &[Change]) {
+    pub(crate) fn wrote(&self, table: u32, changes: &[RowChange]) {
         let mut counts = TableCounts::default();
         for change in changes {
             *match change {
-                Change::Insert(_) => &mut counts.inserted,
-                Change::Update { .. } => &mut counts.updated,
-                Change::Delete(_) => &mut counts.deleted,
+                RowChange::Insert(_) => &mut counts.inserted,
+                RowChange::Update { .. } => &mut counts.updated,
+                RowChange::Delete(_) => &mut counts.deleted,
             } += 1;
         }
         self.count((table, None), counts);
@@ -395,7 +403,7 @@ impl Activity {
     }
 }
 
-impl Drop for Activity {
+impl Drop for SessionActivity {
     fn drop(&mut self) {
         let Some(serial) = self.serial.get() else { return };
         let mut register = self.monitor.sessions.0.lock();

@@ -1,7 +1,7 @@
 //! The functions that ask all nodes or act on their sessions: sizes, counters, waits, cancel and terminate.
 
-use super::waits::Waits;
-use super::{Question, SessionStatus, TableCounts, ask, ask_all, tallies};
+use super::waits::ClusterWaits;
+use super::{MonitorRequest, SessionStatus, TableCounts, ask, ask_all, tallies};
 use crate::broadcast::Broadcast;
 use crate::eval::{Context, Env, Notice};
 use futures::future::BoxFuture;
@@ -16,7 +16,7 @@ use std::time::Duration;
 /// `pg_signal_backend`
 const SIGNAL_BACKEND: RoleId = RoleId(4_200);
 /// The polling interval while waiting for a session to terminate.
-const ENDING: Duration = Duration::from_millis(20);
+const TERMINATE_POLL_INTERVAL: Duration = Duration::from_millis(20);
 
 /// The request of a monitoring function.
 #[derive(Clone, Debug, PartialEq, Eq)]
@@ -30,7 +30,7 @@ pub enum MonitorCall {
     /// `pg_relation_size` and related functions.
     Size(Vec<Span>),
     /// `pg_stat_get_numscans` and related functions, of a table or an index.
-    Count(u32, Counter),
+    Count(u32, TableCounter),
     /// `pg_stat_get_live_tuples(table)`
     LiveRows(u32),
     /// `pg_stat_reset()`, `pg_stat_statements_reset()`
@@ -43,7 +43,7 @@ pub enum MonitorCall {
 
 /// One of [`TableCounts`].
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
-pub enum Counter {
+pub enum TableCounter {
     Scans,
     Inserted,
     Updated,
@@ -59,16 +59,16 @@ impl MonitorCall {
         let number = |number: u64| Value::Int8(i64::try_from(number).unwrap_or(i64::MAX));
         Ok(match self {
             MonitorCall::Cancel(pid) => signal(context, *pid, Broadcast::Cancel(*pid)).await?.into(),
-            MonitorCall::Terminate(pid, patience) => {
+            MonitorCall::Terminate(pid, timeout) => {
                 let is_told = signal(context, *pid, Broadcast::Terminate(*pid)).await?;
-                (is_told && (patience.is_zero() || ends(context.env, *pid, *patience).await)).into()
+                (is_told && (timeout.is_zero() || ends(context.env, *pid, *timeout).await)).into()
             }
             MonitorCall::Blocking(pid) => {
-                let pids = Waits::ask(context.env).await.blocking(*pid);
+                let pids = ClusterWaits::ask(context.env).await.blocking(*pid);
                 Value::Array(Arc::new(Array::new(Type::Int4, pids.into_iter().map(Value::Int4).collect())))
             }
             MonitorCall::Size(spans) => number(
-                ask::<u64>(context.env, Question::Size(spans.clone())).await.iter().map(|(_, bytes)| bytes).sum(),
+                ask::<u64>(context.env, MonitorRequest::Size(spans.clone())).await.iter().map(|(_, bytes)| bytes).sum(),
             ),
             MonitorCall::LiveRows(relation) => {
                 let facts = &context.env.facts;
@@ -80,13 +80,13 @@ impl MonitorCall {
             MonitorCall::Count(relation, counter) => {
                 let counts = counts_of(context.env, *relation).await;
                 number(match counter {
-                    Counter::Scans => counts.scans,
-                    Counter::Inserted => counts.inserted,
-                    Counter::Updated => counts.updated,
-                    Counter::Deleted => counts.deleted,
+                    TableCounter::Scans => counts.scans,
+                    TableCounter::Inserted => counts.inserted,
+                    TableCounter::Updated => counts.updated,
+                    TableCounter::Deleted => counts.deleted,
                 })
             }
-            MonitorCall::Scrub => number(ask::<bool>(context.env, Question::BeginScrub).await.len() as u64),
+            MonitorCall::Scrub => number(ask::<bool>(context.env, MonitorRequest::BeginScrub).await.len() as u64),
             MonitorCall::Leader(key) => leader_of(context.env, key).await?.map_or(Value::Null, number),
             MonitorCall::Reset(broadcast) => {
                 broadcast.tell(context.client).await;
@@ -115,7 +115,7 @@ async fn counts_of(env: &mut Env, relation: u32) -> TableCounts {
 }
 
 async fn find(env: &mut Env, pid: i32) -> Option<SessionStatus> {
-    let sessions = ask_all::<SessionStatus>(env, Question::Sessions).await;
+    let sessions = ask_all::<SessionStatus>(env, MonitorRequest::Sessions).await;
     sessions.into_iter().map(|(_, session)| session).find(|session| session.pid == pid)
 }
 
@@ -147,18 +147,18 @@ async fn signal(context: &mut Context<'_>, pid: i32, broadcast: Broadcast) -> Re
     Ok(true)
 }
 
-/// Whether the session ends within `patience`.
-async fn ends(env: &mut Env, pid: i32, patience: Duration) -> bool {
+/// Whether the session ends within `timeout`.
+async fn ends(env: &mut Env, pid: i32, timeout: Duration) -> bool {
     let runtime = env.facts.runtime.clone();
     let began = runtime.now();
     while find(env, pid).await.is_some() {
-        if runtime.now() - began >= patience {
+        if runtime.now() - began >= timeout {
             let message =
-                format!("backend with PID {pid} did not terminate within {} milliseconds", patience.as_millis());
+                format!("backend with PID {pid} did not terminate within {} milliseconds", timeout.as_millis());
             env.notice(Notice::warning(SqlState::WARNING, message));
             return false;
         }
-        runtime.sleep(ENDING).await;
+        runtime.sleep(TERMINATE_POLL_INTERVAL).await;
     }
     true
 }

@@ -10,7 +10,7 @@ use std::collections::VecDeque;
 use std::sync::atomic::{AtomicI64, Ordering};
 use std::time::Duration;
 
-/// The columns of `quorate.metrics` that a [`Sample`] holds, in its order.
+/// The columns of `quorate.metrics` that a [`MetricSample`] holds, in its order.
 pub const SERIES: [&str; 16] = [
     "statements",
     "errors",
@@ -31,7 +31,7 @@ pub const SERIES: [&str; 16] = [
 ];
 
 /// Samples that are averaged into one when they leave the first ring: five minutes of them.
-const AVERAGED: usize = 60;
+const AVERAGED_SAMPLES: usize = 60;
 /// The buckets that one sample of keys is cut into, besides the cuts between indexes.
 const HEAT_BUCKETS: usize = 64;
 /// How long samples of the key heat map are kept.
@@ -41,7 +41,7 @@ const COMMIT_MICROS: i64 = 50_000;
 
 /// A row of `quorate.events`.
 #[derive(Clone, Debug, PartialEq, Eq, Encode, Decode)]
-pub struct Event {
+pub struct MonitorEvent {
     pub time: i64,
     pub kind: String,
     pub message: String,
@@ -103,24 +103,24 @@ pub struct HeatBucket {
 
 /// A row of `quorate.metrics`. NaN stands for a value that is not known.
 #[derive(Clone, Copy, Debug, PartialEq, Encode, Decode)]
-pub struct Sample {
+pub struct MetricSample {
     pub time: i64,
     pub values: [f64; SERIES.len()],
 }
 
-/// The last `MOST` entries. The mutex is held for one addition or copy.
+/// The last `CAPACITY` entries. The mutex is held for one addition or copy.
 #[derive(Debug)]
-pub struct Ring<T, const MOST: usize>(Mutex<VecDeque<T>>);
+pub struct RingBuffer<T, const CAPACITY: usize>(Mutex<VecDeque<T>>);
 
-impl<T: Clone, const MOST: usize> Ring<T, MOST> {
+impl<T: Clone, const CAPACITY: usize> RingBuffer<T, CAPACITY> {
     fn new() -> Self {
-        Ring(Mutex::default())
+        RingBuffer(Mutex::default())
     }
 
     /// Adds an entry, and returns the evicted one, if any.
     pub fn push(&self, entry: T) -> Option<T> {
         let mut entries = self.0.lock();
-        let oldest = if entries.len() == MOST { entries.pop_front() } else { None };
+        let oldest = if entries.len() == CAPACITY { entries.pop_front() } else { None };
         entries.push_back(entry);
         oldest
     }
@@ -133,33 +133,33 @@ impl<T: Clone, const MOST: usize> Ring<T, MOST> {
 
 /// The rings of a node.
 #[derive(Debug)]
-pub struct History {
+pub struct MonitorHistory {
     runtime: Runtime,
-    pub events: Ring<Event, 1_000>,
-    pub slow: Ring<SlowStatement, 1_000>,
-    pub commits: Ring<CommitSample, 600>,
+    pub events: RingBuffer<MonitorEvent, 1_000>,
+    pub slow: RingBuffer<SlowStatement, 1_000>,
+    pub commits: RingBuffer<CommitSample, 600>,
     last_commit: AtomicI64,
-    pub(super) heat: Ring<HeatBucket, 16_384>,
+    pub(super) heat: RingBuffer<HeatBucket, 16_384>,
     /// An hour of samples.
-    recent: Ring<Sample, 720>,
+    recent: RingBuffer<MetricSample, 720>,
     /// The samples that have left `recent` and are not averaged yet.
-    leaving: Mutex<Vec<Sample>>,
+    leaving: Mutex<Vec<MetricSample>>,
     /// Averages for the 23 hours before that.
-    averages: Ring<Sample, 276>,
+    averages: RingBuffer<MetricSample, 276>,
 }
 
-impl History {
-    pub(super) fn new(runtime: Runtime) -> History {
-        History {
+impl MonitorHistory {
+    pub(super) fn new(runtime: Runtime) -> MonitorHistory {
+        MonitorHistory {
             runtime,
-            events: Ring::new(),
-            slow: Ring::new(),
-            commits: Ring::new(),
+            events: RingBuffer::new(),
+            slow: RingBuffer::new(),
+            commits: RingBuffer::new(),
             last_commit: AtomicI64::new(0),
-            heat: Ring::new(),
-            recent: Ring::new(),
+            heat: RingBuffer::new(),
+            recent: RingBuffer::new(),
             leaving: Mutex::default(),
-            averages: Ring::new(),
+            averages: RingBuffer::new(),
         }
     }
 
@@ -170,7 +170,7 @@ impl History {
 
     /// Notes something that has just happened.
     pub fn event(&self, kind: &str, message: String) {
-        self.events.push(Event { time: self.now(), kind: kind.to_owned(), message });
+        self.events.push(MonitorEvent { time: self.now(), kind: kind.to_owned(), message });
     }
 
     /// Whether a commit at `time` is one of those that are kept.
@@ -215,21 +215,21 @@ impl History {
     }
 
     /// Keeps a sample of the metrics.
-    pub fn add_sample(&self, sample: Sample) {
+    pub fn add_sample(&self, sample: MetricSample) {
         let Some(oldest) = self.recent.push(sample) else { return };
         let mut leaving = self.leaving.lock();
         leaving.push(oldest);
-        if leaving.len() == AVERAGED {
+        if leaving.len() == AVERAGED_SAMPLES {
             let mean = |at: usize| {
                 let known = || leaving.iter().map(|sample| sample.values[at]).filter(|value| !value.is_nan());
                 known().sum::<f64>() / known().count() as f64
             };
-            self.averages.push(Sample { time: oldest.time, values: std::array::from_fn(mean) });
+            self.averages.push(MetricSample { time: oldest.time, values: std::array::from_fn(mean) });
             leaving.clear();
         }
     }
 
-    pub(super) fn samples(&self) -> Vec<Sample> {
+    pub(super) fn samples(&self) -> Vec<MetricSample> {
         let leaving = self.leaving.lock().clone();
         [self.averages.list(), leaving, self.recent.list()].concat()
     }
@@ -241,8 +241,9 @@ mod tests {
 
     #[test]
     fn old_samples_are_averaged_and_then_dropped() {
-        let history = History::new(Runtime::seeded(1));
-        (0..24_000).for_each(|time| history.add_sample(Sample { time, values: [(time % 2) as f64; SERIES.len()] }));
+        let history = MonitorHistory::new(Runtime::seeded(1));
+        (0..24_000)
+            .for_each(|time| history.add_sample(MetricSample { time, values: [(time % 2) as f64; SERIES.len()] }));
         let samples = history.samples();
         assert_eq!((samples.len(), samples[0].values[0]), (276 + 720, 0.5));
         assert!(samples.is_sorted_by_key(|sample| sample.time));

@@ -7,7 +7,7 @@
 //!           ──► slots.rs        the replication slots that it uses
 //!   node    ──► history.rs      rings of events, slow statements, commits, heat and samples of metrics
 //!
-//!   system table, function (call.rs) ──Question──► every node ──► Monitor::answer        waits.rs: who blocks whom
+//!   system table, function (call.rs) ──MonitorRequest──► every node ──► Monitor::answer        waits.rs: who blocks whom
 //! ```
 //! All of it lives in memory, so it is reset when the node restarts, and stays available when no range has a majority.
 //!
@@ -22,14 +22,18 @@ mod slots;
 mod statements;
 pub(crate) mod waits;
 
-pub use activity::{Activity, Counts, Peer, SessionStatus, State, TableCounts, Tally};
-pub use history::{CommitSample, CommitStep, Event, HeatBucket, History, SERIES, Sample, SlowStatement};
-pub use progress::{Command, Phase, Progress, Tracker};
+pub use activity::{
+    ActivityCounts, ActivityState, ClientPeer, DatabaseCounters, SessionActivity, SessionStatus, TableCounts,
+};
+pub use history::{
+    CommitSample, CommitStep, HeatBucket, MetricSample, MonitorEvent, MonitorHistory, SERIES, SlowStatement,
+};
+pub use progress::{CommandProgress, ProgressCommand, ProgressPhase, ProgressTracker};
 pub use slots::{SlotClaim, SlotUse, StreamProgress};
-pub use statements::{Finished, Shape, ShapeCounts, ShapeStatus, Shapes};
+pub use statements::{FinishedStatement, ShapeCounts, ShapeStatus, StatementStats, StatementStatsTable};
 
 use crate::eval::{Env, Notice};
-use activity::Sessions;
+use activity::SessionList;
 use bincode::{Decode, Encode};
 use quorate_net::Runtime;
 use quorate_storage::{Span, codec};
@@ -47,35 +51,35 @@ pub(crate) const HIDDEN: &str = "<insufficient privilege>";
 #[derive(Debug)]
 pub struct Monitor {
     runtime: Runtime,
-    sessions: Sessions,
+    sessions: SessionList,
     pub(crate) slots: slots::SlotClaims,
     /// `pg_stat_statements`
-    pub shapes: Shapes,
-    pub history: History,
+    pub shapes: StatementStatsTable,
+    pub history: MonitorHistory,
     /// The elections that the node has won.
     pub elections: AtomicU64,
 }
 
 /// A request to a node. Each variant names the type of its answer. Requires `Feature::Monitoring`.
 #[derive(Clone, Debug, PartialEq, Eq, Encode, Decode)]
-pub enum Question {
+pub enum MonitorRequest {
     /// A list of [`SessionStatus`].
     Sessions,
     /// A [`quorate_txn::inspect::Contention`].
     Contention,
     /// A list of [`ShapeStatus`].
     Shapes,
-    /// A [`Tally`] by database.
+    /// A [`DatabaseCounters`] by database.
     Tallies,
     /// A list of [`SlowStatement`].
     Slow,
-    /// A list of [`Event`].
+    /// A list of [`MonitorEvent`].
     Events,
     /// A list of [`CommitSample`].
     Commits,
     /// A list of [`HeatBucket`].
     Heat,
-    /// A list of [`Sample`].
+    /// A list of [`MetricSample`].
     Samples,
     /// The bytes of these spans in the ranges that the node leads, as a `u64`.
     Size(Vec<Span>),
@@ -89,15 +93,15 @@ pub enum Question {
     Slots,
     /// A list of the sessions that wait for admission, each an `i32`. Requires `Feature::Health`.
     Delayed,
-    /// A [`Work`]. Requires `Feature::LoadReports`.
+    /// A [`NodeCounters`]. Requires `Feature::LoadReports`.
     Work,
-    /// A list of [`Progress`]. Requires `Feature::Progress`.
+    /// A list of [`CommandProgress`]. Requires `Feature::Progress`.
     Progress,
 }
 
 /// The work of a node since its start. Pairs count what it has sent, and what it has received.
 #[derive(Clone, Debug, PartialEq, Encode, Decode)]
-pub struct Work {
+pub struct NodeCounters {
     /// The CPU time of its process, where the system tells it.
     pub cpu_seconds: Option<f64>,
     /// Requests that it has evaluated as a leader.
@@ -142,9 +146,9 @@ pub struct ScrubStatus {
     pub replicas: Vec<(u64, u64)>,
 }
 
-/// The outcome of a [`Question`] to all nodes.
+/// The outcome of a [`MonitorRequest`] to all nodes.
 #[derive(Debug, Default)]
-pub struct Answers {
+pub struct MonitorReplies {
     /// The encoded answers by node.
     pub answers: Vec<(u64, Vec<u8>)>,
     /// The members that have not answered.
@@ -154,37 +158,41 @@ pub struct Answers {
 impl Monitor {
     /// A monitor that has counted nothing.
     pub fn new(runtime: Runtime) -> Monitor {
-        let history = History::new(runtime.clone());
+        let history = MonitorHistory::new(runtime.clone());
         Monitor {
             runtime,
-            sessions: Sessions::default(),
+            sessions: SessionList::default(),
             slots: Default::default(),
-            shapes: Shapes::default(),
+            shapes: StatementStatsTable::default(),
             history,
             elections: AtomicU64::new(0),
         }
     }
 
     /// The encoded answer; `None` if only the node's store knows it.
-    pub fn answer(&self, question: &Question, client: &Client) -> Option<Vec<u8>> {
+    pub fn answer(&self, question: &MonitorRequest, client: &Client) -> Option<Vec<u8>> {
         Some(match question {
-            Question::Sessions => codec::encode(&self.sessions()),
-            Question::Contention => {
+            MonitorRequest::Sessions => codec::encode(&self.sessions()),
+            MonitorRequest::Contention => {
                 let mut contention = client.contention();
                 contention.sessions.extend(self.sessions.lock_holders());
                 codec::encode(&contention)
             }
-            Question::Progress => codec::encode(&self.sessions.progress()),
-            Question::Slots => codec::encode(&self.slots.list()),
-            Question::Delayed => codec::encode(&client.admission().delayed_sessions()),
-            Question::Shapes => codec::encode(&self.shapes.list()),
-            Question::Tallies => codec::encode(&self.sessions.tallies()),
-            Question::Slow => codec::encode(&self.history.slow.list()),
-            Question::Events => codec::encode(&self.history.events.list()),
-            Question::Commits => codec::encode(&self.history.commits.list()),
-            Question::Heat => codec::encode(&self.history.heat.list()),
-            Question::Samples => codec::encode(&self.history.samples()),
-            Question::Size(_) | Question::Scrubs | Question::BeginScrub | Question::Memory | Question::Work => {
+            MonitorRequest::Progress => codec::encode(&self.sessions.progress()),
+            MonitorRequest::Slots => codec::encode(&self.slots.list()),
+            MonitorRequest::Delayed => codec::encode(&client.admission().delayed_sessions()),
+            MonitorRequest::Shapes => codec::encode(&self.shapes.list()),
+            MonitorRequest::Tallies => codec::encode(&self.sessions.tallies()),
+            MonitorRequest::Slow => codec::encode(&self.history.slow.list()),
+            MonitorRequest::Events => codec::encode(&self.history.events.list()),
+            MonitorRequest::Commits => codec::encode(&self.history.commits.list()),
+            MonitorRequest::Heat => codec::encode(&self.history.heat.list()),
+            MonitorRequest::Samples => codec::encode(&self.history.samples()),
+            MonitorRequest::Size(_)
+            | MonitorRequest::Scrubs
+            | MonitorRequest::BeginScrub
+            | MonitorRequest::Memory
+            | MonitorRequest::Work => {
                 return None;
             }
         })
@@ -196,7 +204,7 @@ impl Monitor {
     }
 
     /// The counters of all sessions that this node has had, and the number of present ones by state.
-    pub fn totals(&self) -> (Counts, BTreeMap<State, u64>) {
+    pub fn totals(&self) -> (ActivityCounts, BTreeMap<ActivityState, u64>) {
         self.sessions.totals()
     }
 
@@ -217,9 +225,9 @@ pub(crate) fn address(address: IpAddr) -> Value {
 }
 
 /// The answers of all nodes. The client is warned of the nodes that have given none.
-pub(crate) async fn ask<T: Decode<()>>(env: &mut Env, question: Question) -> Vec<(u64, T)> {
+pub(crate) async fn ask<T: Decode<()>>(env: &mut Env, question: MonitorRequest) -> Vec<(u64, T)> {
     let cluster = env.facts.cluster.clone();
-    let Answers { answers, mut silent } = cluster.ask(&question).await;
+    let MonitorReplies { answers, mut silent } = cluster.ask(&question).await;
     let mut decoded = Vec::with_capacity(answers.len());
     for (node, bytes) in answers {
         match codec::decode(&bytes) {
@@ -238,15 +246,15 @@ pub(crate) async fn ask<T: Decode<()>>(env: &mut Env, question: Question) -> Vec
 }
 
 /// The entries of the lists that all nodes answer with, each with its node.
-pub(crate) async fn ask_all<T: Decode<()>>(env: &mut Env, question: Question) -> Vec<(u64, T)> {
+pub(crate) async fn ask_all<T: Decode<()>>(env: &mut Env, question: MonitorRequest) -> Vec<(u64, T)> {
     let lists = ask::<Vec<T>>(env, question).await;
     lists.into_iter().flat_map(|(node, list)| list.into_iter().map(move |entry| (node, entry))).collect()
 }
 
 /// The counters of all nodes, added up by database.
-pub(crate) async fn tallies(env: &mut Env) -> BTreeMap<u32, Tally> {
-    let mut all = BTreeMap::<u32, Tally>::new();
-    for (_, tallies) in ask::<BTreeMap<u32, Tally>>(env, Question::Tallies).await {
+pub(crate) async fn tallies(env: &mut Env) -> BTreeMap<u32, DatabaseCounters> {
+    let mut all = BTreeMap::<u32, DatabaseCounters>::new();
+    for (_, tallies) in ask::<BTreeMap<u32, DatabaseCounters>>(env, MonitorRequest::Tallies).await {
         tallies.iter().for_each(|(database, tally)| all.entry(*database).or_default().merge(tally));
     }
     all

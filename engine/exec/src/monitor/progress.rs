@@ -6,7 +6,7 @@ use std::sync::{Arc, Weak};
 
 /// A command that reports its progress.
 #[derive(Clone, Copy, Debug, PartialEq, Eq, Encode, Decode)]
-pub enum Command {
+pub enum ProgressCommand {
     CreateIndex,
     CreateIndexConcurrently,
     ReindexConcurrently,
@@ -17,7 +17,7 @@ pub enum Command {
 
 /// The step that a command is in.
 #[derive(Clone, Copy, Debug, PartialEq, Eq, Encode, Decode)]
-pub enum Phase {
+pub enum ProgressPhase {
     /// An index build waits for the transactions that write its table.
     Waiting,
     Scanning,
@@ -27,17 +27,17 @@ pub enum Phase {
 
 /// The state of a session's command.
 #[derive(Clone, Copy, Debug, PartialEq, Eq, Encode, Decode)]
-pub struct Progress {
+pub struct CommandProgress {
     pub pid: i32,
     /// The role that has logged in.
     pub role: u32,
     pub database: u32,
-    pub command: Command,
+    pub command: ProgressCommand,
     /// 0 for a COPY of a query over several tables.
     pub relation: u32,
     /// The index that is built, or 0.
     pub index: u32,
-    pub phase: Phase,
+    pub phase: ProgressPhase,
     pub rows: u64,
     /// The rows that the WHERE of a COPY has left out.
     pub excluded: u64,
@@ -45,16 +45,20 @@ pub struct Progress {
     pub bytes: u64,
 }
 
-impl Progress {
-    pub(super) fn new((pid, role, database): (i32, u32, u32), command: Command, relation: u32) -> Progress {
-        Progress {
+impl CommandProgress {
+    pub(super) fn new(
+        (pid, role, database): (i32, u32, u32),
+        command: ProgressCommand,
+        relation: u32,
+    ) -> CommandProgress {
+        CommandProgress {
             pid,
             role,
             database,
             command,
             relation,
             index: 0,
-            phase: Phase::Scanning,
+            phase: ProgressPhase::Scanning,
             rows: 0,
             excluded: 0,
             bytes: 0,
@@ -64,19 +68,19 @@ impl Progress {
 
 /// Keeps a command listed. Its lock is held for one change or copy.
 #[derive(Debug)]
-pub struct Tracker(Arc<Mutex<Progress>>);
+pub struct ProgressTracker(Arc<Mutex<CommandProgress>>);
 
-impl Tracker {
-    pub(super) fn new(progress: Progress) -> Tracker {
-        Tracker(Arc::new(Mutex::new(progress)))
+impl ProgressTracker {
+    pub(super) fn new(progress: CommandProgress) -> ProgressTracker {
+        ProgressTracker(Arc::new(Mutex::new(progress)))
     }
 
-    pub(super) fn watch(&self) -> Weak<Mutex<Progress>> {
+    pub(super) fn watch(&self) -> Weak<Mutex<CommandProgress>> {
         Arc::downgrade(&self.0)
     }
 
     /// Changes what is shown.
-    pub fn update(&self, change: impl FnOnce(&mut Progress)) {
+    pub fn update(&self, change: impl FnOnce(&mut CommandProgress)) {
         change(&mut self.0.lock());
     }
 }

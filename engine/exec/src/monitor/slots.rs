@@ -2,7 +2,7 @@
 
 use bincode::{Decode, Encode};
 use parking_lot::Mutex;
-use quorate_txn::Keeper;
+use quorate_txn::SessionLocks;
 use std::sync::{Arc, Weak};
 
 /// A slot that a session uses.
@@ -35,7 +35,7 @@ pub struct StreamProgress {
 #[derive(Debug)]
 pub struct SlotClaim {
     /// Holds no other lock, so that `pg_advisory_unlock_all` does not concern it.
-    pub keeper: Keeper,
+    pub keeper: SessionLocks,
     /// Held for one look or change.
     pub status: Mutex<SlotUse>,
 }

@@ -1,6 +1,6 @@
 //! Counters of statements by role, database and shape: `pg_stat_statements`.
 //!
-//! A prepared statement keeps its [`Shape`], so that running it looks nothing up.
+//! A prepared statement keeps its [`StatementStats`], so that running it looks nothing up.
 
 use bincode::{Decode, Encode};
 use parking_lot::Mutex;
@@ -14,13 +14,13 @@ use std::sync::{Arc, OnceLock};
 use std::time::Duration;
 
 /// Maximum shapes per node. Beyond that, the 5 % with the fewest calls are evicted.
-const MOST_SHAPES: usize = 5_000;
+const MAX_SHAPES: usize = 5_000;
 /// Bytes of a shape's text that are kept.
 const TEXT_BYTES: usize = 2_000;
 
 /// The outcome of one statement.
 #[derive(Clone, Copy, Debug, Default)]
-pub struct Finished {
+pub struct FinishedStatement {
     pub took: Duration,
     /// Rows returned or changed.
     pub rows: u64,
@@ -36,7 +36,7 @@ type Key = (u32, u32, i64);
 
 /// The statements of one role in one database that differ only in their values.
 #[derive(Debug)]
-pub struct Shape {
+pub struct StatementStats {
     key: Key,
     text: Arc<str>,
     /// The objects that its first plan has used.
@@ -46,7 +46,7 @@ pub struct Shape {
     is_forgotten: AtomicBool,
 }
 
-/// The counters of a [`Shape`]. As in PostgreSQL, only statements that succeed count as calls.
+/// The counters of a [`StatementStats`]. As in PostgreSQL, only statements that succeed count as calls.
 #[derive(Clone, Debug, Default, PartialEq, Encode, Decode)]
 pub struct ShapeCounts {
     pub calls: Histogram,
@@ -62,7 +62,7 @@ pub struct ShapeCounts {
     pub commits: [u64; 3],
 }
 
-/// A [`Shape`] as it is listed.
+/// A [`StatementStats`] as it is listed.
 #[derive(Clone, Debug, PartialEq, Encode, Decode)]
 pub struct ShapeStatus {
     /// Role, database and query id.
@@ -87,7 +87,7 @@ impl ShapeCounts {
     }
 }
 
-impl Shape {
+impl StatementStats {
     /// The query id, which is the same on all nodes.
     pub fn query_id(&self) -> i64 {
         self.key.2
@@ -104,7 +104,7 @@ impl Shape {
     }
 
     /// Counts one statement.
-    pub fn count(&self, finished: &Finished) {
+    pub fn count(&self, finished: &FinishedStatement) {
         let mut counts = self.counts.lock();
         counts.retries += finished.retries;
         counts.lock_wait += finished.lock_wait;
@@ -129,14 +129,20 @@ impl Shape {
 
 /// The shapes of a node.
 #[derive(Debug, Default)]
-pub struct Shapes(
+pub struct StatementStatsTable(
     /// Held for one look-up; the mutexes of shapes are locked inside.
-    Mutex<BTreeMap<Key, Arc<Shape>>>,
+    Mutex<BTreeMap<Key, Arc<StatementStats>>>,
 );
 
-impl Shapes {
+impl StatementStatsTable {
     /// The shape of `sql` for a role in a database. `known` caches the first shape found for this text.
-    pub fn of(&self, known: &OnceLock<Arc<Shape>>, sql: &str, role: u32, database: u32) -> Arc<Shape> {
+    pub fn of(
+        &self,
+        known: &OnceLock<Arc<StatementStats>>,
+        sql: &str,
+        role: u32,
+        database: u32,
+    ) -> Arc<StatementStats> {
         let first = known.get_or_init(|| {
             let text = parser::shape(sql);
             self.entry((role, database, fnv(text.as_bytes())), || text[..text.floor_char_boundary(TEXT_BYTES)].into())
@@ -148,20 +154,20 @@ impl Shapes {
         self.entry(key, || first.text.clone())
     }
 
-    fn entry(&self, key: Key, text: impl FnOnce() -> Arc<str>) -> Arc<Shape> {
+    fn entry(&self, key: Key, text: impl FnOnce() -> Arc<str>) -> Arc<StatementStats> {
         let mut all = self.0.lock();
         if let Some(shape) = all.get(&key) {
             return shape.clone();
         }
-        if all.len() >= MOST_SHAPES {
+        if all.len() >= MAX_SHAPES {
             let mut used: Vec<_> = all.values().map(|shape| (shape.counts.lock().calls.count(), shape.key)).collect();
             used.sort_unstable();
-            for shape in used[..MOST_SHAPES / 20].iter().filter_map(|(_, key)| all.remove(key)) {
+            for shape in used[..MAX_SHAPES / 20].iter().filter_map(|(_, key)| all.remove(key)) {
                 shape.is_forgotten.store(true, Ordering::Relaxed);
             }
         }
         let (relations, counts, is_forgotten) = Default::default();
-        let shape = Arc::new(Shape { key, text: text(), relations, counts, is_forgotten });
+        let shape = Arc::new(StatementStats { key, text: text(), relations, counts, is_forgotten });
         all.insert(key, shape.clone());
         shape
     }
@@ -172,8 +178,8 @@ impl Shapes {
     }
 
     pub(super) fn list(&self) -> Vec<ShapeStatus> {
-        let shapes: Vec<Arc<Shape>> = self.0.lock().values().cloned().collect();
-        let status = |shape: Arc<Shape>| {
+        let shapes: Vec<Arc<StatementStats>> = self.0.lock().values().cloned().collect();
+        let status = |shape: Arc<StatementStats>| {
             let counts = Some(shape.counts.lock().clone()).filter(|counts| counts.calls.count() + counts.errors > 0)?;
             let relations = shape.relations.get().cloned().unwrap_or_default();
             Some(ShapeStatus { key: shape.key, text: shape.text.to_string(), relations, counts })
@@ -194,13 +200,13 @@ mod tests {
 
     #[test]
     fn the_least_called_shapes_make_room() {
-        let (shapes, known) = (Shapes::default(), OnceLock::new());
-        let call = |known: &OnceLock<_>, sql: &str| shapes.of(known, sql, 1, 1).count(&Finished::default());
+        let (shapes, known) = (StatementStatsTable::default(), OnceLock::new());
+        let call = |known: &OnceLock<_>, sql: &str| shapes.of(known, sql, 1, 1).count(&FinishedStatement::default());
         call(&known, "SELECT 1");
         call(&known, "SELECT 1");
-        (0..2 * MOST_SHAPES).for_each(|number| call(&OnceLock::new(), &format!("SELECT c{number}")));
+        (0..2 * MAX_SHAPES).for_each(|number| call(&OnceLock::new(), &format!("SELECT c{number}")));
         let listed = shapes.list();
-        assert!(listed.len() <= MOST_SHAPES);
+        assert!(listed.len() <= MAX_SHAPES);
         assert!(listed.iter().any(|shape| shape.text == "select $1" && shape.counts.calls.count() == 2));
     }
 }

@@ -1,21 +1,23 @@
 //! The locks of all nodes, and the sessions that wait for each other.
 
-use super::{Question, ask};
+use super::{MonitorRequest, ask};
 use crate::eval::Env;
 use quorate_txn::Attempt;
 use quorate_txn::inspect::Contention;
 use std::collections::{BTreeMap, BTreeSet};
 
 /// The combined answers of all nodes. They are not a consistent snapshot.
-pub struct Waits {
+pub struct ClusterWaits {
     pub all: Contention,
     sessions: BTreeMap<Attempt, i32>,
 }
 
-impl Waits {
-    pub async fn ask(env: &mut Env) -> Waits {
+impl ClusterWaits {
+    pub async fn ask(env: &mut Env) -> ClusterWaits {
         let mut all = Contention::default();
-        for (_, Contention { locks, waits, sessions, gates }) in ask::<Contention>(env, Question::Contention).await {
+        for (_, Contention { locks, waits, sessions, gates }) in
+            ask::<Contention>(env, MonitorRequest::Contention).await
+        {
             all.locks.extend(locks);
             all.waits.extend(waits);
             all.sessions.extend(sessions);
@@ -28,7 +30,7 @@ impl Waits {
         let for_intents: Vec<_> =
             waiting.filter_map(|lock| Some((lock.attempt, *holders.get(&lock.key[..])?))).collect();
         all.waits.extend(for_intents);
-        Waits { sessions: all.sessions.iter().copied().collect(), all }
+        ClusterWaits { sessions: all.sessions.iter().copied().collect(), all }
     }
 
     pub fn session_of(&self, attempt: Attempt) -> Option<i32> {

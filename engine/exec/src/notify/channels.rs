@@ -1,6 +1,6 @@
 //! The channels of one session: those that it listens on, the changes that its transaction will make to them, and its inbox.
 
-use super::hub::{Channel, Hub};
+use super::hub::{NotificationHub, NotifyChannel};
 use super::{Notification, need_version, slot};
 use parking_lot::Mutex;
 use quorate_planner::catalog::DatabaseId;
@@ -17,7 +17,7 @@ const MAX_CHANNELS: usize = 100_000;
 
 /// The notifications that a session has not taken yet.
 #[derive(Debug)]
-pub struct Inbox {
+pub struct NotificationInbox {
     pub(super) number: u64,
     /// Held to add or take one.
     queue: Mutex<Queue>,
@@ -36,9 +36,9 @@ fn size(notification: &Notification) -> usize {
     size_of::<Notification>() + notification.channel.len() + notification.payload.len()
 }
 
-impl Inbox {
-    pub(super) fn new(number: u64) -> Inbox {
-        Inbox { number, queue: Mutex::default(), filled: Notify::new() }
+impl NotificationInbox {
+    pub(super) fn new(number: u64) -> NotificationInbox {
+        NotificationInbox { number, queue: Mutex::default(), filled: Notify::new() }
     }
 
     /// The newest commit that the session has been notified of.
@@ -79,7 +79,7 @@ impl Inbox {
         Ok(next)
     }
 
-    /// Waits until [`Inbox::take`] has a notification or an error to return.
+    /// Waits until [`NotificationInbox::take`] has a notification or an error to return.
     pub async fn filled(&self) {
         loop {
             let filled = self.filled.notified();
@@ -109,7 +109,7 @@ impl Inbox {
 
 /// A change of the channels of a session.
 #[derive(Clone, Debug)]
-pub enum Listen {
+pub enum ListenChange {
     On(Arc<str>),
     Off(Arc<str>),
     AllOff,
@@ -117,47 +117,47 @@ pub enum Listen {
 
 /// The LISTEN and NOTIFY state of one session.
 #[derive(Debug)]
-pub struct Channels {
-    hub: Arc<Hub>,
-    inbox: Arc<Inbox>,
+pub struct SessionChannels {
+    hub: Arc<NotificationHub>,
+    inbox: Arc<NotificationInbox>,
     /// Only the session itself takes this lock, and never across a wait.
     state: Mutex<State>,
 }
 
 #[derive(Debug, Default)]
 struct State {
-    listening: BTreeSet<Channel>,
+    listening: BTreeSet<NotifyChannel>,
     /// Channels that are subscribed for a transaction that is committing.
-    coming: BTreeSet<Channel>,
+    coming: BTreeSet<NotifyChannel>,
     /// The changes of the open transaction, in order.
-    changes: Vec<(DatabaseId, Listen)>,
+    changes: Vec<(DatabaseId, ListenChange)>,
     /// The slot of the open transaction, and the number of its notifications.
     sent: Option<(u32, u64)>,
 }
 
 impl State {
     /// The channels after the changes of the transaction.
-    fn wanted(&self) -> BTreeSet<Channel> {
+    fn wanted(&self) -> BTreeSet<NotifyChannel> {
         let mut wanted = self.listening.clone();
         for (database, change) in &self.changes {
             match change {
-                Listen::On(name) => drop(wanted.insert((*database, name.clone()))),
-                Listen::Off(name) => drop(wanted.remove(&(*database, name.clone()))),
-                Listen::AllOff => wanted.clear(),
+                ListenChange::On(name) => drop(wanted.insert((*database, name.clone()))),
+                ListenChange::Off(name) => drop(wanted.remove(&(*database, name.clone()))),
+                ListenChange::AllOff => wanted.clear(),
             }
         }
         wanted
     }
 }
 
-impl Channels {
+impl SessionChannels {
     /// The state of a new session, which listens on no channel.
-    pub fn new(hub: Arc<Hub>) -> Channels {
-        Channels { inbox: hub.new_inbox(), hub, state: Mutex::default() }
+    pub fn new(hub: Arc<NotificationHub>) -> SessionChannels {
+        SessionChannels { inbox: hub.new_inbox(), hub, state: Mutex::default() }
     }
 
     /// The notifications that have arrived for the session.
-    pub fn inbox(&self) -> &Arc<Inbox> {
+    pub fn inbox(&self) -> &Arc<NotificationInbox> {
         &self.inbox
     }
 
@@ -178,9 +178,9 @@ impl Channels {
     }
 
     /// Notes a change, which takes effect when the transaction commits.
-    pub fn change(&self, database: DatabaseId, change: Listen) -> Result<()> {
+    pub fn change(&self, database: DatabaseId, change: ListenChange) -> Result<()> {
         let mut state = self.state.lock();
-        if matches!(change, Listen::On(_)) {
+        if matches!(change, ListenChange::On(_)) {
             need_version(&self.hub.client)?;
             if state.listening.len() + state.changes.len() >= MAX_CHANNELS {
                 let message = format!("a session can listen on at most {MAX_CHANNELS} channels");
@@ -215,7 +215,7 @@ impl Channels {
     /// Subscribes to the new channels of a transaction that is about to commit, so that it hears its own notifications.
     /// `read_id` is its S, if it has begun.
     pub async fn before_commit(&self, read_id: Option<TxnId>) -> Result<()> {
-        let (new, own): (Vec<Channel>, _) = {
+        let (new, own): (Vec<NotifyChannel>, _) = {
             let state = self.state.lock();
             if state.changes.is_empty() {
                 return Ok(());
@@ -266,7 +266,7 @@ impl Channels {
         self.keep(&mut self.state.lock(), BTreeSet::new());
     }
 
-    fn keep(&self, state: &mut State, wanted: BTreeSet<Channel>) {
+    fn keep(&self, state: &mut State, wanted: BTreeSet<NotifyChannel>) {
         for channel in state.listening.union(&state.coming).filter(|channel| !wanted.contains(*channel)) {
             self.hub.unsubscribe(channel, &self.inbox);
             self.inbox.forget(&channel.1);
@@ -275,7 +275,7 @@ impl Channels {
     }
 }
 
-impl Drop for Channels {
+impl Drop for SessionChannels {
     fn drop(&mut self) {
         self.end_transaction(false);
         self.leave_all();

@@ -1,13 +1,13 @@
 //! The listeners of one node, and the task that reads notifications for them. It runs only while there are any.
 
-use super::channels::Inbox;
+use super::channels::NotificationInbox;
 use super::{Notification, slot};
 use crate::broadcast::Broadcast;
 use parking_lot::Mutex;
 use quorate_net::Runtime;
 use quorate_planner::catalog::DatabaseId;
 use quorate_storage::mutation::planted;
-use quorate_txn::history::{Interval, KeyChange, OrderedChanges};
+use quorate_txn::history::{ChangeInterval, KeyChange, OrderedChanges};
 use quorate_txn::{Client, Error as TxnError, TxnId};
 use std::collections::{BTreeMap, BTreeSet};
 use std::sync::Arc;
@@ -15,17 +15,17 @@ use std::time::Duration;
 use tokio::sync::Notify;
 
 /// The pause between two reads while no broadcast comes: a broadcast may be lost, or its node may stop before it sends it.
-const POLL: Duration = Duration::from_secs(1);
+const POLL_INTERVAL: Duration = Duration::from_secs(1);
 /// The pause after a read that failed.
-const RETRY: Duration = Duration::from_millis(100);
+const RETRY_PAUSE: Duration = Duration::from_millis(100);
 /// Commits within this time share one broadcast.
-const GATHER: Duration = Duration::from_millis(1);
+const BROADCAST_DELAY: Duration = Duration::from_millis(1);
 
 /// A channel of a database.
-pub(super) type Channel = (DatabaseId, Arc<str>);
+pub(super) type NotifyChannel = (DatabaseId, Arc<str>);
 
 /// The notifications of one node.
-pub struct Hub {
+pub struct NotificationHub {
     pub(super) client: Client,
     runtime: Runtime,
     pub(super) node: u64,
@@ -40,7 +40,7 @@ pub struct Hub {
 #[derive(Default)]
 struct State {
     /// The inboxes of each channel by their numbers, each with the ID after which it listens.
-    listeners: BTreeMap<Channel, BTreeMap<u64, (TxnId, Arc<Inbox>)>>,
+    listeners: BTreeMap<NotifyChannel, BTreeMap<u64, (TxnId, Arc<NotificationInbox>)>>,
     /// While the task runs: all notifications up to this ID are delivered.
     position: Option<TxnId>,
     /// The highest commit with notifications that this node knows of.
@@ -52,16 +52,23 @@ struct State {
     free_slots: Vec<u32>,
 }
 
-impl std::fmt::Debug for Hub {
+impl std::fmt::Debug for NotificationHub {
     fn fmt(&self, f: &mut std::fmt::Formatter<'_>) -> std::fmt::Result {
         f.debug_struct("Hub").field("node", &self.node).finish_non_exhaustive()
     }
 }
 
-impl Hub {
+impl NotificationHub {
     /// A hub without listeners.
-    pub fn new(client: Client, runtime: Runtime, node: u64) -> Arc<Hub> {
-        Arc::new(Hub { client, runtime, node, state: Mutex::default(), news: Notify::new(), progress: Notify::new() })
+    pub fn new(client: Client, runtime: Runtime, node: u64) -> Arc<NotificationHub> {
+        Arc::new(NotificationHub {
+            client,
+            runtime,
+            node,
+            state: Mutex::default(),
+            news: Notify::new(),
+            progress: Notify::new(),
+        })
     }
 
     /// Notes that a transaction with notifications has committed at this ID.
@@ -85,7 +92,7 @@ impl Hub {
         if waiting.is_none() {
             let hub = self.clone();
             drop(self.runtime.spawn(async move {
-                hub.runtime.sleep(GATHER).await;
+                hub.runtime.sleep(BROADCAST_DELAY).await;
                 let id = hub.state.lock().untold.take();
                 Broadcast::Notified(id.unwrap_or_default()).tell(&hub.client).await;
             }));
@@ -103,7 +110,7 @@ impl Hub {
                 moved.await;
             }
         };
-        self.runtime.timeout(POLL, reached).await;
+        self.runtime.timeout(POLL_INTERVAL, reached).await;
     }
 
     /// A slot that no other transaction of this node has.
@@ -115,9 +122,9 @@ impl Hub {
         })
     }
 
-    /// Frees a slot that holds up to `stored` keys. If that exceeds `slot::KEPT`, the slot is trimmed first.
+    /// Frees a slot that holds up to `stored` keys. If that exceeds `slot::KEPT_KEYS`, the slot is trimmed first.
     pub(super) fn give_slot(self: &Arc<Self>, slot: u32, stored: u64) {
-        if stored <= slot::KEPT {
+        if stored <= slot::KEPT_KEYS {
             return self.state.lock().free_slots.push(slot);
         }
         let hub = self.clone();
@@ -129,14 +136,14 @@ impl Hub {
         }));
     }
 
-    pub(super) fn new_inbox(&self) -> Arc<Inbox> {
+    pub(super) fn new_inbox(&self) -> Arc<NotificationInbox> {
         let mut state = self.state.lock();
         state.inboxes += 1;
-        Arc::new(Inbox::new(state.inboxes))
+        Arc::new(NotificationInbox::new(state.inboxes))
     }
 
     /// From now on the inbox gets the notifications of a channel that commit above `after`.
-    pub(super) fn subscribe(self: &Arc<Self>, channel: Channel, inbox: &Arc<Inbox>, after: TxnId) {
+    pub(super) fn subscribe(self: &Arc<Self>, channel: NotifyChannel, inbox: &Arc<NotificationInbox>, after: TxnId) {
         let mut state = self.state.lock();
         state.listeners.entry(channel).or_default().insert(inbox.number, (after, inbox.clone()));
         if state.position.is_none() {
@@ -145,7 +152,7 @@ impl Hub {
         }
     }
 
-    pub(super) fn unsubscribe(&self, channel: &Channel, inbox: &Inbox) {
+    pub(super) fn unsubscribe(&self, channel: &NotifyChannel, inbox: &NotificationInbox) {
         let mut state = self.state.lock();
         let Some(inboxes) = state.listeners.get_mut(channel) else { return };
         inboxes.remove(&inbox.number);
@@ -175,7 +182,7 @@ impl Hub {
                 let reached = if planted("notify-skips") { self.state.lock().heard } else { heard };
                 self.state.lock().position = Some(reached);
                 self.progress.notify_waiters();
-            } else if self.runtime.timeout(POLL, self.news.notified()).await.is_none()
+            } else if self.runtime.timeout(POLL_INTERVAL, self.news.notified()).await.is_none()
                 && let Ok(now) = self.client.oracle().read_id().await
             {
                 self.hear(now.read_id);
@@ -185,7 +192,8 @@ impl Hub {
 
     /// Delivers the notifications of an interval, however long its range is unavailable.
     async fn read(&self, after: TxnId, upto: TxnId) {
-        let mut changes = OrderedChanges::new(Interval { spans: vec![slot::span()], after, upto, old_values: false });
+        let mut changes =
+            OrderedChanges::new(ChangeInterval { spans: vec![slot::span()], after, upto, old_values: false });
         let mut sent = (after, BTreeSet::new());
         while !self.state.lock().listeners.is_empty() {
             match changes.next(&self.client).await {
@@ -198,7 +206,7 @@ impl Hub {
                 }
                 Err(error) => {
                     tracing::debug!(%error, "notifications cannot be read now");
-                    self.runtime.sleep(RETRY).await;
+                    self.runtime.sleep(RETRY_PAUSE).await;
                 }
             }
         }

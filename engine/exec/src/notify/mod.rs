@@ -17,8 +17,8 @@ mod channels;
 mod hub;
 mod slot;
 
-pub use channels::{Channels, Inbox, Listen};
-pub use hub::Hub;
+pub use channels::{ListenChange, NotificationInbox, SessionChannels};
+pub use hub::NotificationHub;
 
 use crate::eval::Context;
 use quorate_storage::Feature;

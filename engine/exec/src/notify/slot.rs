@@ -15,7 +15,7 @@ use quorate_txn::{Client, TxnOptions};
 /// Below the catalog's own keys: the reads of a large transaction are merged into spans that begin there.
 const PREFIX: [u8; 2] = [CATALOG_PREFIX, b'N'];
 /// Keys of a slot that are kept. Any beyond are deleted before the slot is reused.
-pub(super) const KEPT: u64 = 32;
+pub(super) const KEPT_KEYS: u64 = 32;
 /// Keys that one transaction deletes.
 const DELETED_AT_ONCE: usize = 4_096;
 
@@ -43,7 +43,7 @@ pub(super) fn decode(value: &[u8]) -> Option<(DatabaseId, Notification)> {
 
 /// Deletes the keys of a slot beyond those that stay.
 pub(super) async fn trim(client: &Client, node: u64, slot: u32, used: u64) -> Result<(), quorate_txn::Error> {
-    for first in (KEPT..used).step_by(DELETED_AT_ONCE) {
+    for first in (KEPT_KEYS..used).step_by(DELETED_AT_ONCE) {
         let mut txn = client.begin(TxnOptions::default()).await?;
         (first..used).take(DELETED_AT_ONCE).for_each(|number| txn.delete_any(key(node, slot, number)));
         txn.commit().await?;

@@ -1,13 +1,13 @@
 //! Subqueries in expressions: the value of each is appended to the row.
 
 use super::collect::{enough_rows, quantified, value_of_rows};
-use super::memoize::Dependent;
+use super::memoize::MemoizedSide;
 use super::{BatchSize, Operator, subquery_value};
 use crate::Row;
-use crate::eval::kept::Members;
+use crate::eval::kept::InSet;
 use crate::eval::{Context, truth};
-use crate::memory::{HASHED, LISTED, MemoryCharge};
-use crate::program::{Step, Tree};
+use crate::memory::{HASH_ROW_OVERHEAD, LIST_ROW_OVERHEAD, MemoryCharge};
+use crate::program::{ProgramNode, ProgramOp};
 use quorate_planner::plan::{ApplyKind, CompareOp, Expr};
 use quorate_txn::transaction::PART_BYTES;
 use quorate_types::Value;
@@ -15,15 +15,15 @@ use quorate_types::error::Result;
 use std::sync::Arc;
 
 /// State of an apply.
-pub struct Apply {
-    tree: Arc<Tree>,
+pub struct ApplyOperator {
+    tree: Arc<ProgramNode>,
     input: Operator,
     /// Rows of the input that have no value yet.
     rest: std::vec::IntoIter<Row>,
-    /// The rest of a batch whose values were too wide to be held at once, as [`Apply::next_batch`] returns it.
+    /// The rest of a batch whose values were too wide to be held at once, as [`ApplyOperator::next_batch`] returns it.
     begun: Option<(Vec<Row>, Vec<usize>)>,
     size: BatchSize,
-    subquery: Dependent,
+    subquery: MemoizedSide,
     once: Option<Once>,
     memory: Option<MemoryCharge>,
 }
@@ -33,16 +33,16 @@ enum Once {
     Value(Value),
     Rows(Vec<Row>),
     /// For IN and NOT IN.
-    Members(Members),
+    Members(InSet),
 }
 
-impl Apply {
+impl ApplyOperator {
     /// An operator that has not started.
-    pub fn new(tree: Arc<Tree>) -> Apply {
+    pub fn new(tree: Arc<ProgramNode>) -> ApplyOperator {
         let input = Operator::new(&tree.inputs[0]);
-        let enough = if let Step::Apply(kind, ..) = &tree.step { enough_rows(kind) } else { usize::MAX };
-        let subquery = Dependent::new(&tree.inputs[1], enough);
-        Apply {
+        let enough = if let ProgramOp::Apply(kind, ..) = &tree.step { enough_rows(kind) } else { usize::MAX };
+        let subquery = MemoizedSide::new(&tree.inputs[1], enough);
+        ApplyOperator {
             tree,
             input,
             rest: Vec::new().into_iter(),
@@ -64,7 +64,7 @@ impl Apply {
     /// The next rows.
     pub async fn next(&mut self, context: &mut Context<'_>) -> Result<Option<Vec<Row>>> {
         let tree = self.tree.clone();
-        let Step::Apply(kind, correlated, guard) = &tree.step else { return Ok(None) };
+        let ProgramOp::Apply(kind, correlated, guard) = &tree.step else { return Ok(None) };
         let Some((mut batch, reached)) = self.next_batch(guard.as_ref(), context).await? else { return Ok(None) };
         let (mut memory, mut values) = (context.reserve("a subquery"), vec![Value::Null; batch.len()]);
         let mut reached = &reached[..];
@@ -128,9 +128,9 @@ impl Apply {
                     ApplyKind::Quantified { op, all, .. } => {
                         let memory = self.memory.insert(context.reserve("a subquery"));
                         let rows = Operator::new(subquery).collect_into(memory, context).await?;
-                        memory.grow(rows.len() * (HASHED - LISTED))?;
+                        memory.grow(rows.len() * (HASH_ROW_OVERHEAD - LIST_ROW_OVERHEAD))?;
                         let is_membership = matches!((op, all), (CompareOp::Eq, false) | (CompareOp::Ne, true));
-                        if is_membership { Once::Members(Members::new(rows)) } else { Once::Rows(rows) }
+                        if is_membership { Once::Members(InSet::new(rows)) } else { Once::Rows(rows) }
                     }
                     other => Once::Value(subquery_value(context, other, subquery, row).await?),
                 };

@@ -4,11 +4,11 @@
 //! ends its run. When all runs have had their turn, the noted reads are sent together.
 
 use crate::eval::Context;
-use crate::memory::{HASHED, LISTED, MemoryCharge};
+use crate::memory::{HASH_ROW_OVERHEAD, LIST_ROW_OVERHEAD, MemoryCharge};
 use bytes::Bytes;
 use quorate_net::runtime::boxed;
 use quorate_storage::Span;
-use quorate_txn::{Columns, LockMode, LockWait, Page, Scan, Transaction};
+use quorate_txn::{LockMode, LockWait, Page, Scan, Transaction, UsedColumns};
 use quorate_types::error::{Error, Result};
 use std::collections::{BTreeMap, BTreeSet};
 
@@ -20,7 +20,7 @@ const ANSWER_BYTES: usize = 8 << 20;
 type Lock = Option<(LockMode, LockWait)>;
 
 /// The shared reads of the runs of one subquery.
-pub struct Batching {
+pub struct SubqueryBatching {
     by_columns: Vec<Reads>,
     /// Entries that the current run has read.
     work: usize,
@@ -32,7 +32,7 @@ pub struct Batching {
 /// Reads that use the same columns, which is how they enter the read set.
 #[derive(Default)]
 struct Reads {
-    columns: Columns,
+    columns: UsedColumns,
     rows: BTreeMap<Vec<u8>, Option<Bytes>>,
     pages: BTreeMap<ScanKey, Page>,
     wanted_rows: BTreeSet<Vec<u8>>,
@@ -46,9 +46,9 @@ fn key_of(scan: &Scan) -> ScanKey {
     (scan.span.clone(), scan.limit, scan.reverse)
 }
 
-impl Batching {
-    pub(super) fn new(memory: MemoryCharge) -> Batching {
-        Batching { by_columns: Vec::new(), work: 0, is_waiting: false, memory }
+impl SubqueryBatching {
+    pub(super) fn new(memory: MemoryCharge) -> SubqueryBatching {
+        SubqueryBatching { by_columns: Vec::new(), work: 0, is_waiting: false, memory }
     }
 
     /// Begins a run, which waits for missing answers or reads them itself.
@@ -66,7 +66,7 @@ impl Batching {
         Error::internal("a subquery waits for a batch of reads")
     }
 
-    /// Whether the error of the last run was that of [`Batching::wait`].
+    /// Whether the error of the last run was that of [`SubqueryBatching::wait`].
     pub(super) fn take_waiting(&mut self) -> bool {
         std::mem::take(&mut self.is_waiting)
     }
@@ -83,7 +83,8 @@ impl Batching {
             let mut keys = Vec::from_iter(std::mem::take(&mut reads.wanted_rows));
             while !keys.is_empty() && self.memory.bytes() <= ANSWER_BYTES {
                 let values = txn.get_part(&keys, None, &reads.columns).await?;
-                self.memory.grow(values.len() * HASHED + values.iter().flatten().map(Bytes::len).sum::<usize>())?;
+                self.memory
+                    .grow(values.len() * HASH_ROW_OVERHEAD + values.iter().flatten().map(Bytes::len).sum::<usize>())?;
                 reads.rows.extend(keys.drain(..values.len()).zip(values));
             }
             has_room &= keys.is_empty();
@@ -96,8 +97,9 @@ impl Batching {
                         scans.push(scan);
                         continue;
                     }
-                    let bytes: usize = page.pairs.iter().map(|(key, value)| key.len() + value.len() + LISTED).sum();
-                    self.memory.grow(HASHED + bytes)?;
+                    let bytes: usize =
+                        page.pairs.iter().map(|(key, value)| key.len() + value.len() + LIST_ROW_OVERHEAD).sum();
+                    self.memory.grow(HASH_ROW_OVERHEAD + bytes)?;
                     reads.pages.insert(key_of(&scan), page);
                 }
                 if self.memory.bytes() > ANSWER_BYTES || self.memory.must_spill() {
@@ -109,7 +111,7 @@ impl Batching {
         Ok(has_room)
     }
 
-    fn reads(&mut self, columns: &Columns) -> &mut Reads {
+    fn reads(&mut self, columns: &UsedColumns) -> &mut Reads {
         let at = self.by_columns.iter().take_while(|reads| reads.columns != *columns).count();
         if at == self.by_columns.len() {
             self.by_columns.push(Reads { columns: columns.clone(), ..Reads::default() });
@@ -118,7 +120,7 @@ impl Batching {
     }
 
     /// The values of `keys`; `None` if the run has to read them itself.
-    fn rows(&mut self, keys: &[Vec<u8>], columns: &Columns) -> Result<Option<Vec<Option<Bytes>>>> {
+    fn rows(&mut self, keys: &[Vec<u8>], columns: &UsedColumns) -> Result<Option<Vec<Option<Bytes>>>> {
         self.work += keys.len();
         let may_wait = self.may_wait();
         let reads = self.reads(columns);
@@ -131,7 +133,7 @@ impl Batching {
     }
 
     /// The pages of `scans`; `None` if the run has to read them itself.
-    fn pages(&mut self, scans: &[Scan], columns: &Columns) -> Result<Option<Vec<Page>>> {
+    fn pages(&mut self, scans: &[Scan], columns: &UsedColumns) -> Result<Option<Vec<Page>>> {
         self.work += scans.len();
         let may_wait = self.may_wait();
         let reads = self.reads(columns);
@@ -152,7 +154,7 @@ pub(super) fn is_unanswered(page: &Page) -> bool {
 
 impl Context<'_> {
     /// Like [`Transaction::get_columns`].
-    pub(super) async fn get_row(&mut self, key: &[u8], lock: Lock, columns: &Columns) -> Result<Option<Bytes>> {
+    pub(super) async fn get_row(&mut self, key: &[u8], lock: Lock, columns: &UsedColumns) -> Result<Option<Bytes>> {
         if let Some(batching) = &mut self.env.batching
             && let Some(mut values) = batching.rows(&[key.to_vec()], columns)?
         {
@@ -166,7 +168,7 @@ impl Context<'_> {
         &mut self,
         keys: &[Vec<u8>],
         lock: Lock,
-        columns: &Columns,
+        columns: &UsedColumns,
     ) -> Result<Vec<Option<Bytes>>> {
         if let Some(batching) = &mut self.env.batching
             && let Some(values) = batching.rows(keys, columns)?
@@ -177,7 +179,7 @@ impl Context<'_> {
     }
 
     /// Like [`Transaction::scan_columns`].
-    pub(super) async fn scan_page(&mut self, scan: Scan, columns: &Columns) -> Result<Page> {
+    pub(super) async fn scan_page(&mut self, scan: Scan, columns: &UsedColumns) -> Result<Page> {
         if self.env.batching.is_some() {
             let scans = [scan];
             return Ok(boxed(|| self.scan_pages(&scans, columns)).await?.pop().unwrap_or_default());
@@ -186,7 +188,7 @@ impl Context<'_> {
     }
 
     /// Like [`Transaction::scan_many`].
-    pub(super) async fn scan_pages(&mut self, scans: &[Scan], columns: &Columns) -> Result<Vec<Page>> {
+    pub(super) async fn scan_pages(&mut self, scans: &[Scan], columns: &UsedColumns) -> Result<Vec<Page>> {
         if let Some(batching) = &mut self.env.batching
             && let Some(pages) = batching.pages(scans, columns)?
         {

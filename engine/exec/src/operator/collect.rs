@@ -1,6 +1,6 @@
 //! Subqueries that run to their end: all rows of a tree, the one value that they make, and the init plans of a statement.
 
-use super::{Operator, Spool};
+use super::{CteSpool, Operator};
 use crate::Row;
 use crate::eval::Context;
 use quorate_net::runtime::boxed;
@@ -11,7 +11,7 @@ use std::sync::Arc;
 
 impl Context<'_> {
     /// All rows of a tree, for a caller that uses them up at once: they are charged only while they are collected.
-    pub async fn collect(&mut self, tree: &Arc<crate::program::Tree>) -> Result<Vec<Row>> {
+    pub async fn collect(&mut self, tree: &Arc<crate::program::ProgramNode>) -> Result<Vec<Row>> {
         Operator::new(tree).collect_into(&mut self.reserve("a subquery"), self).await
     }
 }
@@ -31,7 +31,7 @@ pub async fn run_init_up_to(context: &mut Context<'_>, count: usize) -> Result<(
             Err(error) => match error.sqlstate().filter(|state| is_about_data(*state)) {
                 Some(state) => {
                     // A WITH query that failed meanwhile restarts for its next reader.
-                    context.ctes.iter_mut().for_each(Spool::forget_if_broken);
+                    context.ctes.iter_mut().for_each(CteSpool::forget_if_broken);
                     Err((state, error.message().to_owned()))
                 }
                 None => return Err(error),
@@ -52,7 +52,7 @@ fn is_about_data(state: SqlState) -> bool {
 pub async fn subquery_value(
     context: &mut Context<'_>,
     kind: &ApplyKind,
-    tree: &Arc<crate::program::Tree>,
+    tree: &Arc<crate::program::ProgramNode>,
     outer: &[Value],
 ) -> Result<Value> {
     let (mut operator, mut memory, mut rows) = (Operator::new(tree), context.reserve("a subquery"), Vec::new());
@@ -81,7 +81,7 @@ pub fn enough_rows(kind: &ApplyKind) -> usize {
 pub async fn value_of_rows(
     context: &mut Context<'_>,
     kind: &ApplyKind,
-    tree: &crate::program::Tree,
+    tree: &crate::program::ProgramNode,
     mut rows: Vec<Row>,
     outer: &[Value],
 ) -> Result<Value> {

@@ -1,47 +1,47 @@
 //! Rows that do not come from tables: VALUES, functions in FROM, WITH queries, system tables.
 
-use super::{BATCH, recursive, some_rows, spool};
+use super::{BATCH_ROWS, recursive, some_rows, spool};
 use crate::Row;
 use crate::eval::Context;
-use crate::function::sets::{Returned, set_returning};
+use crate::function::sets::{PendingRows, set_returning};
 use crate::history::ChangeRows;
-use crate::program::{Step, Tree};
-use crate::system::{self, Asked, Key};
-use quorate_planner::plan::{Expr, Given, TableFunction, ValueList};
+use crate::program::{ProgramNode, ProgramOp};
+use crate::system::{self, ColumnFilter, SystemQuery};
+use quorate_planner::plan::{CellInput, Expr, TableFunction, ValueList};
 use quorate_types::error::{Error, Result};
 use quorate_types::{Value, interrupt};
 use std::sync::Arc;
 
 /// State of a leaf.
-pub struct Leaf {
-    tree: Arc<Tree>,
+pub struct LeafOperator {
+    tree: Arc<ProgramNode>,
     place: usize,
-    returned: Option<Returned>,
+    returned: Option<PendingRows>,
     changes: Option<Box<ChangeRows>>,
     /// For a system table: keys that the operators above have added.
-    keys: Vec<Key>,
+    keys: Vec<ColumnFilter>,
 }
 
-impl Leaf {
+impl LeafOperator {
     /// An operator that has not started.
-    pub fn new(tree: Arc<Tree>) -> Leaf {
-        Leaf { tree, place: 0, returned: None, changes: None, keys: Vec::new() }
+    pub fn new(tree: Arc<ProgramNode>) -> LeafOperator {
+        LeafOperator { tree, place: 0, returned: None, changes: None, keys: Vec::new() }
     }
 
     /// See `Operator::ask_for`.
     pub fn ask_for(&mut self, slot: usize, values: &[Value]) {
-        if let Step::VirtualScan { columns, .. } = &self.tree.step
+        if let ProgramOp::VirtualScan { columns, .. } = &self.tree.step
             && let Some(column) = columns.get(slot)
         {
-            self.keys.push(Key::new(*column, values.to_vec()));
+            self.keys.push(ColumnFilter::new(*column, values.to_vec()));
         }
     }
 
     /// See `Operator::is_exhausted`.
     pub fn is_exhausted(&self) -> bool {
         match &self.tree.step {
-            Step::Values(rows) => self.place >= rows.len(),
-            Step::ValueList(list) => self.place >= list.count(),
+            ProgramOp::Values(rows) => self.place >= rows.len(),
+            ProgramOp::ValueList(list) => self.place >= list.count(),
             _ => false,
         }
     }
@@ -50,38 +50,39 @@ impl Leaf {
     pub async fn next(&mut self, context: &mut Context<'_>) -> Result<Option<Vec<Row>>> {
         let tree = self.tree.clone();
         match &tree.step {
-            Step::Values(rows) => self.values(rows, context).await,
-            Step::ValueList(list) => quorate_net::runtime::boxed(|| self.listed(list, context)).await,
-            Step::FunctionScan { function: TableFunction::Changes, args, ordinality } => {
+            ProgramOp::Values(rows) => self.values(rows, context).await,
+            ProgramOp::ValueList(list) => quorate_net::runtime::boxed(|| self.listed(list, context)).await,
+            ProgramOp::FunctionScan { function: TableFunction::Changes, args, ordinality } => {
                 context.fix_start().await?;
                 quorate_net::runtime::boxed(|| self.changes(args, *ordinality, context)).await
             }
-            Step::FunctionScan { function, args, ordinality } => {
+            ProgramOp::FunctionScan { function, args, ordinality } => {
                 self.function(*function, args, *ordinality, context).await
             }
-            Step::CteScan(cte) => {
+            ProgramOp::CteScan(cte) => {
                 let batch = spool::read(*cte, self.place, context).await?;
                 self.place += batch.as_ref().map_or(0, Vec::len);
                 Ok(batch)
             }
-            Step::OuterValues => {
-                let batch: Vec<Row> = context.env.outer_values.iter().skip(self.place).take(BATCH).cloned().collect();
+            ProgramOp::OuterValues => {
+                let batch: Vec<Row> =
+                    context.env.outer_values.iter().skip(self.place).take(BATCH_ROWS).cloned().collect();
                 self.place += batch.len();
                 Ok(some_rows(batch))
             }
-            Step::WorkTableScan(round) => {
+            ProgramOp::WorkTableScan(round) => {
                 let batch = recursive::round_rows(&*context.env.look(round, &[])?, self.place);
                 self.place += batch.len();
                 Ok(some_rows(batch))
             }
-            Step::VirtualScan { table, columns, keys } if self.place == 0 => {
+            ProgramOp::VirtualScan { table, columns, keys } if self.place == 0 => {
                 context.fix_start().await?;
                 self.place = 1;
                 let mut found = std::mem::take(&mut self.keys);
                 for (column, values) in keys {
-                    found.push(Key::new(*column, context.evaluate(values, &[]).await?));
+                    found.push(ColumnFilter::new(*column, context.evaluate(values, &[]).await?));
                 }
-                let asked = Asked { table, columns, keys: found };
+                let asked = SystemQuery { table, columns, keys: found };
                 Ok(some_rows(system::rows(&asked, context).await?))
             }
             _ => Ok(None),
@@ -89,10 +90,10 @@ impl Leaf {
     }
 
     async fn values(&mut self, rows: &[Vec<Expr>], context: &mut Context<'_>) -> Result<Option<Vec<Row>>> {
-        let mut out = Vec::with_capacity(BATCH.min(rows.len() - self.place.min(rows.len())));
+        let mut out = Vec::with_capacity(BATCH_ROWS.min(rows.len() - self.place.min(rows.len())));
         let mut memory = (rows.len() > 1).then(|| context.reserve("computed values"));
         while let Some(exprs) = rows.get(self.place)
-            && out.len() < BATCH
+            && out.len() < BATCH_ROWS
         {
             let row = context.evaluate(exprs, &[]).await?;
             if let Some(memory) = &mut memory {
@@ -109,17 +110,17 @@ impl Leaf {
     }
 
     async fn listed(&mut self, list: &ValueList, context: &mut Context<'_>) -> Result<Option<Vec<Row>>> {
-        let mut out = Vec::with_capacity(BATCH.min(list.count() - self.place));
+        let mut out = Vec::with_capacity(BATCH_ROWS.min(list.count() - self.place));
         let mut memory = context.reserve("computed values");
         while let Some(cells) = list.row(self.place)
-            && out.len() < BATCH
+            && out.len() < BATCH_ROWS
         {
             interrupt::turn(1).await?;
             let mut row = Vec::with_capacity(cells.len());
             for cell in cells {
                 let given = match &cell.given {
-                    Given::Value(value) => Some(value),
-                    Given::Parameter(index) => context.env.params.get(*index),
+                    CellInput::Value(value) => Some(value),
+                    CellInput::Parameter(index) => context.env.params.get(*index),
                 };
                 row.push(given.ok_or_else(|| Error::internal("a parameter has no value"))?.clone());
             }
@@ -174,7 +175,7 @@ impl Leaf {
             }
         };
         let mut out = Vec::new();
-        while out.len() < BATCH
+        while out.len() < BATCH_ROWS
             && let Some(mut row) = returned.next(&context.env.types)?
         {
             self.place += 1;

@@ -17,18 +17,18 @@
 use super::recheck::{find_departures, recheck, refresh};
 use super::scan::{has_moved, hold, lock_request, locks_rows};
 use super::subquery::is_repeatable;
-use super::{BATCH, Operator};
+use super::{BATCH_ROWS, Operator};
 use crate::Row;
 use crate::catalog::enter_partition;
 use crate::eval::{Context, Env};
-use crate::key_changes::{Departure, Moment};
+use crate::key_changes::{KeyDeparture, KeyMoment};
 use crate::keys::ScanLayout;
-use crate::program::{Step, Tree};
+use crate::program::{ProgramNode, ProgramOp};
 use bytes::Bytes;
 use quorate_net::runtime::boxed;
-use quorate_planner::plan::partition::Route;
+use quorate_planner::plan::partition::RouteStep;
 use quorate_planner::plan::{LockRows, MarkedLeaf, PlanBody, RowMark};
-use quorate_txn::{Error as TxnError, LockWait, Reliance, RetryReason, Snapshot};
+use quorate_txn::{CatalogUse, Error as TxnError, LockWait, RetryReason, StatementSnapshot};
 use quorate_types::error::{Error, Result, SqlState};
 use quorate_types::{Value, interrupt, stack};
 use std::collections::{BTreeMap, BTreeSet};
@@ -37,9 +37,9 @@ use std::sync::Arc;
 /// A caller that may stop at any row gets one more locked at once for every so many that it has taken.
 const TAKEN_PER_SPARE: u64 = 8;
 /// Runs of the input at most. Each keeps the locks of those before, so the second usually succeeds.
-const MOST_RUNS: usize = 16;
+const MAX_RUNS: usize = 16;
 /// Requests that are sent one after the other for the sake of ORDER BY. Later ones go to all ranges at once.
-const MOST_IN_ORDER: usize = 1_024;
+const MAX_IN_ORDER: usize = 1_024;
 
 /// The rows to lock at once for a caller that has `taken` some, and may stop at any row.
 pub(super) fn on_demand(taken: u64) -> u64 {
@@ -48,7 +48,7 @@ pub(super) fn on_demand(taken: u64) -> u64 {
 
 /// State of `LockRows`.
 pub struct LockOperator {
-    tree: Arc<Tree>,
+    tree: Arc<ProgramNode>,
     input: Operator,
     /// Rows of the input that are not locked yet.
     rest: std::vec::IntoIter<Row>,
@@ -69,7 +69,7 @@ pub struct LockOperator {
     /// Whether a changed row is rechecked.
     rechecks: bool,
     /// The snapshot of the locks once they have met such a row. The input keeps its own.
-    lock_snapshot: Option<Snapshot>,
+    lock_snapshot: Option<StatementSnapshot>,
     /// For the rows that are being locked: the slots that have got newer values.
     changed: BTreeMap<usize, BTreeSet<usize>>,
 }
@@ -82,12 +82,12 @@ struct Group {
     /// For each key, the positions of the input rows that were made of it.
     rows: Vec<Vec<usize>>,
     /// For each key, the moment at which its row has moved there; empty for the keys that the input has read.
-    arrivals: Vec<Moment>,
+    arrivals: Vec<KeyMoment>,
 }
 
 impl LockOperator {
     /// An operator that has not started.
-    pub fn new(tree: Arc<Tree>) -> LockOperator {
+    pub fn new(tree: Arc<ProgramNode>) -> LockOperator {
         LockOperator {
             input: Operator::new(&tree.inputs[0]),
             tree,
@@ -114,7 +114,7 @@ impl LockOperator {
     /// The next rows.
     pub async fn next(&mut self, context: &mut Context<'_>) -> Result<Option<Vec<Row>>> {
         let tree = self.tree.clone();
-        let Step::LockRows(locking, layouts) = &tree.step else { return Ok(None) };
+        let ProgramOp::LockRows(locking, layouts) = &tree.step else { return Ok(None) };
         if std::mem::replace(&mut self.has_begun, true) {
             return self.next_locked(locking, layouts, false, context).await;
         }
@@ -123,14 +123,14 @@ impl LockOperator {
         }
         let is_query = matches!(context.program.plan.body, PlanBody::Query(_));
         self.rechecks = locking.recheck.is_some() && is_query && context.txn.has_firm_locks();
-        self.in_order = if locking.is_ordered { MOST_IN_ORDER } else { 0 };
+        self.in_order = if locking.is_ordered { MAX_IN_ORDER } else { 0 };
         let input = &tree.inputs[0];
-        let mut runs = if is_repeatable(input) && !keeps_rows(input) { MOST_RUNS } else { 1 };
+        let mut runs = if is_repeatable(input) && !keeps_rows(input) { MAX_RUNS } else { 1 };
         loop {
-            let stops_at_newer = runs == MOST_RUNS;
+            let stops_at_newer = runs == MAX_RUNS;
             runs -= 1;
             if let Some(wanted) = self.wanted.or(context.env.asked_rows) {
-                self.input.expect(usize::try_from(wanted).unwrap_or(BATCH));
+                self.input.expect(usize::try_from(wanted).unwrap_or(BATCH_ROWS));
             }
             let saved = if runs > 0 { context.txn.save_reads() } else { None };
             match (self.next_locked(locking, layouts, stops_at_newer, context).await, saved) {
@@ -159,7 +159,7 @@ impl LockOperator {
             }
             let most = self.batch_size(locking, context);
             let mut rows: Vec<Option<Row>> =
-                self.rest.by_ref().take(most.min(BATCH as u64) as usize).map(Some).collect();
+                self.rest.by_ref().take(most.min(BATCH_ROWS as u64) as usize).map(Some).collect();
             for (mark, layouts) in locking.marks.iter().zip(layouts) {
                 for mut group in self.groups(locking, (mark, layouts), &rows, context).await? {
                     let (leaf, layout) = (&mark.leaves[group.leaf], &layouts[group.leaf]);
@@ -263,7 +263,7 @@ impl LockOperator {
     ) -> Result<Group> {
         let scan = &leaf.scan;
         if scan.table.partition_of.is_some() && self.entered.insert(scan.table.id.0) {
-            enter_partition(context.txn, context.env, &scan.table, Reliance::Lock).await?;
+            enter_partition(context.txn, context.env, &scan.table, CatalogUse::Lock).await?;
         }
         let (mut done, mut moved) = (0, Group::default());
         while done < group.keys.len() {
@@ -283,14 +283,14 @@ impl LockOperator {
                 done += 1;
                 let value = match departures.next().flatten() {
                     None => value,
-                    Some((moment, Departure::Moved(to))) => {
+                    Some((moment, KeyDeparture::Moved(to))) => {
                         moved.keys.push(to);
                         moved.rows.push(places.clone());
                         moved.arrivals.push(moment);
                         continue;
                     }
-                    Some((_, Departure::LeftPartition)) if !scan.skips_locked() => return Err(left_partition()),
-                    Some((_, Departure::LeftPartition | Departure::Deleted)) => None,
+                    Some((_, KeyDeparture::LeftPartition)) if !scan.skips_locked() => return Err(left_partition()),
+                    Some((_, KeyDeparture::LeftPartition | KeyDeparture::Deleted)) => None,
                 };
                 let is_held = value.is_some() && hold(scan, key, context)?;
                 for at in places {
@@ -337,10 +337,10 @@ impl Group {
         &self,
         leaf: &MarkedLeaf,
         first: usize,
-        (values, now): (&[Option<Bytes>], Snapshot),
+        (values, now): (&[Option<Bytes>], StatementSnapshot),
         context: &mut Context<'_>,
-    ) -> Result<Vec<Option<(Moment, Departure)>>> {
-        let read = Moment::after(context.txn.resolved(context.env.snapshot.unwrap_or(now)).read_id());
+    ) -> Result<Vec<Option<(KeyMoment, KeyDeparture)>>> {
+        let read = KeyMoment::after(context.txn.resolved(context.env.snapshot.unwrap_or(now)).read_id());
         let row = |at: usize| (self.keys[at].as_slice(), self.arrivals.get(at).copied().unwrap_or(read));
         let rows = Vec::from_iter((first..first + values.len()).map(row));
         find_departures(leaf, &rows, (values, now.read_id()), context).await
@@ -352,11 +352,11 @@ fn left_partition() -> Error {
     Error::new(SqlState::SERIALIZATION_FAILURE, message)
 }
 
-fn leaf_of(mut route: &Route, row: &[Value], env: &Env) -> Result<usize> {
+fn leaf_of(mut route: &RouteStep, row: &[Value], env: &Env) -> Result<usize> {
     loop {
         match route {
-            Route::Leaf(leaf) => return Ok(*leaf),
-            Route::Split(split, ways) => {
+            RouteStep::Leaf(leaf) => return Ok(*leaf),
+            RouteStep::Split(split, ways) => {
                 // A stored row must be found without the right to call the functions of its key.
                 let key = env.execute_if(false, || env.eval_all(&split.keys, row))?;
                 let way = split.partitioning.route(&key).and_then(|place| ways.get(place));
@@ -372,7 +372,7 @@ fn key_of(leaf: &MarkedLeaf, layout: &ScanLayout, row: &[Value]) -> Vec<u8> {
 }
 
 /// Whether rows that a tree reads outlive its operators, so that a second run would not read them again.
-fn keeps_rows(tree: &Tree) -> bool {
-    matches!(tree.step, Step::CteScan(_) | Step::Probe(..) | Step::HashJoin { reuse: true, .. })
+fn keeps_rows(tree: &ProgramNode) -> bool {
+    matches!(tree.step, ProgramOp::CteScan(_) | ProgramOp::Probe(..) | ProgramOp::HashJoin { reuse: true, .. })
         || tree.inputs.iter().any(|input| stack::deeper(|| keeps_rows(input)))
 }

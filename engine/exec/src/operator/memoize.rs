@@ -13,12 +13,12 @@
 //! Invariant: a pass raises no data error. It is abandoned, and each outer row that is actually read raises its own
 //! errors.
 
-use super::subquery::Subquery;
-use super::{BATCH, Operator};
+use super::subquery::SubqueryRunner;
+use super::{BATCH_ROWS, Operator};
 use crate::Row;
 use crate::eval::Context;
-use crate::memory::{HASHED, LISTED, MemoryCharge};
-use crate::program::{Step, Tree};
+use crate::memory::{HASH_ROW_OVERHEAD, LIST_ROW_OVERHEAD, MemoryCharge};
+use crate::program::{ProgramNode, ProgramOp};
 use crate::spill::put_value;
 use ahash::RandomState;
 use quorate_net::runtime::boxed;
@@ -30,10 +30,10 @@ use std::collections::{HashMap, VecDeque};
 use std::sync::Arc;
 
 /// Under a LIMIT, the first pass serves at least so many outer rows, and each further one [`GROWTH`] times as many.
-const LEAST_AHEAD: usize = 64;
+const MIN_AHEAD: usize = 64;
 const GROWTH: usize = 8;
 /// Rows that one call hands out, unless a single outer row has more.
-const HELD_ROWS: usize = 8 * BATCH;
+const HELD_ROWS: usize = 8 * BATCH_ROWS;
 
 /// A map by the bytes of outer values, whose order of iteration decides nothing.
 type ByValues<V> = HashMap<Vec<u8>, V, RandomState>;
@@ -43,21 +43,21 @@ fn by_values<V>() -> ByValues<V> {
 }
 
 /// The dependent side of an Apply or a lateral join, with a cache if its plan asks for one.
-pub struct Dependent {
-    subquery: Subquery,
+pub struct MemoizedSide {
+    subquery: SubqueryRunner,
     cache: Option<Box<Cache>>,
 }
 
 struct Cache {
     /// The Memoize node.
-    tree: Arc<Tree>,
+    tree: Arc<ProgramNode>,
     keys: Vec<usize>,
     /// Rows for one value that are enough for the caller.
     enough: usize,
     rows: ByValues<Vec<Row>>,
     memory: Option<MemoryCharge>,
     /// The pass and its condition on outer rows, until it is abandoned.
-    pass: Option<(Arc<Tree>, Expr)>,
+    pass: Option<(Arc<ProgramNode>, Expr)>,
     ahead: Ahead,
     /// For EXPLAIN ANALYZE.
     passes: usize,
@@ -77,11 +77,11 @@ struct Ahead {
     memory: Option<MemoryCharge>,
 }
 
-impl Dependent {
+impl MemoizedSide {
     /// A dependent side of which only the first `enough` rows are wanted for each outer row.
-    pub fn new(tree: &Arc<Tree>, enough: usize) -> Dependent {
-        let Step::Memoize(memoize) = &tree.step else {
-            return Dependent { subquery: Subquery::new(tree, enough), cache: None };
+    pub fn new(tree: &Arc<ProgramNode>, enough: usize) -> MemoizedSide {
+        let ProgramOp::Memoize(memoize) = &tree.step else {
+            return MemoizedSide { subquery: SubqueryRunner::new(tree, enough), cache: None };
         };
         let most = Memoize::MOST_AHEAD;
         let cache = Cache {
@@ -95,13 +95,13 @@ impl Dependent {
             passes: 0,
             runs: 0,
         };
-        Dependent { subquery: Subquery::new(&tree.inputs[0], enough), cache: Some(Box::new(cache)) }
+        MemoizedSide { subquery: SubqueryRunner::new(&tree.inputs[0], enough), cache: Some(Box::new(cache)) }
     }
 
     /// See `Operator::expect`.
     pub fn expect(&mut self, rows: usize) {
         if let Some(cache) = &mut self.cache {
-            cache.ahead.size = rows.max(LEAST_AHEAD);
+            cache.ahead.size = rows.max(MIN_AHEAD);
         }
     }
 
@@ -113,12 +113,12 @@ impl Dependent {
         }
     }
 
-    /// See [`Subquery::at_once`].
+    /// See [`SubqueryRunner::at_once`].
     pub fn at_once(&self, rows: usize) -> usize {
         if self.cache.is_some() { rows } else { self.subquery.at_once(rows) }
     }
 
-    /// See [`Subquery::run`].
+    /// See [`SubqueryRunner::run`].
     pub async fn run(&mut self, outer: &[&Row], context: &mut Context<'_>) -> Result<Vec<Vec<Row>>> {
         let Some(cache) = &mut self.cache else { return self.subquery.run(outer, context).await };
         let mut results = cache.known(outer);
@@ -153,7 +153,7 @@ impl Cache {
     /// Like [`Self::known`], after running the subquery for uncached values. The first outer row must be uncached.
     async fn run_missing(
         &mut self,
-        subquery: &mut Subquery,
+        subquery: &mut SubqueryRunner,
         outer: &[&Row],
         context: &mut Context<'_>,
     ) -> Result<Vec<Vec<Row>>> {
@@ -177,7 +177,9 @@ impl Cache {
         let memory = self.memory.get_or_insert_with(|| context.reserve("a subquery"));
         let mut made = keys.iter().zip(&results);
         if made
-            .try_for_each(|(key, rows)| memory.grow(HASHED + key.len()).and_then(|()| memory.charge_rows(rows)))
+            .try_for_each(|(key, rows)| {
+                memory.grow(HASH_ROW_OVERHEAD + key.len()).and_then(|()| memory.charge_rows(rows))
+            })
             .is_err()
         {
             self.forget();
@@ -251,7 +253,7 @@ impl Cache {
             if is_new && context.env.holds(condition, row).unwrap_or(false) {
                 let number = Value::Int4(values.len() as i32);
                 let own: Row = self.keys.iter().map(|slot| row[*slot].clone()).chain([number]).collect();
-                memory.charge(&own, HASHED + key.len())?;
+                memory.charge(&own, HASH_ROW_OVERHEAD + key.len())?;
                 numbers.insert(key.clone(), values.len());
                 values.push(own);
             }
@@ -272,7 +274,7 @@ impl Cache {
 
 /// The first `enough` rows of a pass for each of the outer values.
 async fn rows_by_number(
-    pass: &Arc<Tree>,
+    pass: &Arc<ProgramNode>,
     enough: usize,
     memory: &mut MemoryCharge,
     context: &mut Context<'_>,
@@ -284,7 +286,7 @@ async fn rows_by_number(
             let rows = number.and_then(|number| found.get_mut(number));
             let rows = rows.ok_or_else(|| Error::internal("a row of a dependent join belongs to no outer value"))?;
             if rows.len() < enough {
-                memory.charge(&row, LISTED)?;
+                memory.charge(&row, LIST_ROW_OVERHEAD)?;
                 rows.push(row);
             }
         }

@@ -6,11 +6,11 @@
 //! not depend on how many more are read.
 
 use super::sort::{compare_keys, key_values};
-use super::{BATCH, Operator, some_rows};
+use super::{BATCH_ROWS, Operator, some_rows};
 use crate::Row;
 use crate::eval::Context;
 use crate::memory::MemoryCharge;
-use crate::program::{Step, Tree};
+use crate::program::{ProgramNode, ProgramOp};
 use quorate_planner::plan::SortKey;
 use quorate_types::error::Result;
 use quorate_types::{Value, interrupt};
@@ -19,7 +19,7 @@ use std::sync::Arc;
 
 /// State of a merge.
 pub struct MergeAppend {
-    tree: Arc<Tree>,
+    tree: Arc<ProgramNode>,
     inputs: Vec<Input>,
     /// The inputs that must be pulled before another row can come out.
     drained: Vec<usize>,
@@ -42,7 +42,7 @@ struct Head {
 
 impl MergeAppend {
     /// An operator that has not started.
-    pub fn new(tree: Arc<Tree>) -> MergeAppend {
+    pub fn new(tree: Arc<ProgramNode>) -> MergeAppend {
         let input = |tree| Input { operator: Operator::new(tree), rows: VecDeque::new(), memory: None };
         let inputs = Vec::from_iter(tree.inputs.iter().map(input));
         MergeAppend { drained: (0..inputs.len()).collect(), heads: Vec::new(), inputs, tree }
@@ -51,7 +51,7 @@ impl MergeAppend {
     /// The next rows.
     pub async fn next(&mut self, context: &mut Context<'_>) -> Result<Option<Vec<Row>>> {
         let tree = self.tree.clone();
-        let Step::MergeAppend(keys) = &tree.step else { return Ok(None) };
+        let ProgramOp::MergeAppend(keys) = &tree.step else { return Ok(None) };
         for place in std::mem::take(&mut self.drained) {
             let input = &mut self.inputs[place];
             input.memory = None;
@@ -63,7 +63,7 @@ impl MergeAppend {
         }
         let mut merged = Vec::new();
         while self.drained.is_empty()
-            && merged.len() < BATCH
+            && merged.len() < BATCH_ROWS
             && let Some(head) = self.heads.pop()
         {
             merged.push(head.row);

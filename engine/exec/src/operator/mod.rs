@@ -41,64 +41,64 @@ mod window;
 use crate::Row;
 use crate::eval::Context;
 use crate::memory::MemoryCharge;
-use crate::memory::hold::Hold;
-use crate::program::{Step, Tree};
+use crate::memory::hold::MemoryHold;
+use crate::program::{ProgramNode, ProgramOp};
 use column::ColumnOperator;
-use pull::Pull;
+use pull::NextRows;
 use quorate_net::runtime::boxed;
 use quorate_types::Value;
 use quorate_types::error::Result;
 use quorate_types::stack;
 use std::sync::Arc;
 
-pub use batching::Batching;
+pub use batching::SubqueryBatching;
 pub use collect::{run_init, run_init_up_to, subquery_value};
-pub use column::Suitability;
-pub use join::hash::{Hashed, Table, table};
+pub use column::ColumnarSuitability;
+pub use join::hash::{BuildSide, JoinTable, table};
 pub use scan::ScanOperator;
-pub use scan::reduced::{Evaluation, next_piece};
+pub use scan::reduced::{EvaluationSite, next_piece};
 pub use scan::single::{KeyRead, allows_row, read_key};
-pub use scan::undecoded::{Cell, RowReader, UndecodedRows};
+pub use scan::undecoded::{RowReader, UndecodedCell, UndecodedRows};
 pub use scan::uses::adapt_scans;
-pub use sort::{SORTED, compare_keys, sorted};
-pub use spool::Spool;
+pub use sort::{SORT_ROW_OVERHEAD, compare_keys, sorted};
+pub use spool::CteSpool;
 
 /// Rows that are made at a time, where an operator has the choice.
-const BATCH: usize = 1_024;
+const BATCH_ROWS: usize = 1_024;
 
 /// An operator with its inputs.
 #[derive(quorate_derive::SendSync)]
 pub struct Operator {
     state: State,
-    /// See [`Tree::origin`].
+    /// See [`ProgramNode::origin`].
     origin: usize,
     /// Whether the operator has been pulled, for EXPLAIN ANALYZE.
     is_begun: bool,
     /// In a recursion of routines: the memory charges for the rows that it returned last.
-    given: Option<Box<[Hold]>>,
+    given: Option<Box<[MemoryHold]>>,
 }
 
 enum State {
     Columns(Box<ColumnOperator>),
     Scan(Box<scan::ScanOperator>),
     Nearest(Box<scan::nearest::NearestScan>),
-    Leaf(Box<leaf::Leaf>),
-    Rowwise(Box<rowwise::Rowwise>),
+    Leaf(Box<leaf::LeafOperator>),
+    Rowwise(Box<rowwise::RowwiseOperator>),
     ProjectSet(Box<project_set::ProjectSet>),
-    Gate(Box<rowwise::Gate>),
+    Gate(Box<rowwise::OneTimeFilter>),
     Lock(Box<lock::LockOperator>),
-    Limit(Box<rowwise::Limit>),
+    Limit(Box<rowwise::LimitOperator>),
     NestedLoop(Box<join::NestedLoop>),
     HashJoin(Box<join::hash::HashJoin>),
-    Lookup(Box<join::lookup::Lookup>),
-    Probe(Box<probe::Probe>),
-    Aggregate(Box<aggregate::Aggregate>),
-    Sort(Box<sort::Sort>),
-    Set(Box<set::Set>),
+    Lookup(Box<join::lookup::LookupJoinOperator>),
+    Probe(Box<probe::ProbeOperator>),
+    Aggregate(Box<aggregate::AggregateOperator>),
+    Sort(Box<sort::SortOperator>),
+    Set(Box<set::SetOperator>),
     MergeAppend(Box<merge_append::MergeAppend>),
-    Apply(Box<apply::Apply>),
+    Apply(Box<apply::ApplyOperator>),
     Window(Box<window::WindowOperator>),
-    Recursive(Box<recursive::Recursive>),
+    Recursive(Box<recursive::RecursiveOperator>),
     /// The operator is being dropped.
     Gone,
 }
@@ -113,7 +113,7 @@ impl Drop for Operator {
 
 impl Operator {
     /// The operator of a tree, at its beginning.
-    pub fn new(tree: &Arc<Tree>) -> Operator {
+    pub fn new(tree: &Arc<ProgramNode>) -> Operator {
         if !tree.suitability.runs_in_columns() {
             return Operator::by_rows(tree);
         }
@@ -126,16 +126,16 @@ impl Operator {
     }
 
     /// Like [`Self::new`], but the root is always a row operator.
-    pub fn by_rows(tree: &Arc<Tree>) -> Operator {
+    pub fn by_rows(tree: &Arc<ProgramNode>) -> Operator {
         stack::deeper(|| Operator { state: State::new(tree), origin: tree.origin, is_begun: false, given: None })
     }
 
     /// The next rows; `None` at the end.
-    pub fn next<'s>(&'s mut self, context: &'s mut Context<'_>) -> Pull<'s> {
+    pub fn next<'s>(&'s mut self, context: &'s mut Context<'_>) -> NextRows<'s> {
         if context.env.profile.is_none() {
             return if context.env.may_recurse() { self.pull_charged(context) } else { self.pull(context) };
         }
-        Pull::new(Box::pin(async move {
+        NextRows::new(Box::pin(async move {
             let entered = context.enter(self.origin, !std::mem::replace(&mut self.is_begun, true));
             let rows = self.pull(context).await;
             context.leave(entered, rows.iter().flatten().map(Vec::len).sum());
@@ -143,8 +143,8 @@ impl Operator {
         }))
     }
 
-    fn pull_charged<'s>(&'s mut self, context: &'s mut Context<'_>) -> Pull<'s> {
-        Pull::new(Box::pin(async move {
+    fn pull_charged<'s>(&'s mut self, context: &'s mut Context<'_>) -> NextRows<'s> {
+        NextRows::new(Box::pin(async move {
             self.given = None;
             let rows = self.pull(context).await?;
             let holds = rows.iter().flatten().filter_map(|row| context.env.hold(row).transpose());
@@ -154,11 +154,11 @@ impl Operator {
     }
 
     /// The next rows for a caller that does the measuring itself.
-    pub fn pull<'s>(&'s mut self, context: &'s mut Context<'_>) -> Pull<'s> {
+    pub fn pull<'s>(&'s mut self, context: &'s mut Context<'_>) -> NextRows<'s> {
         if self.is_exhausted() {
-            return Pull::ended();
+            return NextRows::ended();
         }
-        Pull::new(match &mut self.state {
+        NextRows::new(match &mut self.state {
             State::Columns(operator) => boxed(|| operator.next_rows(context)),
             State::Scan(operator) => boxed(|| operator.next(context)),
             State::Nearest(operator) => boxed(|| operator.next(context)),
@@ -211,7 +211,7 @@ impl Operator {
     /// ahead.
     pub fn expect(&mut self, rows: usize) {
         stack::deeper(|| match &mut self.state {
-            _ if rows >= BATCH => {}
+            _ if rows >= BATCH_ROWS => {}
             State::Columns(operator) => operator.expect(rows),
             State::Scan(scan) => scan.expect(rows),
             State::Rowwise(operator) => operator.expect(rows),
@@ -259,64 +259,68 @@ impl Operator {
 }
 
 impl State {
-    fn new(tree: &Arc<Tree>) -> State {
+    fn new(tree: &Arc<ProgramNode>) -> State {
         let own = tree.clone();
         match &tree.step {
-            Step::Scan(scan, _) if scan.nearest.is_some() => {
+            ProgramOp::Scan(scan, _) if scan.nearest.is_some() => {
                 State::Nearest(Box::new(scan::nearest::NearestScan::new(own)))
             }
-            Step::Scan(..) => State::Scan(Box::new(scan::ScanOperator::new(own))),
-            Step::VirtualScan { .. }
-            | Step::CteScan(_)
-            | Step::FunctionScan { .. }
-            | Step::Values(_)
-            | Step::ValueList(_)
-            | Step::OuterValues
-            | Step::WorkTableScan(_) => State::Leaf(Box::new(leaf::Leaf::new(own))),
-            Step::Filter(_) | Step::Project(_) => State::Rowwise(Box::new(rowwise::Rowwise::new(own))),
-            Step::Gate(_) => State::Gate(Box::new(rowwise::Gate::new(own))),
-            Step::ProjectSet(_) => State::ProjectSet(Box::new(project_set::ProjectSet::new(own))),
-            Step::LockRows(..) => State::Lock(Box::new(lock::LockOperator::new(own))),
-            Step::Limit(..) => State::Limit(Box::new(rowwise::Limit::new(own))),
-            Step::NestedLoop { .. } => State::NestedLoop(Box::new(join::NestedLoop::new(own))),
-            Step::HashJoin { .. } => State::HashJoin(Box::new(join::hash::HashJoin::new(own))),
-            Step::LookupJoin { .. } => State::Lookup(Box::new(join::lookup::Lookup::new(own))),
-            Step::Probe(..) => State::Probe(Box::new(probe::Probe::new(own))),
-            Step::Aggregate { .. } => State::Aggregate(Box::new(aggregate::Aggregate::new(own))),
-            Step::Sort(..) => State::Sort(Box::new(sort::Sort::new(own))),
-            Step::Distinct(_) | Step::Append(_) | Step::SetOp(..) => State::Set(Box::new(set::Set::new(own))),
-            Step::MergeAppend(_) => State::MergeAppend(Box::new(merge_append::MergeAppend::new(own))),
-            Step::Recursive(_) => State::Recursive(Box::new(recursive::Recursive::new(own))),
-            Step::Window(_) => State::Window(Box::new(window::WindowOperator::new(own))),
+            ProgramOp::Scan(..) => State::Scan(Box::new(scan::ScanOperator::new(own))),
+            ProgramOp::VirtualScan { .. }
+            | ProgramOp::CteScan(_)
+            | ProgramOp::FunctionScan { .. }
+            | ProgramOp::Values(_)
+            | ProgramOp::ValueList(_)
+            | ProgramOp::OuterValues
+            | ProgramOp::WorkTableScan(_) => State::Leaf(Box::new(leaf::LeafOperator::new(own))),
+            ProgramOp::Filter(_) | ProgramOp::Project(_) => {
+                State::Rowwise(Box::new(rowwise::RowwiseOperator::new(own)))
+            }
+            ProgramOp::Gate(_) => State::Gate(Box::new(rowwise::OneTimeFilter::new(own))),
+            ProgramOp::ProjectSet(_) => State::ProjectSet(Box::new(project_set::ProjectSet::new(own))),
+            ProgramOp::LockRows(..) => State::Lock(Box::new(lock::LockOperator::new(own))),
+            ProgramOp::Limit(..) => State::Limit(Box::new(rowwise::LimitOperator::new(own))),
+            ProgramOp::NestedLoop { .. } => State::NestedLoop(Box::new(join::NestedLoop::new(own))),
+            ProgramOp::HashJoin { .. } => State::HashJoin(Box::new(join::hash::HashJoin::new(own))),
+            ProgramOp::LookupJoin { .. } => State::Lookup(Box::new(join::lookup::LookupJoinOperator::new(own))),
+            ProgramOp::Probe(..) => State::Probe(Box::new(probe::ProbeOperator::new(own))),
+            ProgramOp::Aggregate { .. } => State::Aggregate(Box::new(aggregate::AggregateOperator::new(own))),
+            ProgramOp::Sort(..) => State::Sort(Box::new(sort::SortOperator::new(own))),
+            ProgramOp::Distinct(_) | ProgramOp::Append(_) | ProgramOp::SetOp(..) => {
+                State::Set(Box::new(set::SetOperator::new(own)))
+            }
+            ProgramOp::MergeAppend(_) => State::MergeAppend(Box::new(merge_append::MergeAppend::new(own))),
+            ProgramOp::Recursive(_) => State::Recursive(Box::new(recursive::RecursiveOperator::new(own))),
+            ProgramOp::Window(_) => State::Window(Box::new(window::WindowOperator::new(own))),
             // The cache belongs to the Apply or the join above it.
-            Step::Memoize(_) => State::new(&tree.inputs[0]),
-            Step::Apply(..) => State::Apply(Box::new(apply::Apply::new(own))),
+            ProgramOp::Memoize(_) => State::new(&tree.inputs[0]),
+            ProgramOp::Apply(..) => State::Apply(Box::new(apply::ApplyOperator::new(own))),
         }
     }
 }
 
-/// The number of rows for which an operator reads at a time. It doubles from batch to batch, up to [`BATCH`].
+/// The number of rows for which an operator reads at a time. It doubles from batch to batch, up to [`BATCH_ROWS`].
 struct BatchSize(usize);
 
 impl Default for BatchSize {
     fn default() -> BatchSize {
-        BatchSize(BATCH)
+        BatchSize(BATCH_ROWS)
     }
 }
 
 impl BatchSize {
     fn beginning_at(rows: usize) -> BatchSize {
-        BatchSize(rows.clamp(1, BATCH))
+        BatchSize(rows.clamp(1, BATCH_ROWS))
     }
 
     fn take(&mut self) -> usize {
         let size = self.0;
-        self.0 = (2 * size).min(BATCH);
+        self.0 = (2 * size).min(BATCH_ROWS);
         size
     }
 }
 
-/// Yields now and then where time stands still while a statement computes, as in a simulation. Elsewhere `Pull` yields
+/// Yields now and then where time stands still while a statement computes, as in a simulation. Elsewhere `NextRows` yields
 /// by the clock.
 pub async fn give_way() {
     tokio::task::coop::consume_budget().await;

@@ -1,23 +1,23 @@
 //! The rows of a relation whose keys equal outer values, as a correlated subquery reads them for each outer row. From
 //! the second run on, the relation is cached and looked up by key.
 
-use super::{BATCH, Operator, some_rows};
+use super::{BATCH_ROWS, Operator, some_rows};
 use crate::Row;
 use crate::eval::Context;
-use crate::eval::kept::{ByKey, Next};
-use crate::memory::{HASHED, LISTED};
-use crate::program::{Step, Tree};
+use crate::eval::kept::{ByKey, EvalStrategy};
+use crate::memory::{HASH_ROW_OVERHEAD, LIST_ROW_OVERHEAD};
+use crate::program::{ProgramNode, ProgramOp};
 use quorate_planner::plan::Expr;
 use quorate_types::Value;
 use quorate_types::error::Result;
 use std::sync::Arc;
 
 /// Larger relations are not cached.
-const MOST_ROWS: usize = 2_000_000;
+const MAX_ROWS: usize = 2_000_000;
 
 /// State of a probe.
-pub struct Probe {
-    tree: Arc<Tree>,
+pub struct ProbeOperator {
+    tree: Arc<ProgramNode>,
     source: Source,
 }
 
@@ -30,16 +30,16 @@ enum Source {
     Done,
 }
 
-impl Probe {
+impl ProbeOperator {
     /// An operator that has not started.
-    pub fn new(tree: Arc<Tree>) -> Probe {
-        Probe { tree, source: Source::New }
+    pub fn new(tree: Arc<ProgramNode>) -> ProbeOperator {
+        ProbeOperator { tree, source: Source::New }
     }
 
     /// The next rows.
     pub async fn next(&mut self, context: &mut Context<'_>) -> Result<Option<Vec<Row>>> {
         let tree = self.tree.clone();
-        let Step::Probe(keys, values) = &tree.step else { return Ok(None) };
+        let ProgramOp::Probe(keys, values) = &tree.step else { return Ok(None) };
         if let Source::New = self.source {
             let wanted = context.evaluate(values, &[]).await?;
             let is_null = wanted.iter().any(Value::is_null);
@@ -48,7 +48,7 @@ impl Probe {
         match &mut self.source {
             Source::Input(input, wanted) => matching(input, keys, wanted, context).await,
             Source::Kept(kept, wanted, returned) => {
-                let rows: Vec<Row> = kept.rows(wanted, *returned).take(BATCH).cloned().collect();
+                let rows: Vec<Row> = kept.rows(wanted, *returned).take(BATCH_ROWS).cloned().collect();
                 *returned += rows.len();
                 Ok(some_rows(rows))
             }
@@ -60,9 +60,9 @@ impl Probe {
         let part = Arc::as_ptr(&self.tree).addr();
         let input = || Operator::new(&self.tree.inputs[0]);
         let kept = match context.env.kept.relation(part) {
-            Next::Pass => None,
-            Next::Ask(kept) => Some(kept),
-            Next::Make => {
+            EvalStrategy::Pass => None,
+            EvalStrategy::Ask(kept) => Some(kept),
+            EvalStrategy::Make => {
                 // A relation that serves all runs must not wait for the batch of one.
                 let batching = context.env.batching.take();
                 let made = by_key(input(), keys, context).await;
@@ -84,12 +84,12 @@ async fn by_key(mut input: Operator, keys: &[Expr], context: &mut Context<'_>) -
     while let Some(batch) = input.next(context).await? {
         for row in batch {
             let key = context.evaluate(keys, &row).await?;
-            if memory.charge(key.iter().chain(&row), HASHED + LISTED).is_err() {
+            if memory.charge(key.iter().chain(&row), HASH_ROW_OVERHEAD + LIST_ROW_OVERHEAD).is_err() {
                 return Ok(None);
             }
             keyed.push((key, row));
         }
-        if keyed.len() > MOST_ROWS {
+        if keyed.len() > MAX_ROWS {
             return Ok(None);
         }
     }

@@ -1,26 +1,26 @@
 //! Set-returning functions in the select list: each row is repeated for every row that they return, side by side.
 
-use super::{BATCH, Operator, some_rows};
+use super::{BATCH_ROWS, Operator, some_rows};
 use crate::Row;
 use crate::eval::Context;
-use crate::function::sets::{Returned, set_returning};
-use crate::program::{Step, Tree};
+use crate::function::sets::{PendingRows, set_returning};
+use crate::program::{ProgramNode, ProgramOp};
 use quorate_types::error::Result;
 use quorate_types::interrupt;
 use std::sync::Arc;
 
 /// State of a projection of sets.
 pub struct ProjectSet {
-    tree: Arc<Tree>,
+    tree: Arc<ProgramNode>,
     input: Operator,
     rows: std::vec::IntoIter<Row>,
     /// The current row, and the remaining results of its functions.
-    current: Option<(Row, Vec<Returned>)>,
+    current: Option<(Row, Vec<PendingRows>)>,
 }
 
 impl ProjectSet {
     /// An operator that has not started.
-    pub fn new(tree: Arc<Tree>) -> ProjectSet {
+    pub fn new(tree: Arc<ProgramNode>) -> ProjectSet {
         let input = Operator::new(&tree.inputs[0]);
         ProjectSet { tree, input, rows: Vec::new().into_iter(), current: None }
     }
@@ -28,9 +28,9 @@ impl ProjectSet {
     /// The next rows.
     pub async fn next(&mut self, context: &mut Context<'_>) -> Result<Option<Vec<Row>>> {
         let tree = self.tree.clone();
-        let Step::ProjectSet(functions) = &tree.step else { return Ok(None) };
+        let ProgramOp::ProjectSet(functions) = &tree.step else { return Ok(None) };
         let mut out = Vec::new();
-        while out.len() < BATCH {
+        while out.len() < BATCH_ROWS {
             interrupt::turn(1).await?;
             if let Some((row, returned)) = &mut self.current {
                 match side_by_side(row, returned, context)? {
@@ -56,7 +56,7 @@ impl ProjectSet {
 }
 
 /// The row with the next value of each function, or NULL for an exhausted one. `None` when all are exhausted.
-fn side_by_side(row: &Row, returned: &mut [Returned], context: &Context<'_>) -> Result<Option<Row>> {
+fn side_by_side(row: &Row, returned: &mut [PendingRows], context: &Context<'_>) -> Result<Option<Row>> {
     let mut values = Vec::with_capacity(row.len() + returned.len());
     values.extend_from_slice(row);
     let mut any = false;

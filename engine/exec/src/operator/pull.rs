@@ -1,4 +1,4 @@
-//! `Pull`: the future through which every operator returns its next batch of rows.
+//! `NextRows`: the future through which every operator returns its next batch of rows.
 //!
 //! All work in a plan passes through these calls. So this is where a statement is cancelled, yields to other tasks, and
 //! gets the stack for one more operator.
@@ -13,24 +13,24 @@ use std::pin::Pin;
 use std::task::{Context, Poll, ready};
 
 /// The next rows of an operator; `None` at the end.
-pub struct Pull<'s> {
+pub struct NextRows<'s> {
     rows: Option<BoxFuture<'s, Result<Option<Vec<Row>>>>>,
     started: bool,
 }
 
-impl<'s> Pull<'s> {
+impl<'s> NextRows<'s> {
     /// Wraps the future of a batch.
-    pub fn new(rows: BoxFuture<'s, Result<Option<Vec<Row>>>>) -> Pull<'s> {
-        Pull { rows: Some(rows), started: false }
+    pub fn new(rows: BoxFuture<'s, Result<Option<Vec<Row>>>>) -> NextRows<'s> {
+        NextRows { rows: Some(rows), started: false }
     }
 
     /// A pull that returns the end at once.
-    pub fn ended() -> Pull<'s> {
-        Pull { rows: None, started: true }
+    pub fn ended() -> NextRows<'s> {
+        NextRows { rows: None, started: true }
     }
 }
 
-impl Future for Pull<'_> {
+impl Future for NextRows<'_> {
     type Output = Result<Option<Vec<Row>>>;
 
     fn poll(mut self: Pin<&mut Self>, task: &mut Context<'_>) -> Poll<Self::Output> {
@@ -47,7 +47,7 @@ impl Future for Pull<'_> {
 }
 
 /// Abandoning a statement midway drops the futures of all nested operators, recursively.
-impl Drop for Pull<'_> {
+impl Drop for NextRows<'_> {
     fn drop(&mut self) {
         if let Some(rows) = self.rows.take() {
             stack::deeper(|| drop(rows));

@@ -1,13 +1,13 @@
 //! The recheck of rows whose stored rows have changed before `LockRows` got their locks.
 
-use super::subquery::Subquery;
+use super::subquery::SubqueryRunner;
 use crate::Row;
 use crate::eval::Context;
-use crate::key_changes::{Departure, Moment, departures};
+use crate::key_changes::{KeyDeparture, KeyMoment, departures};
 use crate::keys::ScanLayout;
-use crate::program::Tree;
+use crate::program::ProgramNode;
 use bytes::Bytes;
-use quorate_planner::plan::{MarkedLeaf, Recheck, RecheckAction, RecheckValue, is_identical};
+use quorate_planner::plan::{MarkedLeaf, RecheckAction, RecheckPlan, RecheckValue, is_identical};
 use quorate_storage::Span;
 use quorate_txn::TxnId;
 use quorate_types::Value;
@@ -18,10 +18,10 @@ use std::sync::Arc;
 /// For each row that was at a key at some moment: its departure from there up to `upto`. A locking read at `upto` has given `values`.
 pub(super) async fn find_departures(
     leaf: &MarkedLeaf,
-    rows: &[(&[u8], Moment)],
+    rows: &[(&[u8], KeyMoment)],
     (values, upto): (&[Option<Bytes>], TxnId),
     context: &mut Context<'_>,
-) -> Result<Vec<Option<(Moment, Departure)>>> {
+) -> Result<Vec<Option<(KeyMoment, KeyDeparture)>>> {
     // A read of changes would wait for a prepared writer, which SKIP LOCKED must pass.
     let missing = rows.iter().zip(values).filter(|(_, value)| leaf.scan.skips_locked() && value.is_none());
     let missing = Vec::from_iter(BTreeSet::from_iter(missing.map(|((key, _), _)| Span::prefix(key))));
@@ -47,7 +47,7 @@ pub(super) fn refresh(leaf: &MarkedLeaf, layout: &ScanLayout, stored: &Bytes, ro
 
 /// Brings a row up to date with its `changed` slots; `None` if the query no longer returns it.
 pub(super) async fn recheck(
-    (recheck, subqueries): (&Recheck, &[Arc<Tree>]),
+    (recheck, subqueries): (&RecheckPlan, &[Arc<ProgramNode>]),
     mut row: Row,
     mut changed: BTreeSet<usize>,
     context: &mut Context<'_>,
@@ -59,7 +59,7 @@ pub(super) async fn recheck(
         let value = match &step.value {
             RecheckValue::Expr(expr) => context.value(expr, &row).await?,
             RecheckValue::Subquery(place) => {
-                let runs = Subquery::new(&subqueries[*place], 1).run(&[&row], context).await?;
+                let runs = SubqueryRunner::new(&subqueries[*place], 1).run(&[&row], context).await?;
                 runs.into_iter().flatten().flatten().next().unwrap_or_default()
             }
         };

@@ -2,18 +2,18 @@
 //!
 //! A round runs only when its rows are asked for, so LIMIT ends a recursion that has no end of its own.
 
-use super::{BATCH, Operator, Table, some_rows, table};
+use super::{BATCH_ROWS, JoinTable, Operator, some_rows, table};
 use crate::Row;
 use crate::eval::Context;
-use crate::memory::{HASHED, LISTED, MemoryCharge};
-use crate::program::{Step, Tree};
+use crate::memory::{HASH_ROW_OVERHEAD, LIST_ROW_OVERHEAD, MemoryCharge};
+use crate::program::{ProgramNode, ProgramOp};
 use quorate_types::Value;
 use quorate_types::error::Result;
 use std::sync::Arc;
 
 /// State of a recursion.
-pub struct Recursive {
-    tree: Arc<Tree>,
+pub struct RecursiveOperator {
+    tree: Arc<ProgramNode>,
     /// The term that is running.
     term: Operator,
     /// The rows of the last round as one record of records, and their memory; `None` during the first term.
@@ -21,14 +21,14 @@ pub struct Recursive {
     /// The rows of this round so far.
     round: Option<(Vec<Value>, MemoryCharge)>,
     /// Without ALL: the rows of all rounds.
-    seen: Option<(Table<()>, MemoryCharge)>,
+    seen: Option<(JoinTable<()>, MemoryCharge)>,
 }
 
-impl Recursive {
+impl RecursiveOperator {
     /// An operator that has not started.
-    pub fn new(tree: Arc<Tree>) -> Recursive {
+    pub fn new(tree: Arc<ProgramNode>) -> RecursiveOperator {
         let term = Operator::new(&tree.inputs[0]);
-        Recursive { tree, term, last: None, round: None, seen: None }
+        RecursiveOperator { tree, term, last: None, round: None, seen: None }
     }
 
     /// The next rows.
@@ -55,15 +55,15 @@ impl Recursive {
         let reserve = || context.reserve("a recursive query");
         let mut kept = Vec::with_capacity(batch.len());
         for row in batch {
-            if matches!(self.tree.step, Step::Recursive(false)) {
+            if matches!(self.tree.step, ProgramOp::Recursive(false)) {
                 let (seen, memory) = self.seen.get_or_insert_with(|| (table(), reserve()));
                 if seen.insert(row.clone(), ()).is_some() {
                     continue;
                 }
-                memory.charge(&row, HASHED)?;
+                memory.charge(&row, HASH_ROW_OVERHEAD)?;
             }
             let (round, memory) = self.round.get_or_insert_with(|| (Vec::new(), reserve()));
-            memory.charge(&row, LISTED)?;
+            memory.charge(&row, LIST_ROW_OVERHEAD)?;
             round.push(Value::Record(row.as_slice().into()));
             kept.push(row);
         }
@@ -73,7 +73,7 @@ impl Recursive {
 
 /// The next rows of a round after the first `skip`.
 pub fn round_rows(round: &Value, skip: usize) -> Vec<Row> {
-    fields(round).iter().skip(skip).take(BATCH).map(|row| fields(row).to_vec()).collect()
+    fields(round).iter().skip(skip).take(BATCH_ROWS).map(|row| fields(row).to_vec()).collect()
 }
 
 fn fields(record: &Value) -> &[Value] {

@@ -4,7 +4,7 @@ use super::sort::key_values;
 use super::{Operator, compare_keys, some_rows};
 use crate::Row;
 use crate::eval::Context;
-use crate::program::{Step, Tree};
+use crate::program::{ProgramNode, ProgramOp};
 
 use quorate_planner::plan::{Expr, SortKey};
 use quorate_types::Value;
@@ -12,8 +12,8 @@ use quorate_types::error::{Error, Result, SqlState};
 use std::sync::Arc;
 
 /// State of a filter or projection.
-pub struct Rowwise {
-    tree: Arc<Tree>,
+pub struct RowwiseOperator {
+    tree: Arc<ProgramNode>,
     input: Operator,
     /// Rows of the input that have not been looked at.
     rest: std::vec::IntoIter<Row>,
@@ -24,11 +24,11 @@ pub struct Rowwise {
     is_last: bool,
 }
 
-impl Rowwise {
+impl RowwiseOperator {
     /// An operator that has not started.
-    pub fn new(tree: Arc<Tree>) -> Rowwise {
+    pub fn new(tree: Arc<ProgramNode>) -> RowwiseOperator {
         let input = Operator::new(&tree.inputs[0]);
-        Rowwise { tree, input, rest: Vec::new().into_iter(), failed: None, is_volatile: None, is_last: false }
+        RowwiseOperator { tree, input, rest: Vec::new().into_iter(), failed: None, is_volatile: None, is_last: false }
     }
 
     /// See `Operator::is_exhausted`.
@@ -44,8 +44,8 @@ impl Rowwise {
     /// Passes on which values matter; see `Operator::ask_for`.
     pub fn ask_for(&mut self, slot: usize, values: &[Value]) {
         match &self.tree.step {
-            Step::Filter(_) => self.input.ask_for(slot, values),
-            Step::Project(exprs) => {
+            ProgramOp::Filter(_) => self.input.ask_for(slot, values),
+            ProgramOp::Project(exprs) => {
                 if let Some(Expr::Column { slot, .. }) = exprs.get(slot) {
                     self.input.ask_for(*slot, values);
                 }
@@ -80,8 +80,8 @@ impl Rowwise {
     /// side effects.
     async fn work(&mut self, context: &mut Context<'_>, out: &mut Vec<Row>) -> Result<()> {
         let (exprs, is_filter) = match &self.tree.step {
-            Step::Filter(predicate) => (std::slice::from_ref(predicate), true),
-            Step::Project(exprs) => (&exprs[..], false),
+            ProgramOp::Filter(predicate) => (std::slice::from_ref(predicate), true),
+            ProgramOp::Project(exprs) => (&exprs[..], false),
             _ => return Err(Error::internal("a row-wise operator has another step")),
         };
         let is_volatile = || exprs.iter().any(Expr::is_volatile);
@@ -108,17 +108,17 @@ impl Rowwise {
 }
 
 /// State of a condition that reads no row.
-pub struct Gate {
-    tree: Arc<Tree>,
+pub struct OneTimeFilter {
+    tree: Arc<ProgramNode>,
     input: Operator,
     is_open: bool,
 }
 
-impl Gate {
+impl OneTimeFilter {
     /// An operator that has not started.
-    pub fn new(tree: Arc<Tree>) -> Gate {
+    pub fn new(tree: Arc<ProgramNode>) -> OneTimeFilter {
         let input = Operator::new(&tree.inputs[0]);
-        Gate { tree, input, is_open: false }
+        OneTimeFilter { tree, input, is_open: false }
     }
 
     /// See `Operator::expect`.
@@ -128,7 +128,7 @@ impl Gate {
 
     /// The next rows.
     pub async fn next(&mut self, context: &mut Context<'_>) -> Result<Option<Vec<Row>>> {
-        let Step::Gate(condition) = &self.tree.step else { return Ok(None) };
+        let ProgramOp::Gate(condition) = &self.tree.step else { return Ok(None) };
         if !self.is_open && !context.holds(condition, &[]).await? {
             return Ok(None);
         }
@@ -138,24 +138,24 @@ impl Gate {
 }
 
 /// State of LIMIT and OFFSET.
-pub struct Limit {
-    tree: Arc<Tree>,
+pub struct LimitOperator {
+    tree: Arc<ProgramNode>,
     input: Operator,
     window: Option<(u64, u64)>,
     /// WITH TIES: the keys of the last row within the limit.
     last: Option<Vec<Value>>,
 }
 
-impl Limit {
+impl LimitOperator {
     /// An operator that has not started.
-    pub fn new(tree: Arc<Tree>) -> Limit {
+    pub fn new(tree: Arc<ProgramNode>) -> LimitOperator {
         let input = Operator::new(&tree.inputs[0]);
-        Limit { tree, input, window: None, last: None }
+        LimitOperator { tree, input, window: None, last: None }
     }
 
     /// The next rows.
     pub async fn next(&mut self, context: &mut Context<'_>) -> Result<Option<Vec<Row>>> {
-        let Step::Limit(limit, offset, ties) = &self.tree.step else { return Ok(None) };
+        let ProgramOp::Limit(limit, offset, ties) = &self.tree.step else { return Ok(None) };
         let (skip, left) = match &mut self.window {
             Some((skip, left)) => (skip, left),
             none => {

@@ -3,12 +3,12 @@
 //! A hash table counts the rows of the right side, and those already returned. When it exceeds its share of the memory,
 //! its counts and all further rows are sorted on disk, and the same rule is applied to one key at a time.
 
-use super::join::hash::{Table, table};
+use super::join::hash::{JoinTable, table};
 use super::{Operator, some_rows};
 use crate::Row;
 use crate::eval::Context;
-use crate::memory::{HASHED, MemoryCharge};
-use crate::program::{Step, Tree};
+use crate::memory::{HASH_ROW_OVERHEAD, MemoryCharge};
+use crate::program::{ProgramNode, ProgramOp};
 use crate::spill::{RowSorter, SortedRows};
 use quorate_net::runtime::boxed;
 use quorate_planner::plan::{Expr, SetOperation};
@@ -19,11 +19,11 @@ use std::sync::Arc;
 
 const PURPOSE: &str = "distinct rows";
 /// Tags the number that is stored with a spilled row: with this bit it is a count, without it the row's position.
-const COUNT: u64 = 1;
+const COUNT_FLAG: u64 = 1;
 
 /// State of a set operator.
-pub struct Set {
-    tree: Arc<Tree>,
+pub struct SetOperator {
+    tree: Arc<ProgramNode>,
     inputs: Vec<Operator>,
     current: usize,
     /// A selector has yet to choose the input.
@@ -33,7 +33,7 @@ pub struct Set {
     /// The rest of the batch in which the table exceeded its share. It is from the right side if that is still being
     /// read.
     rest: Vec<Row>,
-    seen: Table<usize>,
+    seen: JoinTable<usize>,
     last: Option<Vec<Value>>,
     memory: Option<MemoryCharge>,
     spilled: Option<SortedRows>,
@@ -47,10 +47,14 @@ struct Rule {
 }
 
 impl Rule {
-    fn of(step: &Step) -> Option<Rule> {
+    fn of(step: &ProgramOp) -> Option<Rule> {
         match step {
-            Step::Distinct(None) | Step::SetOp(SetOperation::Union, _) => Some(Rule { intersects: false, all: false }),
-            Step::SetOp(operation, all) => Some(Rule { intersects: *operation == SetOperation::Intersect, all: *all }),
+            ProgramOp::Distinct(None) | ProgramOp::SetOp(SetOperation::Union, _) => {
+                Some(Rule { intersects: false, all: false })
+            }
+            ProgramOp::SetOp(operation, all) => {
+                Some(Rule { intersects: *operation == SetOperation::Intersect, all: *all })
+            }
             _ => None,
         }
     }
@@ -64,14 +68,14 @@ impl Rule {
     }
 }
 
-impl Set {
+impl SetOperator {
     /// An operator that has not started.
-    pub fn new(tree: Arc<Tree>) -> Set {
-        let is_selecting = matches!(tree.step, Step::Append(Some(_)));
+    pub fn new(tree: Arc<ProgramNode>) -> SetOperator {
+        let is_selecting = matches!(tree.step, ProgramOp::Append(Some(_)));
         let mut inputs: Vec<Operator> = tree.inputs.iter().take_while(|_| !is_selecting).map(Operator::new).collect();
-        let has_right = matches!(tree.step, Step::SetOp(SetOperation::Except | SetOperation::Intersect, _));
+        let has_right = matches!(tree.step, ProgramOp::SetOp(SetOperation::Except | SetOperation::Intersect, _));
         let right = if has_right { inputs.pop() } else { None };
-        Set {
+        SetOperator {
             tree,
             inputs,
             current: 0,
@@ -108,7 +112,7 @@ impl Set {
                 return Ok(None);
             };
             match (&tree.step, rule) {
-                (Step::Distinct(Some(on)), _) => self.first_of_each(on, &mut batch, context).await?,
+                (ProgramOp::Distinct(Some(on)), _) => self.first_of_each(on, &mut batch, context).await?,
                 (_, Some(rule)) => batch = self.passing(rule, batch, context)?,
                 _ => {}
             }
@@ -119,7 +123,7 @@ impl Set {
     }
 
     async fn next_input(&mut self, context: &mut Context<'_>) -> Result<Option<Vec<Row>>> {
-        if let (Step::Append(Some(selector)), true) = (&self.tree.step, self.is_selecting) {
+        if let (ProgramOp::Append(Some(selector)), true) = (&self.tree.step, self.is_selecting) {
             let key = context.evaluate(&selector.key, &[]).await?;
             self.inputs = self.tree.inputs[selector.inputs_for(&key)].iter().map(Operator::new).collect();
             self.is_selecting = false;
@@ -168,7 +172,7 @@ impl Set {
     }
 
     fn remember(&mut self, row: Row, context: &Context<'_>) -> Result<()> {
-        self.memory.get_or_insert_with(|| context.reserve(PURPOSE)).charge(&row, HASHED)?;
+        self.memory.get_or_insert_with(|| context.reserve(PURPOSE)).charge(&row, HASH_ROW_OVERHEAD)?;
         self.seen.insert(row, 1);
         Ok(())
     }
@@ -179,14 +183,14 @@ impl Set {
         // The sorter is charged only after the table is freed, so the table's iteration order has no effect.
         for (row, count) in std::mem::replace(&mut self.seen, table()) {
             interrupt::turn(1).await?;
-            sorter.push(&[&row[..]], (count as u64) << 1 | COUNT, &[])?;
+            sorter.push(&[&row[..]], (count as u64) << 1 | COUNT_FLAG, &[])?;
         }
         self.memory = None;
         let mut next = Some(std::mem::take(&mut self.rest));
         if let Some(mut right) = self.right.take() {
             while let Some(batch) = next {
                 for row in batch {
-                    sorter.push(&[&row[..]], 1 << 1 | COUNT, &[])?;
+                    sorter.push(&[&row[..]], 1 << 1 | COUNT_FLAG, &[])?;
                     sorter.make_room().await?;
                 }
                 next = right.next(context).await?;
@@ -206,7 +210,7 @@ impl Set {
         while let Some(key) = sorted.key().map(<[u8]>::to_vec) {
             let mut count = 0;
             while let Some((number, row)) = sorted.take(&key).await? {
-                if number & COUNT != 0 {
+                if number & COUNT_FLAG != 0 {
                     count += (number >> 1) as usize;
                 } else if rule.passes(&mut count) {
                     passed.push_at(number, &row).await?;

@@ -1,11 +1,11 @@
 //! ORDER BY. With a limit, only the rows that can come out are kept. Rows that exceed the share of the memory are
 //! sorted on disk (`spill`).
 
-use super::{BATCH, Operator, some_rows};
+use super::{BATCH_ROWS, Operator, some_rows};
 use crate::Row;
 use crate::eval::Context;
-use crate::memory::{LISTED, MemoryCharge};
-use crate::program::{Step, Tree};
+use crate::memory::{LIST_ROW_OVERHEAD, MemoryCharge};
+use crate::program::{ProgramNode, ProgramOp};
 use crate::spill::{RowSorter, SortedRows};
 use quorate_net::runtime::boxed;
 use quorate_planner::plan::SortKey;
@@ -16,13 +16,13 @@ use std::cmp::Ordering;
 use std::sync::Arc;
 
 /// Rows that are sorted at a time; longer lists are merged from such runs.
-const RUN: usize = 4_096;
+const RUN_ROWS: usize = 4_096;
 /// Bytes of a row besides its values and keys: both are listed, and a merge copies the list.
-pub const SORTED: usize = 3 * LISTED;
+pub const SORT_ROW_OVERHEAD: usize = 3 * LIST_ROW_OVERHEAD;
 
 /// State of a sort.
-pub struct Sort {
-    tree: Arc<Tree>,
+pub struct SortOperator {
+    tree: Arc<ProgramNode>,
     output: Option<Output>,
 }
 
@@ -39,15 +39,15 @@ enum Output {
 
 type Keyed = (Vec<Value>, Row);
 
-impl Sort {
+impl SortOperator {
     /// An operator that has not started.
-    pub fn new(tree: Arc<Tree>) -> Sort {
-        Sort { tree, output: None }
+    pub fn new(tree: Arc<ProgramNode>) -> SortOperator {
+        SortOperator { tree, output: None }
     }
 
     /// The next rows.
     pub async fn next(&mut self, context: &mut Context<'_>) -> Result<Option<Vec<Row>>> {
-        let Step::Sort(keys, limit) = &self.tree.step else { return Ok(None) };
+        let ProgramOp::Sort(keys, limit) = &self.tree.step else { return Ok(None) };
         let output = match &mut self.output {
             Some(output) => output,
             none => {
@@ -60,7 +60,7 @@ impl Sort {
             }
         };
         let batch: Vec<Row> = match output {
-            Output::Memory { rows, .. } => rows.by_ref().take(BATCH).map(|(_, row)| row).collect(),
+            Output::Memory { rows, .. } => rows.by_ref().take(BATCH_ROWS).map(|(_, row)| row).collect(),
             Output::Disk(rows, wanted) => {
                 let mut batch = rows.next_batch().await?.unwrap_or_default();
                 batch.truncate(*wanted);
@@ -83,13 +83,13 @@ async fn sort(mut input: Operator, keys: &[SortKey], limit: usize, context: &mut
         let mut batch = batch.into_iter();
         while let Some(row) = batch.next() {
             let values = key_values(keys, &row, context).await?;
-            memory.charge(values.iter().chain(&row), SORTED)?;
+            memory.charge(values.iter().chain(&row), SORT_ROW_OVERHEAD)?;
             rows.push((values, row));
-            if rows.len() > limit.saturating_mul(2) && (rows.len() > BATCH || memory.must_spill()) {
+            if rows.len() > limit.saturating_mul(2) && (rows.len() > BATCH_ROWS || memory.must_spill()) {
                 rows = sorted(rows, keys).await?;
                 rows.truncate(limit);
                 memory.clear();
-                rows.iter().try_for_each(|(values, row)| memory.charge(values.iter().chain(row), SORTED))?;
+                rows.iter().try_for_each(|(values, row)| memory.charge(values.iter().chain(row), SORT_ROW_OVERHEAD))?;
             }
             if memory.must_spill() {
                 let rest = (batch.collect(), input);
@@ -138,16 +138,16 @@ pub(super) async fn key_values(keys: &[SortKey], row: &[Value], context: &mut Co
 
 /// Sorts the list by `keys`, stably. Yields to other tasks regularly.
 pub async fn sorted<T: Send>(mut list: Vec<(Vec<Value>, T)>, keys: &[SortKey]) -> Result<Vec<(Vec<Value>, T)>> {
-    if list.len() <= RUN {
+    if list.len() <= RUN_ROWS {
         #[expect(clippy::disallowed_methods, reason = "a hot sort")]
         list.sort_by(|left, right| compare_keys(keys, &left.0, &right.0));
         interrupt::turn(list.len()).await?;
         return Ok(list);
     }
-    let mut runs = Vec::with_capacity(list.len().div_ceil(RUN));
+    let mut runs = Vec::with_capacity(list.len().div_ceil(RUN_ROWS));
     let mut rest = list.into_iter();
     loop {
-        let mut run: Vec<_> = rest.by_ref().take(RUN).collect();
+        let mut run: Vec<_> = rest.by_ref().take(RUN_ROWS).collect();
         if run.is_empty() {
             break;
         }
@@ -216,7 +216,8 @@ mod tests {
     #[tokio::test]
     async fn long_lists_are_sorted_as_short_ones_are() {
         let keys = [SortKey { expr: Expr::column(0, Type::Int4), descending: false, nulls_first: false }];
-        let list: Vec<_> = (0..3 * RUN + 7).map(|at| (vec![Value::Int4((at * 7_919 % 1_000) as i32)], at)).collect();
+        let list: Vec<_> =
+            (0..3 * RUN_ROWS + 7).map(|at| (vec![Value::Int4((at * 7_919 % 1_000) as i32)], at)).collect();
         let mut expected = list.clone();
         expected.indirect_sort_by_key(|(key, _)| key[0].as_i64());
         let found = sorted(list, &keys).await.unwrap();

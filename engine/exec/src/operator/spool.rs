@@ -1,7 +1,7 @@
 //! The rows of a WITH query that several scans read. It runs once, and only as far as one of them has read.
 
 use super::memoize::may_be_unasked;
-use super::{BATCH, Operator, some_rows};
+use super::{BATCH_ROWS, Operator, some_rows};
 use crate::Row;
 use crate::eval::Context;
 use crate::spill::RowBuffer;
@@ -10,7 +10,7 @@ use quorate_types::error::{Error, Result, SqlState};
 
 /// A running WITH query.
 #[derive(Default)]
-pub struct Spool {
+pub struct CteSpool {
     /// The rows of a data-modifying query, which its statement has charged.
     given: Vec<Row>,
     /// The rows that any other query has produced so far.
@@ -22,10 +22,10 @@ pub struct Spool {
     failed: Option<(SqlState, String)>,
 }
 
-impl Spool {
+impl CteSpool {
     /// A spool whose rows are complete.
-    pub fn of(rows: Vec<Row>) -> Spool {
-        Spool { given: rows, read: None, source: None, is_complete: true, failed: None }
+    pub fn of(rows: Vec<Row>) -> CteSpool {
+        CteSpool { given: rows, read: None, source: None, is_complete: true, failed: None }
     }
 
     /// Drops the rows of a query that has failed.
@@ -71,7 +71,7 @@ pub async fn read(cte: CteId, skip: usize, context: &mut Context<'_>) -> Result<
     }
     Ok(some_rows(match &spool.read {
         Some(rows) => rows.read(skip).await?.into_owned(),
-        None => spool.given.iter().skip(skip).take(BATCH).cloned().collect(),
+        None => spool.given.iter().skip(skip).take(BATCH_ROWS).cloned().collect(),
     }))
 }
 

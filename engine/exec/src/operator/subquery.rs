@@ -13,12 +13,12 @@
 //!
 //! Invariant: a subquery that locks, is volatile or calls a routine runs once for each row.
 
-use super::batching::Batching;
-use super::{BATCH, Operator};
+use super::batching::SubqueryBatching;
+use super::{BATCH_ROWS, Operator};
 use crate::Row;
 use crate::eval::Context;
 use crate::memory::MemoryCharge;
-use crate::program::{Step, Tree};
+use crate::program::{ProgramNode, ProgramOp};
 use quorate_net::runtime::boxed;
 use quorate_planner::plan::{AggregateCall, ApplyKind, Expr, IndexSpan, Scan, SortKey, TableFunction};
 use quorate_txn::transaction::PART_BYTES;
@@ -27,14 +27,14 @@ use quorate_types::stack;
 use std::sync::Arc;
 
 /// After this many rounds, the remaining runs do their own reads.
-const ROUNDS: usize = 8;
+const MAX_ROUNDS: usize = 8;
 /// Result rows, and reads of a round, after which the other outer rows are left to the next call.
-const HELD_ROWS: usize = 8 * BATCH;
-const ROUND_READS: usize = 16 * BATCH;
+const HELD_ROWS: usize = 8 * BATCH_ROWS;
+const ROUND_READS: usize = 16 * BATCH_ROWS;
 
 /// A subquery and its way of running.
-pub struct Subquery {
-    tree: Arc<Tree>,
+pub struct SubqueryRunner {
+    tree: Arc<ProgramNode>,
     /// Rows of a run that are enough for its caller.
     enough: usize,
     is_repeatable: Option<bool>,
@@ -44,13 +44,13 @@ pub struct Subquery {
     width: usize,
 }
 
-impl Subquery {
+impl SubqueryRunner {
     /// A subquery of which only the first `enough` rows of each run are wanted.
-    pub fn new(tree: &Arc<Tree>, enough: usize) -> Subquery {
-        Subquery { tree: tree.clone(), enough, is_repeatable: None, is_remote: false, width: BATCH }
+    pub fn new(tree: &Arc<ProgramNode>, enough: usize) -> SubqueryRunner {
+        SubqueryRunner { tree: tree.clone(), enough, is_repeatable: None, is_remote: false, width: BATCH_ROWS }
     }
 
-    /// How many of the next `rows` outer rows are worth offering to [`Subquery::run`].
+    /// How many of the next `rows` outer rows are worth offering to [`SubqueryRunner::run`].
     pub fn at_once(&self, rows: usize) -> usize {
         if self.is_repeatable == Some(false) { 1 } else { rows.min(self.width) }
     }
@@ -110,7 +110,7 @@ impl Subquery {
             held += rows.len();
             results.push(rows);
             self.is_remote = context.txn.requests().remote > before;
-            if self.is_remote || held >= BATCH || memory.bytes() >= PART_BYTES || memory.must_spill() {
+            if self.is_remote || held >= BATCH_ROWS || memory.bytes() >= PART_BYTES || memory.must_spill() {
                 break;
             }
         }
@@ -124,8 +124,8 @@ impl Subquery {
         context: &mut Context<'_>,
     ) -> Result<Vec<Vec<Row>>> {
         let mut results: Vec<Option<Vec<Row>>> = vec![None; outer.len().min(self.width)];
-        context.env.batching = Some(Box::new(Batching::new(context.reserve("a subquery"))));
-        for round in 0..=ROUNDS {
+        context.env.batching = Some(Box::new(SubqueryBatching::new(context.reserve("a subquery"))));
+        for round in 0..=MAX_ROUNDS {
             let (mut held, mut at) = (0, 0);
             while at < results.len() {
                 let Some(batching) = &mut context.env.batching else { break };
@@ -136,7 +136,7 @@ impl Subquery {
                     break;
                 }
                 if results[at].is_none() {
-                    batching.begin_run(round < ROUNDS);
+                    batching.begin_run(round < MAX_ROUNDS);
                     results[at] = self.try_once(outer[at], memory, context).await?;
                 }
                 held += results[at].as_ref().map_or(0, Vec::len);
@@ -148,7 +148,7 @@ impl Subquery {
                 self.width = results.len();
             }
         }
-        self.width = (self.width + self.width.div_ceil(4)).min(BATCH);
+        self.width = (self.width + self.width.div_ceil(4)).min(BATCH_ROWS);
         Ok(results.into_iter().map_while(|rows| rows).collect())
     }
 
@@ -195,32 +195,36 @@ impl Subquery {
 }
 
 /// Whether an abandoned run has no side effects.
-pub(super) fn is_repeatable(tree: &Tree) -> bool {
+pub(super) fn is_repeatable(tree: &ProgramNode) -> bool {
     let mut exprs: Vec<&Expr> = Vec::new();
     match &tree.step {
         // A search of a vector index does its own reads, and would do them again in each round.
-        Step::Scan(scan, _) if scan.lock.is_none() && scan.nearest.is_none() => exprs.extend(of_scan(scan)),
-        Step::LookupJoin { scan, filter, .. } if scan.lock.is_none() => exprs.extend(of_scan(scan).chain(filter)),
-        Step::Filter(expr) | Step::Gate(expr) | Step::WorkTableScan(expr) => exprs.push(expr),
-        Step::Project(list) | Step::Distinct(Some(list)) => exprs.extend(list),
-        Step::FunctionScan { function, args, .. } if *function != TableFunction::Changes => exprs.extend(args),
-        Step::ProjectSet(functions) => exprs.extend(functions.iter().flat_map(|(_, args)| args)),
-        Step::Values(rows) => exprs.extend(rows.iter().flatten()),
-        Step::HashJoin { left_keys, right_keys, filter, .. } => {
+        ProgramOp::Scan(scan, _) if scan.lock.is_none() && scan.nearest.is_none() => exprs.extend(of_scan(scan)),
+        ProgramOp::LookupJoin { scan, filter, .. } if scan.lock.is_none() => exprs.extend(of_scan(scan).chain(filter)),
+        ProgramOp::Filter(expr) | ProgramOp::Gate(expr) | ProgramOp::WorkTableScan(expr) => exprs.push(expr),
+        ProgramOp::Project(list) | ProgramOp::Distinct(Some(list)) => exprs.extend(list),
+        ProgramOp::FunctionScan { function, args, .. } if *function != TableFunction::Changes => exprs.extend(args),
+        ProgramOp::ProjectSet(functions) => exprs.extend(functions.iter().flat_map(|(_, args)| args)),
+        ProgramOp::Values(rows) => exprs.extend(rows.iter().flatten()),
+        ProgramOp::HashJoin { left_keys, right_keys, filter, .. } => {
             exprs.extend(left_keys.iter().chain(right_keys).chain(filter));
         }
-        Step::NestedLoop { filter, .. } => exprs.extend(filter),
-        Step::Probe(keys, values) => exprs.extend(keys.iter().chain(values)),
-        Step::Aggregate { groups, aggregates, .. } => {
+        ProgramOp::NestedLoop { filter, .. } => exprs.extend(filter),
+        ProgramOp::Probe(keys, values) => exprs.extend(keys.iter().chain(values)),
+        ProgramOp::Aggregate { groups, aggregates, .. } => {
             exprs.extend(groups.iter().chain(aggregates.iter().flat_map(of_aggregate)));
         }
-        Step::Sort(keys, limit) => exprs.extend(of_keys(keys).chain(limit)),
-        Step::MergeAppend(keys) => exprs.extend(of_keys(keys)),
-        Step::Limit(limit, offset, ties) => exprs.extend(of_keys(ties).chain(limit).chain(offset)),
-        Step::Apply(ApplyKind::Quantified { left, .. }, _, guard) => exprs.extend(left.iter().chain(guard)),
-        Step::Apply(_, _, guard) => exprs.extend(guard),
-        Step::CteScan(_) | Step::Distinct(None) | Step::Append(_) | Step::SetOp(..) | Step::Recursive(_) => {}
-        Step::Memoize(_) | Step::OuterValues => {}
+        ProgramOp::Sort(keys, limit) => exprs.extend(of_keys(keys).chain(limit)),
+        ProgramOp::MergeAppend(keys) => exprs.extend(of_keys(keys)),
+        ProgramOp::Limit(limit, offset, ties) => exprs.extend(of_keys(ties).chain(limit).chain(offset)),
+        ProgramOp::Apply(ApplyKind::Quantified { left, .. }, _, guard) => exprs.extend(left.iter().chain(guard)),
+        ProgramOp::Apply(_, _, guard) => exprs.extend(guard),
+        ProgramOp::CteScan(_)
+        | ProgramOp::Distinct(None)
+        | ProgramOp::Append(_)
+        | ProgramOp::SetOp(..)
+        | ProgramOp::Recursive(_) => {}
+        ProgramOp::Memoize(_) | ProgramOp::OuterValues => {}
         _ => return false,
     }
     exprs.into_iter().all(Expr::is_repeatable) && tree.inputs.iter().all(|input| stack::deeper(|| is_repeatable(input)))

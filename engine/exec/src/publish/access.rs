@@ -1,31 +1,37 @@
 //! The rights of a stream: those of `quorate.changes`, taken from the newest catalog.
 
-use super::selection::Member;
-use crate::eval::Facts;
-use crate::history::{Timeline, lineage, needed_rights, own_rights};
-use quorate_planner::catalog::Stored;
+use super::selection::PublishedMember;
+use crate::eval::SessionFacts;
+use crate::history::{CatalogTimeline, lineage, needed_rights, own_rights};
+use quorate_planner::catalog::StoredSql;
 use quorate_planner::catalog::acl::Rights;
-use quorate_planner::catalog::publication::Operation;
+use quorate_planner::catalog::publication::PublishedOperation;
 use quorate_txn::{Client, TxnId};
 use quorate_types::error::{Error, Result, SqlState};
 
 /// The newest catalog, with the objects that were dropped behind the stream's position.
 #[derive(Default)]
-pub(super) struct Access {
+pub(super) struct StreamAccess {
     /// With the version of the catalog that it was read for.
-    timeline: Option<(u64, Timeline)>,
+    timeline: Option<(u64, CatalogTimeline)>,
 }
 
-impl Access {
+impl StreamAccess {
     /// Fails with 42501 unless the role may read all that is published of these tables, by the rights of `facts`.
-    pub async fn check(&mut self, client: &Client, facts: &Facts, members: &[&Member], position: TxnId) -> Result<()> {
+    pub async fn check(
+        &mut self,
+        client: &Client,
+        facts: &SessionFacts,
+        members: &[&PublishedMember],
+        position: TxnId,
+    ) -> Result<()> {
         if facts.actor.superuser {
             return Ok(());
         }
         let version = facts.rights.version();
         let timeline = match self.timeline.take() {
             Some((known, timeline)) if known == version => timeline,
-            _ => Timeline::since(client, &facts.rights, position).await?,
+            _ => CatalogTimeline::since(client, &facts.rights, position).await?,
         };
         let (_, timeline) = self.timeline.insert((version, timeline));
         let (known, actor) = (&timeline.known, &facts.actor);
@@ -39,8 +45,8 @@ impl Access {
                 needed_rights(known, actor, known.table(table.id).unwrap_or(table))?;
             }
             let sent = columns.iter().map(|column| table.columns[column.place].id);
-            let filters = Operation::ALL.into_iter().flat_map(|operation| member.published.filters(operation));
-            let mut used = sent.chain(filters.flat_map(Stored::columns));
+            let filters = PublishedOperation::ALL.into_iter().flat_map(|operation| member.published.filters(operation));
+            let mut used = sent.chain(filters.flat_map(StoredSql::columns));
             if let Some(column) = used.find(|id| withdrawn.contains(&(table.id, *id))).and_then(|id| table.column(id)) {
                 let message = format!("permission denied for column \"{}\" of table \"{}\"", column.name, table.name);
                 return Err(Error::new(SqlState::INSUFFICIENT_PRIVILEGE, message)

@@ -7,16 +7,16 @@
 //! The first part is all of a commit from before cluster version 6, and of one that has a single plain operation. Otherwise it is
 //! empty, unless a table was published while the transaction was running.
 
-use super::edits::Edits;
-use super::encoder::Encoder;
-use super::order::Unordered;
-use super::reader::{Commits, IndexRows};
-use super::replay::{IndexKey, Operation, Operations, Origin, Replay, Watch};
-use super::rounds::{Outlet, Stream};
-use super::selection::{Member, Selection};
-use super::transition::Transition;
+use super::edits::CommitEdits;
+use super::encoder::TableEncoder;
+use super::order::UnorderedMessages;
+use super::reader::{CommitReader, IndexRows};
+use super::replay::{CommitOperations, CommitReplay, IndexKey, IndexWatch, OperationOrigin, ReplayedOperation};
+use super::rounds::{PublicationStream, StreamSink};
+use super::selection::{PublishedMember, PublishedTables};
+use super::transition::CatalogTransition;
 use crate::dml::TableLayout;
-use crate::spill::Spill;
+use crate::spill::SpillBudget;
 use quorate_pgclient::replication::Change;
 use quorate_planner::catalog::TableId;
 use quorate_txn::TxnId;
@@ -26,42 +26,44 @@ use std::collections::BTreeMap;
 use std::sync::Arc;
 
 /// The changes of the catalog in a commit.
-pub(super) struct Version {
+pub(super) struct CatalogDelta {
     pub id: TxnId,
-    pub after: Arc<Selection>,
-    pub edits: Edits,
+    pub after: Arc<PublishedTables>,
+    pub edits: CommitEdits,
 }
 
 /// The commit that is being sent.
 struct Commit<'c> {
     id: TxnId,
-    before: Arc<Selection>,
-    edits: &'c Edits,
-    outlet: Outlet<'c>,
+    before: Arc<PublishedTables>,
+    edits: &'c CommitEdits,
+    outlet: StreamSink<'c>,
     /// The number of edits before the last operation, and the forms of the operations since then.
-    shapes: (Option<usize>, BTreeMap<(u32, Origin), Option<Arc<Shape>>>),
+    shapes: (Option<usize>, BTreeMap<(u32, OperationOrigin), Option<Arc<Shape>>>),
 }
 
 /// The form of some operations on one table.
 struct Shape {
-    encoder: Arc<Encoder>,
+    encoder: Arc<TableEncoder>,
     /// Those of the old and the new rows of a conversion.
     layouts: Option<[TableLayout; 2]>,
 }
 
-impl Stream {
+impl PublicationStream {
     /// Sends the changes of a commit, and takes over its version of the catalog.
     pub(super) async fn send_commit(
         &mut self,
         id: TxnId,
-        version: Option<Version>,
-        commits: &mut Commits,
-        outlet: Outlet<'_>,
+        version: Option<CatalogDelta>,
+        commits: &mut CommitReader,
+        outlet: StreamSink<'_>,
     ) -> Result<()> {
         let (before, changes_catalog) = (self.selection.clone(), version.is_some());
-        let (after, edits) = version.map_or_else(|| (before.clone(), Edits::default()), |it| (it.after, it.edits));
+        let (after, edits) =
+            version.map_or_else(|| (before.clone(), CommitEdits::default()), |it| (it.after, it.edits));
         let first = edits.first.as_ref().unwrap_or(&after);
-        let unrecorded = if changes_catalog { Transition::between(&before, first) } else { Transition::default() };
+        let unrecorded =
+            if changes_catalog { CatalogTransition::between(&before, first) } else { CatalogTransition::default() };
         let commit = &mut Commit { id, before, edits: &edits, outlet, shapes: Default::default() };
         for member in &unrecorded.emptied {
             self.send_rows(commit, member, false, None).await?;
@@ -81,8 +83,8 @@ impl Stream {
         };
         let may_be_sent = |table| !edits.is_empty() || after.members.contains_key(&table);
         let watches = watches(&unrecorded, &edits.transitions);
-        let spills = [(); 2].map(|()| Spill::of(&self.env, "the operations of a transaction"));
-        let mut replay = Replay::read((commits, id), spills, with_net_changes, may_be_sent, watches).await?;
+        let spills = [(); 2].map(|()| SpillBudget::of(&self.env, "the operations of a transaction"));
+        let mut replay = CommitReplay::read((commits, id), spills, with_net_changes, may_be_sent, watches).await?;
         self.send_net_changes(commit, &mut replay, first, &has_net_changes).await?;
         let operations = &mut replay.finish().await?;
         self.send_gains(commit, &unrecorded, operations).await?;
@@ -99,7 +101,7 @@ impl Stream {
     }
 
     /// One message, since the tables may refer to each other.
-    async fn send_truncate(&mut self, commit: &Commit<'_>, transition: &Transition) -> Result<()> {
+    async fn send_truncate(&mut self, commit: &Commit<'_>, transition: &CatalogTransition) -> Result<()> {
         let mut tables = Vec::new();
         for member in &transition.truncated {
             tables.extend(self.encoder_of(commit, member, false).await?);
@@ -115,8 +117,8 @@ impl Stream {
     async fn send_gains(
         &mut self,
         commit: &Commit<'_>,
-        transition: &Transition,
-        operations: &mut Operations,
+        transition: &CatalogTransition,
+        operations: &mut CommitOperations,
     ) -> Result<()> {
         for (member, watch) in transition.gains() {
             self.send_rows(commit, member, true, Some((&mut *operations, watch))).await?;
@@ -128,9 +130,9 @@ impl Stream {
     async fn send_rows(
         &mut self,
         commit: &Commit<'_>,
-        member: &Member,
+        member: &PublishedMember,
         adds: bool,
-        mut watch: Option<(&mut Operations, Watch)>,
+        mut watch: Option<(&mut CommitOperations, IndexWatch)>,
     ) -> Result<()> {
         let Some(encoder) = self.encoder_of(commit, member, !adds).await? else { return Ok(()) };
         let id = if watch.is_some() { commit.id } else { TxnId(commit.id.0 - 1) };
@@ -142,7 +144,7 @@ impl Stream {
                 None => rows.next().await?,
             };
             let Some(row) = row else { return Ok(()) };
-            let encode = if adds { Encoder::addition } else { Encoder::removal };
+            let encode = if adds { TableEncoder::addition } else { TableEncoder::removal };
             if let Some(change) = encode(&encoder, &row, &mut self.format, &self.env)? {
                 self.pages.add([&*encoder], change);
                 self.relieve(commit.outlet).await?;
@@ -153,11 +155,11 @@ impl Stream {
     async fn send_net_changes(
         &mut self,
         commit: &Commit<'_>,
-        replay: &mut Replay,
-        first: &Selection,
+        replay: &mut CommitReplay,
+        first: &PublishedTables,
         has_net_changes: &(impl Fn(IndexKey) -> bool + Sync),
     ) -> Result<()> {
-        let (mut unordered, mut encoders) = (Unordered::new(&self.env), BTreeMap::new());
+        let (mut unordered, mut encoders) = (UnorderedMessages::new(&self.env), BTreeMap::new());
         while let Some((index @ (table, _), old, new)) = replay.next_net_change().await? {
             let Some(member) = first.members.get(&table).filter(|_| has_net_changes(index)) else { continue };
             let encoder = match encoders.get(&table) {
@@ -187,7 +189,12 @@ impl Stream {
     }
 
     /// Sends the operations before a time.
-    async fn send_operations(&mut self, commit: &mut Commit<'_>, operations: &mut Operations, end: u64) -> Result<()> {
+    async fn send_operations(
+        &mut self,
+        commit: &mut Commit<'_>,
+        operations: &mut CommitOperations,
+        end: u64,
+    ) -> Result<()> {
         while let Some(operation) = operations.next_before(end).await? {
             let Some(shape) = self.shape(commit, &operation).await? else { continue };
             let change = match &shape.layouts {
@@ -203,7 +210,7 @@ impl Stream {
     }
 
     /// `None` if the table is not published at the moment of the operation.
-    async fn shape(&mut self, commit: &mut Commit<'_>, operation: &Operation) -> Result<Option<Arc<Shape>>> {
+    async fn shape(&mut self, commit: &mut Commit<'_>, operation: &ReplayedOperation) -> Result<Option<Arc<Shape>>> {
         let (table, origin, passed) = (operation.table, operation.origin, commit.edits.passed(operation.time));
         if commit.shapes.0 != passed {
             commit.shapes = (passed, BTreeMap::new());
@@ -213,13 +220,16 @@ impl Stream {
         }
         let after = self.selection.catalog.clone();
         let (member, layouts) = match origin {
-            Origin::Dml if passed.is_none() => (None, None),
-            Origin::Dml => (self.wanted.member(commit.edits.catalog(passed, &after), table)?, None),
-            _ => commit.edits.conversion((table, origin == Origin::Rewrite), passed, &after, &self.wanted)?.unzip(),
+            OperationOrigin::Dml if passed.is_none() => (None, None),
+            OperationOrigin::Dml => (self.wanted.member(commit.edits.catalog(passed, &after), table)?, None),
+            _ => commit
+                .edits
+                .conversion((table, origin == OperationOrigin::Rewrite), passed, &after, &self.wanted)?
+                .unzip(),
         };
         let encoder = match member {
             Some(member) => self.encoder_of(commit, &member, false).await?,
-            None if origin == Origin::Dml && passed.is_none() => self.encoder(table)?,
+            None if origin == OperationOrigin::Dml && passed.is_none() => self.encoder(table)?,
             None => None,
         };
         let layouts = layouts.map(|tables| tables.map(TableLayout::new));
@@ -233,23 +243,25 @@ impl Stream {
     async fn encoder_of(
         &mut self,
         commit: &Commit<'_>,
-        member: &Member,
+        member: &PublishedMember,
         must_identify: bool,
-    ) -> Result<Option<Arc<Encoder>>> {
+    ) -> Result<Option<Arc<TableEncoder>>> {
         let id: TableId = member.table.id;
         let is_transient = [&commit.before, &self.selection].iter().all(|it| it.catalog.table(id).is_none());
         match self.access.check(&self.client, &self.env.facts, &[member], self.position).await {
             Err(error) if is_transient && error.is(SqlState::INSUFFICIENT_PRIVILEGE) => Ok(None),
-            checked => Ok(Some(Arc::new(checked.and_then(|()| Encoder::new(member, &self.format, must_identify))?))),
+            checked => {
+                Ok(Some(Arc::new(checked.and_then(|()| TableEncoder::new(member, &self.format, must_identify))?)))
+            }
         }
     }
 }
 
 /// The times at which the rows of each index are needed. Those that go without a record are read before the commit.
-fn watches(unrecorded: &Transition, recorded: &[Transition]) -> BTreeMap<IndexKey, Vec<Watch>> {
-    let mut watches: BTreeMap<IndexKey, Vec<Watch>> = BTreeMap::new();
-    let gains = recorded.iter().chain([unrecorded]).flat_map(Transition::gains);
-    for (member, watch) in recorded.iter().flat_map(Transition::losses).chain(gains) {
+fn watches(unrecorded: &CatalogTransition, recorded: &[CatalogTransition]) -> BTreeMap<IndexKey, Vec<IndexWatch>> {
+    let mut watches: BTreeMap<IndexKey, Vec<IndexWatch>> = BTreeMap::new();
+    let gains = recorded.iter().chain([unrecorded]).flat_map(CatalogTransition::gains);
+    for (member, watch) in recorded.iter().flat_map(CatalogTransition::losses).chain(gains) {
         watches.entry(member.index()).or_default().push(watch);
     }
     watches

@@ -6,11 +6,11 @@
 //! ```
 //! Edits that no publication knew of are not recorded. They lie between the catalog before the commit and `first`.
 
-use super::selection::{Member, Selection, Wanted};
-use super::transition::Transition;
+use super::selection::{PublishedMember, PublishedTables, RequestedPublications};
+use super::transition::CatalogTransition;
 use crate::catalog::rows_span;
-use crate::dml::record::format::{Entry, Statement, damaged};
-use quorate_planner::catalog::{CatalogView, Descriptor, Entries, Shared, Table, TableId};
+use crate::dml::record::format::{RecordedEntry, RecordedStatement, damaged};
+use quorate_planner::catalog::{CatalogEntries, CatalogView, Descriptor, SharedDescriptor, Table, TableId};
 use quorate_sort::IndirectSort;
 use quorate_storage::Span;
 use quorate_types::error::Result;
@@ -20,11 +20,11 @@ use std::sync::Arc;
 
 /// The recorded changes of the catalog in one commit.
 #[derive(Default)]
-pub(super) struct Edits {
+pub(super) struct CommitEdits {
     /// The published tables before the first edit, if there is one.
-    pub first: Option<Selection>,
+    pub first: Option<PublishedTables>,
     /// Those of the statements that move rows, in order.
-    pub transitions: Vec<Transition>,
+    pub transitions: Vec<CatalogTransition>,
     /// In order.
     edits: Vec<Edit>,
     /// The tables that are published between any two statements, and may be missing from the catalogs around the commit.
@@ -43,10 +43,14 @@ struct Edit {
 /// An edit as it is recorded: its time, the id, and the descriptor before.
 type Recorded = (u64, u32, Option<Descriptor>);
 
-impl Edits {
+impl CommitEdits {
     /// Goes back from `after`, the catalog of the commit.
-    pub async fn of(entries: Vec<Entry>, after: &Arc<CatalogView>, wanted: &Wanted) -> Result<Edits> {
-        let (mut edits, mut catalog) = (Edits::default(), after.clone());
+    pub async fn of(
+        entries: Vec<RecordedEntry>,
+        after: &Arc<CatalogView>,
+        wanted: &RequestedPublications,
+    ) -> Result<CommitEdits> {
+        let (mut edits, mut catalog) = (CommitEdits::default(), after.clone());
         for (recorded, statement) in statements(entries)?.into_iter().rev() {
             interrupt::turn(256 * recorded.len()).await?;
             let edited = Vec::from_iter(recorded.iter().map(|(_, id, _)| *id));
@@ -89,8 +93,8 @@ impl Edits {
         (table, is_rewrite): (u32, bool),
         passed: Option<usize>,
         after: &Arc<CatalogView>,
-        wanted: &Wanted,
-    ) -> Result<Option<(Member, [Arc<Table>; 2])>> {
+        wanted: &RequestedPublications,
+    ) -> Result<Option<(PublishedMember, [Arc<Table>; 2])>> {
         let begun = passed.unwrap_or(self.edits.len());
         // A rewrite stores the descriptor after the rows.
         let stored = match is_rewrite {
@@ -101,7 +105,7 @@ impl Edits {
         let tables = [version(begun)?, version(stored)?];
         // A partitioned table takes all actions of an ALTER TABLE before its partitions take the first.
         let member = |passed| wanted.member(self.catalog(Some(passed), after), table);
-        let fits = |member: &Option<Member>| member.as_ref().is_none_or(Member::has_published_types);
+        let fits = |member: &Option<PublishedMember>| member.as_ref().is_none_or(PublishedMember::has_published_types);
         let fitting = (stored..self.edits.len()).find_map(|passed| member(passed).ok().filter(fits));
         Ok(fitting.map_or_else(|| member(self.edits.len()), Ok)?.map(|member| (member, tables)))
     }
@@ -119,18 +123,18 @@ impl Edits {
         }
         let changed = Vec::from_iter(earliest.keys().map(|id| *id..=*id));
         let descriptors = earliest.into_iter().filter_map(|(id, before)| Some((id, before?))).collect();
-        after.updated(after.version(), &changed, Entries { descriptors, ..Entries::default() })
+        after.updated(after.version(), &changed, CatalogEntries { descriptors, ..CatalogEntries::default() })
     }
 
     fn add_statement(
         &mut self,
-        statement: &Statement,
+        statement: &RecordedStatement,
         edited: &[u32],
         catalogs: [&Arc<CatalogView>; 2],
-        wanted: &Wanted,
+        wanted: &RequestedPublications,
     ) -> Result<()> {
         let is_publication =
-            |id: &u32| catalogs.iter().any(|it| matches!(it.descriptor(*id), Some(Shared::Publication(_))));
+            |id: &u32| catalogs.iter().any(|it| matches!(it.descriptor(*id), Some(SharedDescriptor::Publication(_))));
         let [before, after] = catalogs;
         for catalog in catalogs {
             let tables = match edited.iter().any(is_publication) {
@@ -149,7 +153,7 @@ impl Edits {
             let mut tables = leaves(catalogs, edited);
             tables.extend(edited.iter().filter(|_| statement.truncation.is_some()));
             let [before, after] = catalogs.map(|catalog| wanted.select_among(catalog.clone(), tables.iter().copied()));
-            let transition = Transition::of_statement(&before?, &after?, statement, edited);
+            let transition = CatalogTransition::of_statement(&before?, &after?, statement, edited);
             self.transitions.extend((!transition.is_empty()).then_some(transition));
         }
         Ok(())
@@ -157,17 +161,17 @@ impl Edits {
 }
 
 /// The edits of each statement, with its end.
-fn statements(mut entries: Vec<Entry>) -> Result<Vec<(Vec<Recorded>, Statement)>> {
+fn statements(mut entries: Vec<RecordedEntry>) -> Result<Vec<(Vec<Recorded>, RecordedStatement)>> {
     // Pieces come in the order of their keys.
-    entries.indirect_sort_by_key(Entry::time);
+    entries.indirect_sort_by_key(RecordedEntry::time);
     let (mut statements, mut recorded) = (Vec::new(), Vec::new());
     for entry in entries {
         match entry {
-            Entry::Edit { time, id, before } => {
+            RecordedEntry::Edit { time, id, before } => {
                 recorded.push((time, id, before.as_deref().map(Descriptor::from_bytes).transpose()?));
             }
-            Entry::Statement(end) => statements.push((std::mem::take(&mut recorded), end)),
-            Entry::Rows(_) => return Err(damaged()),
+            RecordedEntry::Statement(end) => statements.push((std::mem::take(&mut recorded), end)),
+            RecordedEntry::Rows(_) => return Err(damaged()),
         }
     }
     if recorded.is_empty() { Ok(statements) } else { Err(damaged()) }

@@ -1,7 +1,7 @@
 //! The rows of one published table as messages.
 
-use super::replay::{Operation as RowOperation, Phase};
-use super::selection::Member;
+use super::replay::{ReplayedOperation as RowOperation, UpdatePhase};
+use super::selection::PublishedMember;
 use crate::Row;
 use crate::dml::TableLayout;
 use crate::dml::record::format::damaged;
@@ -9,10 +9,10 @@ use crate::dml::record::{is_converted, recast};
 use crate::eval::Env;
 use crate::spill::put_value;
 use bytes::{Bytes, BytesMut};
-use quorate_pgclient::replication::{Change, Column, Datum, Identity, Message, OldRow, Relation, Tuple};
+use quorate_pgclient::replication::{Change, Column, Datum, Message, OldRow, Relation, ReplicaIdentity, Tuple};
 use quorate_planner::binder::bind_condition;
 use quorate_planner::catalog::CatalogView;
-use quorate_planner::catalog::publication::Operation;
+use quorate_planner::catalog::publication::PublishedOperation;
 use quorate_planner::plan::Expr;
 use quorate_types::error::{Error, Result};
 use quorate_types::{Encoding, Type, Value, row};
@@ -22,7 +22,7 @@ use std::hash::{DefaultHasher, Hash, Hasher};
 const FIRST_ANNOUNCED_TYPE: u32 = 10_000;
 
 /// The form of values that a consumer has asked for, with buffers to write them.
-pub(super) struct Format {
+pub(super) struct ValueFormat {
     is_binary: bool,
     encoding: Encoding,
     text: String,
@@ -32,7 +32,7 @@ pub(super) struct Format {
 }
 
 /// One table, in one version of the catalog.
-pub(super) struct Encoder {
+pub(super) struct TableEncoder {
     pub layout: TableLayout,
     /// The OID under which its rows are sent.
     pub relation: u32,
@@ -63,15 +63,15 @@ enum Constraint {
 pub(super) type KeyMove = (Option<u64>, Option<u64>);
 
 /// The message of a net change.
-pub(super) enum Encoded {
+pub(super) enum EncodedChange {
     Plain(Change),
     /// An update of unique values: it may have to be sent as the delete and the insert that follow it here.
     Moving([Change; 3], Vec<KeyMove>),
 }
 
-impl Format {
-    pub fn new(is_binary: bool, encoding: Encoding) -> Format {
-        Format { is_binary, encoding, text: String::new(), bytes: Vec::new(), arena: BytesMut::new() }
+impl ValueFormat {
+    pub fn new(is_binary: bool, encoding: Encoding) -> ValueFormat {
+        ValueFormat { is_binary, encoding, text: String::new(), bytes: Vec::new(), arena: BytesMut::new() }
     }
 
     fn datum(&mut self, value: &Value, ty: &Type, env: &Env) -> Result<Datum> {
@@ -109,19 +109,19 @@ impl Filter {
     }
 }
 
-impl Encoder {
+impl TableEncoder {
     /// `must_identify` describes a table that has no identity with all its columns as one, so that its rows can be deleted.
-    pub fn new(member: &Member, format: &Format, must_identify: bool) -> Result<Encoder> {
-        let Member { catalog, table, published } = member;
+    pub fn new(member: &PublishedMember, format: &ValueFormat, must_identify: bool) -> Result<TableEncoder> {
+        let PublishedMember { catalog, table, published } = member;
         let has_key = published.columns.iter().any(|column| column.is_key);
         let identity = match published.identity {
-            _ if must_identify && !has_key => Identity::Full,
-            'f' => Identity::Full,
-            'i' => Identity::Index,
-            'n' => Identity::Nothing,
-            _ => Identity::Default,
+            _ if must_identify && !has_key => ReplicaIdentity::Full,
+            'f' => ReplicaIdentity::Full,
+            'i' => ReplicaIdentity::Index,
+            'n' => ReplicaIdentity::Nothing,
+            _ => ReplicaIdentity::Default,
         };
-        let is_full = identity == Identity::Full;
+        let is_full = identity == ReplicaIdentity::Full;
         let filter = |operation| -> Result<Filter> {
             let bound = published.filters(operation).iter().map(|filter| bind_condition(catalog, table, filter));
             Ok(Filter(published.publishes(operation).then(|| bound.collect::<Result<_>>()).transpose()?))
@@ -135,15 +135,15 @@ impl Encoder {
                     Constraint::Unique(place)
                 }
             });
-        Ok(Encoder {
+        Ok(TableEncoder {
             layout: TableLayout::new(table.clone()),
             relation: member.target(),
             description: describe(catalog, member, identity, format.encoding)?,
             columns: published.columns.iter().map(|column| (column.place, column.is_key || is_full)).collect(),
             is_full,
-            inserts: filter(Operation::Insert)?,
-            updates: filter(Operation::Update)?,
-            deletes: filter(Operation::Delete)?,
+            inserts: filter(PublishedOperation::Insert)?,
+            updates: filter(PublishedOperation::Update)?,
+            deletes: filter(PublishedOperation::Delete)?,
             constraints: constraints.collect(),
         })
     }
@@ -152,36 +152,36 @@ impl Encoder {
     pub fn net_change(
         &self,
         (old, new): (Option<&[u8]>, Option<&[u8]>),
-        format: &mut Format,
+        format: &mut ValueFormat,
         env: &Env,
-    ) -> Result<Option<Encoded>> {
+    ) -> Result<Option<EncodedChange>> {
         let rows = self.filtered([self.decode(old)?, self.decode(new)?], env)?;
         let moves = match &rows {
             [Some(old), Some(new)] if self.can_split() => self.moves(old, new),
             _ => Vec::new(),
         };
         let mut message = |phase| self.message(&rows, phase, format, env);
-        let whole = message(Phase::Whole)?;
+        let whole = message(UpdatePhase::Whole)?;
         if moves.is_empty() {
-            return Ok(whole.map(Encoded::Plain));
+            return Ok(whole.map(EncodedChange::Plain));
         }
-        let halves = message(Phase::Early)?.zip(message(Phase::Late)?);
-        Ok(whole.zip(halves).map(|(update, (delete, insert))| Encoded::Moving([update, delete, insert], moves)))
+        let halves = message(UpdatePhase::Early)?.zip(message(UpdatePhase::Late)?);
+        Ok(whole.zip(halves).map(|(update, (delete, insert))| EncodedChange::Moving([update, delete, insert], moves)))
     }
 
     /// The message of an operation, if it is published.
-    pub fn operation(&self, operation: &RowOperation, format: &mut Format, env: &Env) -> Result<Option<Change>> {
+    pub fn operation(&self, operation: &RowOperation, format: &mut ValueFormat, env: &Env) -> Result<Option<Change>> {
         let rows = [self.decode(operation.old.as_deref())?, self.decode(operation.new.as_deref())?];
         self.message(&self.filtered(rows, env)?, operation.phase, format, env)
     }
 
-    /// Like [`Encoder::operation`], for an update by a schema change whose rows have these layouts. `None` unless the consumer would
+    /// Like [`TableEncoder::operation`], for an update by a schema change whose rows have these layouts. `None` unless the consumer would
     /// notice it.
     pub fn conversion(
         &self,
         operation: &RowOperation,
         [from, to]: &[TableLayout; 2],
-        format: &mut Format,
+        format: &mut ValueFormat,
         env: &Env,
     ) -> Result<Option<Change>> {
         let (Some(old), Some(new)) = (&operation.old, &operation.new) else { return Err(damaged()) };
@@ -225,15 +225,15 @@ impl Encoder {
     fn message(
         &self,
         [old, new]: &[Option<Row>; 2],
-        phase: Phase,
-        format: &mut Format,
+        phase: UpdatePhase,
+        format: &mut ValueFormat,
         env: &Env,
     ) -> Result<Option<Change>> {
         let rows = match phase {
-            Phase::Early if self.can_split() => (old.as_ref(), None),
-            Phase::Late if self.can_split() => (None, new.as_ref()),
-            Phase::Early => (None, None),
-            Phase::Whole | Phase::Late => (old.as_ref(), new.as_ref()),
+            UpdatePhase::Early if self.can_split() => (old.as_ref(), None),
+            UpdatePhase::Late if self.can_split() => (None, new.as_ref()),
+            UpdatePhase::Early => (None, None),
+            UpdatePhase::Whole | UpdatePhase::Late => (old.as_ref(), new.as_ref()),
         };
         match rows {
             (None, None) => Ok(None),
@@ -244,39 +244,39 @@ impl Encoder {
     }
 
     /// The insert of a stored row, if that is published.
-    pub fn addition(&self, value: &[u8], format: &mut Format, env: &Env) -> Result<Option<Change>> {
+    pub fn addition(&self, value: &[u8], format: &mut ValueFormat, env: &Env) -> Result<Option<Change>> {
         let row = self.layout.decode(value)?;
         self.inserts.passes(env, &row)?.then(|| self.insert(&row, format, env)).transpose()
     }
 
     /// The delete of a stored row, if the consumer may have it.
-    pub fn removal(&self, value: &[u8], format: &mut Format, env: &Env) -> Result<Option<Change>> {
+    pub fn removal(&self, value: &[u8], format: &mut ValueFormat, env: &Env) -> Result<Option<Change>> {
         let row = self.layout.decode(value)?;
         let was_sent = self.inserts.0.is_none() || self.inserts.passes(env, &row)? || self.updates.passes(env, &row)?;
         was_sent.then(|| self.delete(&row, format, env)).transpose()
     }
 
-    fn insert(&self, new: &[Value], format: &mut Format, env: &Env) -> Result<Change> {
+    fn insert(&self, new: &[Value], format: &mut ValueFormat, env: &Env) -> Result<Change> {
         Ok(Change::Insert { relation: self.relation, new: self.tuple(new, false, format, env)? })
     }
 
-    fn delete(&self, old: &[Value], format: &mut Format, env: &Env) -> Result<Change> {
+    fn delete(&self, old: &[Value], format: &mut ValueFormat, env: &Env) -> Result<Change> {
         Ok(Change::Delete { relation: self.relation, old: self.old_row(old, format, env)? })
     }
 
-    fn update(&self, old: &[Value], new: &[Value], format: &mut Format, env: &Env) -> Result<Change> {
+    fn update(&self, old: &[Value], new: &[Value], format: &mut ValueFormat, env: &Env) -> Result<Change> {
         let (old, new) = (self.old_row(old, format, env)?, self.tuple(new, false, format, env)?);
         let mut values = self.columns.iter().zip(old.tuple().iter().zip(&new));
         let needs_old = self.is_full || values.any(|((_, is_key), (old, new))| *is_key && old != new);
         Ok(Change::Update { relation: self.relation, old: needs_old.then_some(old), new })
     }
 
-    fn old_row(&self, row: &[Value], format: &mut Format, env: &Env) -> Result<OldRow> {
+    fn old_row(&self, row: &[Value], format: &mut ValueFormat, env: &Env) -> Result<OldRow> {
         let tuple = self.tuple(row, true, format, env)?;
         Ok(if self.is_full { OldRow::Whole(tuple) } else { OldRow::Key(tuple) })
     }
 
-    fn tuple(&self, row: &[Value], only_identity: bool, format: &mut Format, env: &Env) -> Result<Tuple> {
+    fn tuple(&self, row: &[Value], only_identity: bool, format: &mut ValueFormat, env: &Env) -> Result<Tuple> {
         let mut tuple = Vec::with_capacity(self.columns.len());
         for &(place, is_key) in &self.columns {
             let ty = self.layout.table.columns[place].ty.base();
@@ -311,7 +311,12 @@ fn hash(key: impl Hash) -> u64 {
     hasher.finish()
 }
 
-fn describe(catalog: &CatalogView, member: &Member, identity: Identity, encoding: Encoding) -> Result<Vec<Bytes>> {
+fn describe(
+    catalog: &CatalogView,
+    member: &PublishedMember,
+    identity: ReplicaIdentity,
+    encoding: Encoding,
+) -> Result<Vec<Bytes>> {
     let (target, mut messages, mut columns) = (&member.published.table, Vec::new(), Vec::new());
     let database = catalog.schema(target.schema).map(|schema| schema.database).unwrap_or_default();
     let name = |name: &str| {
@@ -324,7 +329,7 @@ fn describe(catalog: &CatalogView, member: &Member, identity: Identity, encoding
     // PostgreSQL sends an empty name for its own schema.
     let schema_name = |id| name(catalog.schema_name(id).filter(|name| *name != "pg_catalog").unwrap_or_default());
     for sent in &member.published.columns {
-        let (ty, is_key) = (&sent.column.ty, sent.is_key || identity == Identity::Full);
+        let (ty, is_key) = (&sent.column.ty, sent.is_key || identity == ReplicaIdentity::Full);
         columns.push(Column { is_key, name: name(&sent.column.name)?, type_id: ty.oid(), modifier: ty.typmod() });
         if ty.oid() >= FIRST_ANNOUNCED_TYPE {
             let base = ty.base();

@@ -42,6 +42,6 @@ mod selection;
 mod transition;
 
 pub use options::StreamOptions;
-pub use pages::Page;
-pub use progress::Progress;
-pub use rounds::Stream;
+pub use pages::MessagePage;
+pub use progress::SlotProgress;
+pub use rounds::PublicationStream;

@@ -9,7 +9,7 @@ use std::collections::BTreeSet;
 const NEWEST_VERSION: u32 = 4;
 /// Bytes of a name; longer ones are cut, as in SQL.
 const NAME_BYTES: usize = 63;
-const MOST_PUBLICATIONS: usize = 1_024;
+const MAX_PUBLICATIONS: usize = 1_024;
 
 /// The request of a consumer.
 #[derive(Clone, Debug, Default, PartialEq, Eq)]
@@ -99,8 +99,8 @@ fn names(list: &str) -> Result<Vec<String>> {
             _ => return Err(malformed()),
         };
         names.push(name);
-        if names.len() > MOST_PUBLICATIONS {
-            let message = format!("a stream can have at most {MOST_PUBLICATIONS} publications");
+        if names.len() > MAX_PUBLICATIONS {
+            let message = format!("a stream can have at most {MAX_PUBLICATIONS} publications");
             return Err(Error::new(SqlState::PROGRAM_LIMIT_EXCEEDED, message));
         }
     }

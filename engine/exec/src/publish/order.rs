@@ -10,28 +10,28 @@
 //!   value   table (4), count (2), count * (hash of a key (8), whether this update frees it too (1)), message
 //! ```
 
-use super::encoder::{Encoded, KeyMove};
+use super::encoder::{EncodedChange, KeyMove};
 use crate::eval::Env;
-use crate::spill::{Sorted, Sorter, Spill};
+use crate::spill::{ExternalSorter, SortedCursor, SpillBudget};
 use bytes::{Buf, BufMut, TryGetError};
 use quorate_pgclient::replication::{Change, Message};
 use quorate_types::error::{Error, Result};
 use std::collections::BTreeMap;
 
 /// Keys that are remembered. Beyond that, each update of a unique value counts as taking a freed one.
-const MOST_FREED: usize = 1 << 18;
+const MAX_FREED: usize = 1 << 18;
 const UPDATE: u8 = 1;
 
 /// The messages of a commit that is being read.
-pub(super) struct Unordered {
-    sorter: Sorter,
+pub(super) struct UnorderedMessages {
+    sorter: ExternalSorter,
     freed: Freed,
     record: Vec<u8>,
 }
 
 /// Those messages in the order in which they are sent.
-pub(super) struct Ordered {
-    sorted: Sorted,
+pub(super) struct OrderedMessages {
+    sorted: SortedCursor,
     freed: Freed,
 }
 
@@ -41,7 +41,7 @@ struct Freed(BTreeMap<u64, u8>);
 
 impl Freed {
     fn add(&mut self, hash: u64) {
-        if self.0.len() < MOST_FREED {
+        if self.0.len() < MAX_FREED {
             let count = self.0.entry(hash).or_default();
             *count = count.saturating_add(1);
         }
@@ -49,21 +49,21 @@ impl Freed {
 
     /// Whether more than `own` updates may have given a key up.
     fn has(&self, hash: u64, own: u8) -> bool {
-        self.0.len() >= MOST_FREED || self.0.get(&hash).is_some_and(|count| *count > own)
+        self.0.len() >= MAX_FREED || self.0.get(&hash).is_some_and(|count| *count > own)
     }
 }
 
-impl Unordered {
-    pub fn new(env: &Env) -> Unordered {
-        let sorter = Sorter::new(Spill::of(env, "the changes of a transaction"));
-        Unordered { sorter, freed: Freed::default(), record: Vec::new() }
+impl UnorderedMessages {
+    pub fn new(env: &Env) -> UnorderedMessages {
+        let sorter = ExternalSorter::new(SpillBudget::of(env, "the changes of a transaction"));
+        UnorderedMessages { sorter, freed: Freed::default(), record: Vec::new() }
     }
 
     /// Adds the change of a row of this table.
-    pub async fn add(&mut self, table: u32, encoded: Encoded) -> Result<()> {
+    pub async fn add(&mut self, table: u32, encoded: EncodedChange) -> Result<()> {
         match encoded {
-            Encoded::Plain(change) => self.push(table, change, &[])?,
-            Encoded::Moving([update, delete, insert], mut moves) => {
+            EncodedChange::Plain(change) => self.push(table, change, &[])?,
+            EncodedChange::Moving([update, delete, insert], mut moves) => {
                 moves.iter().filter_map(|(freed, _)| *freed).for_each(|hash| self.freed.add(hash));
                 moves.retain(|(_, taken)| taken.is_some());
                 self.push(table, update, &moves)?;
@@ -93,12 +93,12 @@ impl Unordered {
         self.sorter.push(&[phase], &self.record)
     }
 
-    pub async fn finish(self) -> Result<Ordered> {
-        Ok(Ordered { sorted: self.sorter.finish().await?, freed: self.freed })
+    pub async fn finish(self) -> Result<OrderedMessages> {
+        Ok(OrderedMessages { sorted: self.sorter.finish().await?, freed: self.freed })
     }
 }
 
-impl Ordered {
+impl OrderedMessages {
     pub fn is_done(&self) -> bool {
         self.sorted.current().is_none()
     }

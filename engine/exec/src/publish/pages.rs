@@ -8,7 +8,7 @@
 //! ```
 //! A consumer that resumes behind the first message with some position can get changes again, but never misses one.
 
-use super::encoder::Encoder;
+use super::encoder::TableEncoder;
 use crate::history::slots::{WINDOW_BITS, end_of};
 use bytes::Bytes;
 use quorate_pgclient::replication::{Change, FromSender, Lsn, Message};
@@ -22,7 +22,7 @@ const CHANGE_POSITIONS: u64 = (1 << WINDOW_BITS) - 4;
 
 /// Some messages of a stream.
 #[derive(Debug, Default)]
-pub struct Page {
+pub struct MessagePage {
     bytes: Vec<u8>,
     ends: Vec<usize>,
     /// With this page, all transactions that end at or below this position are complete.
@@ -33,7 +33,7 @@ pub struct Page {
     pub(super) is_newest: bool,
 }
 
-impl Page {
+impl MessagePage {
     /// The contents of each CopyData.
     pub fn messages(&self) -> impl Iterator<Item = &[u8]> {
         let starts = std::iter::once(&0).chain(&self.ends);
@@ -43,8 +43,8 @@ impl Page {
 
 /// The page that is being filled.
 #[derive(Default)]
-pub(super) struct Pages {
-    page: Page,
+pub(super) struct PageBuilder {
+    page: MessagePage,
     /// The commit whose messages are added, with its time.
     commit: (TxnId, i64),
     /// The number of the commit's changes so far. Begin is sent with the first, so a commit without published changes leaves no trace.
@@ -55,20 +55,20 @@ pub(super) struct Pages {
     described: BTreeMap<u32, Vec<Bytes>>,
 }
 
-impl Pages {
+impl PageBuilder {
     pub fn begin(&mut self, id: TxnId, time: i64, now: i64) {
         (self.commit, self.changes, self.now) = ((id, time), 0, now);
     }
 
     /// Adds an encoded change of a table.
-    pub fn add_encoded(&mut self, table: &Encoder, message: &[u8]) {
+    pub fn add_encoded(&mut self, table: &TableEncoder, message: &[u8]) {
         self.introduce(table);
         let position = self.next_position();
         self.put(position, |bytes| bytes.extend_from_slice(message));
     }
 
     /// Adds a change of these tables.
-    pub fn add<'e>(&mut self, tables: impl IntoIterator<Item = &'e Encoder>, change: Change) {
+    pub fn add<'e>(&mut self, tables: impl IntoIterator<Item = &'e TableEncoder>, change: Change) {
         tables.into_iter().for_each(|table| self.introduce(table));
         let position = self.next_position();
         self.put(position, |bytes| Message::Change(change).encode(bytes));
@@ -87,8 +87,8 @@ impl Pages {
     }
 
     /// Takes the page, behind which all commits up to `reached` are complete.
-    pub fn take(&mut self, reached: TxnId, is_newest: bool) -> Page {
-        Page { reached: end_of(reached), is_newest, ..std::mem::take(&mut self.page) }
+    pub fn take(&mut self, reached: TxnId, is_newest: bool) -> MessagePage {
+        MessagePage { reached: end_of(reached), is_newest, ..std::mem::take(&mut self.page) }
     }
 
     /// Forgets the descriptions of tables that are gone.
@@ -97,7 +97,7 @@ impl Pages {
     }
 
     /// Adds Begin and the description of a table, unless the consumer has them.
-    fn introduce(&mut self, table: &Encoder) {
+    fn introduce(&mut self, table: &TableEncoder) {
         if self.changes == 0 {
             self.changes = 1;
             let (id, time) = self.commit;

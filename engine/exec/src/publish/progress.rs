@@ -3,10 +3,10 @@
 //! Moving the slot is a commit, which the stream reports as a new position and the consumer confirms. So a position behind which
 //! no transaction was sent is stored only if it is far ahead, or before the hold grows old.
 
-use super::Page;
-use crate::history::slots::{Slot, commit_before, end_of};
+use super::MessagePage;
+use crate::history::slots::{LockedSlot, commit_before, end_of};
 use crate::monitor::StreamProgress;
-use quorate_pgclient::replication::{Lsn, Status};
+use quorate_pgclient::replication::{Lsn, StandbyStatus};
 use quorate_txn::TxnId;
 use quorate_types::error::{Error, SqlState};
 use std::time::Duration;
@@ -21,17 +21,17 @@ const QUIET_TIME: Duration = Duration::from_secs(600);
 const LAST_STORE: Duration = Duration::from_secs(5);
 
 /// A slot whose changes are being sent.
-pub struct Progress {
-    slot: Slot,
+pub struct SlotProgress {
+    slot: LockedSlot,
     /// The slot's position when the stream began.
     first: TxnId,
 }
 
-impl Progress {
+impl SlotProgress {
     /// For a slot at `first`, of which the commits up to `start` are not sent.
-    pub(super) fn new(slot: Slot, first: TxnId, start: TxnId) -> Progress {
+    pub(super) fn new(slot: LockedSlot, first: TxnId, start: TxnId) -> SlotProgress {
         slot.claim.status.lock().stream = Some(StreamProgress { sent: end_of(start).0, ..StreamProgress::default() });
-        Progress { slot, first }
+        SlotProgress { slot, first }
     }
 
     fn with<T>(&self, change: impl FnOnce(&mut StreamProgress) -> T) -> T {
@@ -43,8 +43,8 @@ impl Progress {
         Lsn(self.with(|progress| progress.sent))
     }
 
-    /// Notes that a page is written next. Returns whether that moves [`Progress::sent`].
-    pub fn sends(&self, page: &Page) -> bool {
+    /// Notes that a page is written next. Returns whether that moves [`SlotProgress::sent`].
+    pub fn sends(&self, page: &MessagePage) -> bool {
         self.with(|progress| {
             progress.has_caught_up |= page.is_newest;
             progress.last_commit = progress.last_commit.max(page.last_commit.0);
@@ -53,7 +53,7 @@ impl Progress {
     }
 
     /// Takes a report of the consumer, which cannot confirm more than it has been sent.
-    pub fn hears(&self, status: &Status) {
+    pub fn hears(&self, status: &StandbyStatus) {
         self.with(|progress| {
             progress.flushed = progress.flushed.max(status.flushed.0.min(progress.sent));
             (progress.written, progress.applied) = (status.written.0, status.applied.0);
@@ -69,10 +69,10 @@ impl Progress {
         let (mut stored, mut stored_at) = (self.first, None);
         while runtime.timeout(STORE_PAUSE, self.slot.claim.keeper.lost()).await.is_none() {
             let (flushed, last_commit) = self.with(|progress| (progress.flushed, progress.last_commit));
-            let (confirmed, patience) = (commit_before(Lsn(flushed)), client.participants().hold_limit() / 4);
+            let (confirmed, timeout) = (commit_before(Lsn(flushed)), client.participants().hold_limit() / 4);
             let is_due = last_commit > end_of(stored).0
                 || confirmed.0 >= stored.0 + QUIET_IDS
-                || stored_at.is_none_or(|at| runtime.now() - at >= patience.min(QUIET_TIME));
+                || stored_at.is_none_or(|at| runtime.now() - at >= timeout.min(QUIET_TIME));
             if confirmed > stored && is_due {
                 match self.slot.store(confirmed).await {
                     Ok(()) => (stored, stored_at) = (confirmed, Some(runtime.now())),

@@ -3,7 +3,7 @@
 use crate::history::of_history;
 use bytes::Bytes;
 use quorate_storage::Span;
-use quorate_txn::history::{Interval, KeyChange, OrderedChanges};
+use quorate_txn::history::{ChangeInterval, KeyChange, OrderedChanges};
 use quorate_txn::{Client, Scan, TxnId};
 use quorate_types::error::Result;
 use quorate_types::interrupt;
@@ -13,7 +13,7 @@ use std::collections::VecDeque;
 const PAGE_ROWS: u64 = 4_096;
 
 /// The changes of an interval, commit by commit.
-pub(super) struct Commits {
+pub(super) struct CommitReader {
     pub client: Client,
     /// `None` after its last page.
     changes: Option<OrderedChanges>,
@@ -29,10 +29,10 @@ pub(super) struct IndexRows {
     rest: Option<Span>,
 }
 
-impl Commits {
-    pub fn new(client: &Client, interval: Interval) -> Commits {
+impl CommitReader {
+    pub fn new(client: &Client, interval: ChangeInterval) -> CommitReader {
         let changes = Some(OrderedChanges::new(interval).with_records(true));
-        Commits { client: client.clone(), changes, page: VecDeque::new() }
+        CommitReader { client: client.clone(), changes, page: VecDeque::new() }
     }
 
     /// The commit of the next change; `None` at the end.

@@ -14,13 +14,13 @@
 //! A statement that moves rows needs those of its moment. They are the rows of the commit, except where a later operation has changed
 //! them. For such keys the join leaves *corrections* among the operations.
 
-use super::reader::{Commits, IndexRows};
-use crate::dml::record::format::{Entry, Place, RowEntry, Side, Touch, damaged};
-use crate::spill::{Sorted, Sorter, Spill};
+use super::reader::{CommitReader, IndexRows};
+use crate::dml::record::format::{BatchPosition, KeyEffect, RecordedEntry, RowEntry, RowSide, damaged};
+use crate::spill::{ExternalSorter, SortedCursor, SpillBudget};
 use bincode::{Decode, Encode};
 use bytes::{Buf, Bytes};
 use quorate_net::codec;
-use quorate_storage::large_value::Envelope;
+use quorate_storage::large_value::LargeRow;
 use quorate_txn::{Client, TxnId};
 use quorate_types::error::{Error, Result};
 use quorate_types::row::TableKey;
@@ -30,32 +30,32 @@ use std::collections::BTreeMap;
 const TIME_BYTES: usize = size_of::<u64>() + 1;
 
 /// A stored row, if the key has one.
-pub(super) type State = Option<Vec<u8>>;
+pub(super) type RowState = Option<Vec<u8>>;
 /// A table and one of its primary indexes.
 pub(super) type IndexKey = (u32, u32);
 
 /// An insert, update or delete.
-pub(super) struct Operation {
+pub(super) struct ReplayedOperation {
     pub time: u64,
     pub table: u32,
-    pub origin: Origin,
-    pub phase: Phase,
-    pub old: State,
-    pub new: State,
+    pub origin: OperationOrigin,
+    pub phase: UpdatePhase,
+    pub old: RowState,
+    pub new: RowState,
 }
 
 /// The cause of an operation.
 #[derive(Clone, Copy, PartialEq, Eq, PartialOrd, Ord, Encode, Decode)]
-pub(super) enum Origin {
+pub(super) enum OperationOrigin {
     Dml,
     /// A schema change fills a new column in.
     Fill,
     Rewrite,
 }
 
-/// An update that is [split](Place::is_split) comes twice.
+/// An update that is [split](BatchPosition::is_split) comes twice.
 #[derive(Clone, Copy, PartialEq, Eq, Encode, Decode)]
-pub(super) enum Phase {
+pub(super) enum UpdatePhase {
     Whole,
     Early,
     Late,
@@ -63,7 +63,7 @@ pub(super) enum Phase {
 
 /// A need for the rows that an index has at a time. `number` tells it from others of that time.
 #[derive(Clone, Copy)]
-pub(super) struct Watch {
+pub(super) struct IndexWatch {
     pub time: u64,
     pub number: u64,
 }
@@ -71,26 +71,26 @@ pub(super) struct Watch {
 /// A value of the first sort.
 #[derive(Encode, Decode)]
 enum Keyed {
-    Version(State, State),
-    /// With [`Touch::overwritten`].
-    Old(Origin, Place, State),
-    New(Origin, Place),
+    Version(RowState, RowState),
+    /// With [`KeyEffect::overwritten`].
+    Old(OperationOrigin, BatchPosition, RowState),
+    New(OperationOrigin, BatchPosition),
 }
 
 /// A value of the second sort.
 #[derive(Encode, Decode)]
 enum Timed {
-    Row { table: u32, origin: Origin, phase: Phase, is_new: bool, row: Vec<u8> },
-    Correction(State),
+    Row { table: u32, origin: OperationOrigin, phase: UpdatePhase, is_new: bool, row: Vec<u8> },
+    Correction(RowState),
 }
 
 /// The join of one commit.
-pub(super) struct Replay {
+pub(super) struct CommitReplay {
     client: Client,
     id: TxnId,
-    by_key: Sorted,
-    by_time: Sorter,
-    watches: BTreeMap<IndexKey, Vec<Watch>>,
+    by_key: SortedCursor,
+    by_time: ExternalSorter,
+    watches: BTreeMap<IndexKey, Vec<IndexWatch>>,
     /// The table of each index in the first sort.
     tables: BTreeMap<u32, u32>,
     /// The rows before and after the commit, for keys whose version is not at hand.
@@ -98,35 +98,35 @@ pub(super) struct Replay {
 }
 
 /// The operations of a commit, in order.
-pub(super) struct Operations(Sorted);
+pub(super) struct CommitOperations(SortedCursor);
 
 fn decode<T: Decode<()>>(bytes: &[u8]) -> Result<T> {
     codec::decode(bytes, usize::MAX).map_err(|_| Error::internal("a sorted operation cannot be read"))
 }
 
-impl Watch {
+impl IndexWatch {
     fn prefix(self) -> Vec<u8> {
         [self.time, self.number].map(u64::to_be_bytes).concat()
     }
 }
 
-impl Replay {
+impl CommitReplay {
     /// Takes the changes of a commit. Versions are kept only where `with_net_changes` gives a table for their storage ID and
     /// index, and the record only of the tables that `may_be_sent`.
     pub async fn read(
-        (commits, id): (&mut Commits, TxnId),
-        spills: [Spill; 2],
+        (commits, id): (&mut CommitReader, TxnId),
+        spills: [SpillBudget; 2],
         with_net_changes: impl Fn(u32, u32) -> Option<u32>,
         may_be_sent: impl Fn(u32) -> bool,
-        watches: BTreeMap<IndexKey, Vec<Watch>>,
-    ) -> Result<Replay> {
-        let (client, [mut by_key, by_time]) = (commits.client.clone(), spills.map(Sorter::new));
+        watches: BTreeMap<IndexKey, Vec<IndexWatch>>,
+    ) -> Result<CommitReplay> {
+        let (client, [mut by_key, by_time]) = (commits.client.clone(), spills.map(ExternalSorter::new));
         let mut tables = BTreeMap::new();
         while let Some(change) = commits.next_of(id).await? {
             let Some((storage, index, _)) = TableKey::parse(&change.key) else { continue };
             if let Some(entries) = change.entries() {
-                for entry in Entry::all(entries)? {
-                    let Entry::Rows(rows) = entry else { return Err(damaged()) };
+                for entry in RecordedEntry::all(entries)? {
+                    let RecordedEntry::Rows(rows) = entry else { return Err(damaged()) };
                     if may_be_sent(rows.table) {
                         tables.extend(rows.converted_from.into_iter().chain([rows.index]).map(|it| (it, rows.table)));
                         add_touches(&mut by_key, storage, rows)?;
@@ -139,11 +139,11 @@ impl Replay {
             }
             by_key.make_room().await?;
         }
-        Ok(Replay { client, id, by_key: by_key.finish().await?, by_time, watches, tables, around: [None, None] })
+        Ok(CommitReplay { client, id, by_key: by_key.finish().await?, by_time, watches, tables, around: [None, None] })
     }
 
     /// Joins keys up to the next one that has a net change. Returns its index, and its old and new row.
-    pub async fn next_net_change(&mut self) -> Result<Option<(IndexKey, State, State)>> {
+    pub async fn next_net_change(&mut self) -> Result<Option<(IndexKey, RowState, RowState)>> {
         while let Some((key, _)) = self.by_key.current() {
             let key = key[..key.len() - TIME_BYTES].to_vec();
             let (_, index, _) = TableKey::parse(&key).ok_or_else(damaged)?;
@@ -156,12 +156,12 @@ impl Replay {
     }
 
     /// Ends the join, after the last net change.
-    pub async fn finish(self) -> Result<Operations> {
-        Ok(Operations(self.by_time.finish().await?))
+    pub async fn finish(self) -> Result<CommitOperations> {
+        Ok(CommitOperations(self.by_time.finish().await?))
     }
 
     /// Follows one key through the transaction, and returns its net change.
-    async fn join(&mut self, key: &[u8], index: IndexKey) -> Result<Option<(State, State)>> {
+    async fn join(&mut self, key: &[u8], index: IndexKey) -> Result<Option<(RowState, RowState)>> {
         let (mut version, mut net) = (None, None);
         // The time of the last touch, and the operation that waits for its new row.
         let (mut since, mut waiting) = (None, None);
@@ -217,9 +217,9 @@ impl Replay {
         &mut self,
         key: &[u8],
         overwritten: Option<&[u8]>,
-        version: Option<&(State, State)>,
-    ) -> Result<State> {
-        let lacking = overwritten.and_then(Envelope::parse).filter(|row| row.unattached().next().is_some());
+        version: Option<&(RowState, RowState)>,
+    ) -> Result<RowState> {
+        let lacking = overwritten.and_then(LargeRow::parse).filter(|row| row.unattached().next().is_some());
         if overwritten.is_some() && lacking.is_none() {
             return Ok(overwritten.map(Vec::from));
         }
@@ -229,12 +229,12 @@ impl Replay {
         };
         let Some(lacking) = lacking else { return Ok(committed) };
         // A write refers only to the values of the version that it replaces.
-        let values = || committed.as_deref().and_then(Envelope::parse).into_iter().flat_map(Envelope::attached);
+        let values = || committed.as_deref().and_then(LargeRow::parse).into_iter().flat_map(LargeRow::attached);
         Ok(Some(lacking.with_values(|wanted| values().find(|(own, _)| *own == wanted).map(|(_, value)| value))))
     }
 
     /// The row of a key before the commit, or after it.
-    async fn stored(&mut self, key: &[u8], is_after: bool) -> Result<State> {
+    async fn stored(&mut self, key: &[u8], is_after: bool) -> Result<RowState> {
         let (storage, index, _) = TableKey::parse(key).ok_or_else(damaged)?;
         let (id, rows) = (TxnId(self.id.0 - u64::from(!is_after)), &mut self.around[usize::from(is_after)]);
         rows.take_if(|rows| !rows.span.contains(key));
@@ -242,13 +242,18 @@ impl Replay {
         Ok(rows.seek(key).await?.map(Vec::from))
     }
 
-    fn add_row(&mut self, operation: (u64, u32, Origin, Place), is_new: bool, row: Option<&[u8]>) -> Result<()> {
+    fn add_row(
+        &mut self,
+        operation: (u64, u32, OperationOrigin, BatchPosition),
+        is_new: bool,
+        row: Option<&[u8]>,
+    ) -> Result<()> {
         let ((time, table, origin, place), Some(row)) = (operation, row) else { return Ok(()) };
         let phases: &[_] = match place.is_split {
-            true => &[(Phase::Early, place.early()), (Phase::Late, place)],
-            false => &[(Phase::Whole, place)],
+            true => &[(UpdatePhase::Early, place.early()), (UpdatePhase::Late, place)],
+            false => &[(UpdatePhase::Whole, place)],
         };
-        for &(phase, Place { slot, depth, number, .. }) in phases {
+        for &(phase, BatchPosition { slot, depth, number, .. }) in phases {
             let key = [time, slot, depth, number, table.into()].map(u64::to_be_bytes);
             let value = Timed::Row { table, origin, phase, is_new, row: row.to_vec() };
             self.by_time.push(key.as_flattened(), &codec::encode(&value))?;
@@ -272,29 +277,31 @@ impl Replay {
     }
 }
 
-fn add_touches(by_key: &mut Sorter, storage: u32, entry: RowEntry) -> Result<()> {
+fn add_touches(by_key: &mut ExternalSorter, storage: u32, entry: RowEntry) -> Result<()> {
     let RowEntry { time, table: _, index, converted_from, touches } = entry;
-    let origin = converted_from.map_or(Origin::Dml, |from| if from == index { Origin::Fill } else { Origin::Rewrite });
+    let origin = converted_from.map_or(OperationOrigin::Dml, |from| {
+        if from == index { OperationOrigin::Fill } else { OperationOrigin::Rewrite }
+    });
     let prefixes = [converted_from.unwrap_or(index), index].map(|index| TableKey::prefix(storage, index));
-    for Touch { side, place, key, overwritten } in touches {
+    for KeyEffect { side, place, key, overwritten } in touches {
         let mut push = |is_new: bool, keyed: Keyed| {
             let key = [&prefixes[usize::from(is_new)][..], &key, &time.to_be_bytes(), &[u8::from(is_new)]].concat();
             by_key.push(&key, &codec::encode(&keyed))
         };
-        if side != Side::New {
+        if side != RowSide::New {
             push(false, Keyed::Old(origin, place, overwritten))?;
         }
-        if side != Side::Old {
+        if side != RowSide::Old {
             push(true, Keyed::New(origin, place))?;
         }
     }
     Ok(())
 }
 
-impl Operations {
+impl CommitOperations {
     /// Takes the next operation, if it precedes a time.
-    pub async fn next_before(&mut self, end: u64) -> Result<Option<Operation>> {
-        let (mut operation, mut own_key) = (None::<Operation>, Vec::new());
+    pub async fn next_before(&mut self, end: u64) -> Result<Option<ReplayedOperation>> {
+        let (mut operation, mut own_key) = (None::<ReplayedOperation>, Vec::new());
         while let Some((key, value)) = self.0.current() {
             let time = { key }.try_get_u64().map_err(|_| damaged())?;
             if time >= end || operation.is_some() && own_key != key {
@@ -302,8 +309,8 @@ impl Operations {
             }
             if let Timed::Row { table, origin, phase, is_new, row } = decode(value)? {
                 key.clone_into(&mut own_key);
-                let Operation { old, new, .. } =
-                    operation.get_or_insert(Operation { time, table, origin, phase, old: None, new: None });
+                let ReplayedOperation { old, new, .. } =
+                    operation.get_or_insert(ReplayedOperation { time, table, origin, phase, old: None, new: None });
                 *if is_new { new } else { old } = Some(row);
             }
             self.0.advance().await?;
@@ -312,7 +319,7 @@ impl Operations {
     }
 
     /// The next row that an index has at the time of a watch. `rows` are those of the commit, and all earlier operations are taken.
-    pub async fn next_row(&mut self, rows: &mut IndexRows, watch: Watch) -> Result<Option<Bytes>> {
+    pub async fn next_row(&mut self, rows: &mut IndexRows, watch: IndexWatch) -> Result<Option<Bytes>> {
         let prefix = watch.prefix();
         loop {
             let stored = rows.peek().await?;

@@ -3,23 +3,23 @@
 //! A round costs a fixed number of requests, however many commits it covers. The published tables and their encoders are kept
 //! until a commit changes the catalog.
 
-use super::access::Access;
-use super::commit::Version;
-use super::edits::Edits;
-use super::encoder::{Encoder, Format};
-use super::pages::Pages;
-use super::reader::Commits;
-use super::selection::{Selection, Wanted};
-use super::{Page, Progress, StreamOptions};
+use super::access::StreamAccess;
+use super::commit::CatalogDelta;
+use super::edits::CommitEdits;
+use super::encoder::{TableEncoder, ValueFormat};
+use super::pages::PageBuilder;
+use super::reader::CommitReader;
+use super::selection::{PublishedTables, RequestedPublications};
+use super::{MessagePage, SlotProgress, StreamOptions};
 use crate::catalog::CatalogCache;
-use crate::dml::record::format::Entry;
+use crate::dml::record::format::RecordedEntry;
 use crate::eval::{Env, derive, wall_to_pg};
 use crate::history::slots::{self, SlotUser, commit_before};
 use crate::history::{descriptors, newest_state, object_of};
 use quorate_pgclient::replication::Lsn;
 use quorate_planner::catalog::{CatalogView, DatabaseId, Descriptor, TableId};
 use quorate_storage::Span;
-use quorate_txn::history::{Interval, KeyChange};
+use quorate_txn::history::{ChangeInterval, KeyChange};
 use quorate_txn::{Client, TxnId};
 use quorate_types::Encoding;
 use quorate_types::error::{Error, Result, SqlState};
@@ -29,45 +29,50 @@ use std::time::Duration;
 use tokio::sync::mpsc;
 
 /// The pause between two rounds. A round ends at the ID from before the pause, so that it seldom makes a writer get a new one.
-const PAUSE: Duration = Duration::from_millis(50);
+const ROUND_PAUSE: Duration = Duration::from_millis(50);
 /// The precision of the times of commits.
 const TIME_STEP: Duration = Duration::from_millis(1);
 /// Versions of the catalog in one round.
-const MOST_VERSIONS: usize = 16;
+const MAX_VERSIONS: usize = 16;
 
 /// The changes of some publications from one position on.
-pub struct Stream {
+pub struct PublicationStream {
     pub(super) client: Client,
     /// The environment of filters and values, with the catalog of `selection` and the newest rights.
     pub(super) env: Env,
     slot: String,
     options: StreamOptions,
-    pub(super) wanted: Wanted,
+    pub(super) wanted: RequestedPublications,
     /// All commits up to this one are in pages.
     pub(super) position: TxnId,
     /// Reads the versions of the catalog that the stream passes.
     versions: CatalogCache,
-    pub(super) selection: Arc<Selection>,
+    pub(super) selection: Arc<PublishedTables>,
     /// Made when a table first changes.
-    encoders: BTreeMap<u32, Arc<Encoder>>,
-    pub(super) access: Access,
-    pub(super) format: Format,
-    pub(super) pages: Pages,
+    encoders: BTreeMap<u32, Arc<TableEncoder>>,
+    pub(super) access: StreamAccess,
+    pub(super) format: ValueFormat,
+    pub(super) pages: PageBuilder,
 }
 
 /// The surroundings of a running stream.
 #[derive(Clone, Copy)]
-pub(super) struct Outlet<'a> {
+pub(super) struct StreamSink<'a> {
     /// The node's catalog.
     newest: &'a CatalogCache,
-    pages: &'a mpsc::Sender<Page>,
+    pages: &'a mpsc::Sender<MessagePage>,
 }
 
-impl Stream {
+impl PublicationStream {
     /// Locks a slot, and prepares the stream of the commits that end behind both its position and `start`. `env` has the newest
     /// catalog.
     #[crate::boxed]
-    pub async fn open(env: Env, slot: &str, start: Lsn, options: StreamOptions) -> Result<(Stream, Progress)> {
+    pub async fn open(
+        env: Env,
+        slot: &str,
+        start: Lsn,
+        options: StreamOptions,
+    ) -> Result<(PublicationStream, SlotProgress)> {
         let client = env.facts.state.client.clone();
         let (user, newest) = (SlotUser::of(&env.facts)?, slots::newest_position(&client).await?);
         if commit_before(start) > commit_before(newest) {
@@ -76,8 +81,8 @@ impl Stream {
         }
         let (locked, first) = user.acquire(slot).await?;
         let position = first.max(commit_before(start));
-        let progress = Progress::new(locked, first, position);
-        match Stream::at(env, slot, position, options).await {
+        let progress = SlotProgress::new(locked, first, position);
+        match PublicationStream::at(env, slot, position, options).await {
             Ok(stream) => Ok((stream, progress)),
             Err(error) => {
                 progress.finish().await;
@@ -86,24 +91,24 @@ impl Stream {
         }
     }
 
-    async fn at(env: Env, slot: &str, position: TxnId, options: StreamOptions) -> Result<Stream> {
+    async fn at(env: Env, slot: &str, position: TxnId, options: StreamOptions) -> Result<PublicationStream> {
         let (client, versions) = (env.facts.state.client.clone(), CatalogCache::new());
-        let wanted = Wanted::new(&env.facts.rights, env.facts.database_id, &options.publications)?;
+        let wanted = RequestedPublications::new(&env.facts.rights, env.facts.database_id, &options.publications)?;
         let selection = Arc::new(wanted.select(versions.at(&client.begin_as_of(position).await?).await?)?);
         let encoding = Encoding::named(env.settings.get("client_encoding").unwrap_or_default());
-        let mut stream = Stream {
+        let mut stream = PublicationStream {
             client,
             env,
             slot: slot.to_owned(),
-            format: Format::new(options.is_binary, encoding),
+            format: ValueFormat::new(options.is_binary, encoding),
             options,
             wanted,
             position,
             versions,
             selection: selection.clone(),
             encoders: BTreeMap::new(),
-            access: Access::default(),
-            pages: Pages::default(),
+            access: StreamAccess::default(),
+            pages: PageBuilder::default(),
         };
         stream.enter(selection).await?;
         Ok(stream)
@@ -111,8 +116,8 @@ impl Stream {
 
     /// Sends pages until it fails. `newest` is the node's catalog.
     #[crate::boxed]
-    pub async fn run(mut self, newest: &CatalogCache, pages: mpsc::Sender<Page>) -> Error {
-        let (outlet, mut has_caught_up) = (Outlet { newest, pages: &pages }, false);
+    pub async fn run(mut self, newest: &CatalogCache, pages: mpsc::Sender<MessagePage>) -> Error {
+        let (outlet, mut has_caught_up) = (StreamSink { newest, pages: &pages }, false);
         loop {
             if let Err(error) = self.round(outlet, &mut has_caught_up).await {
                 return of_slot(error, &self.slot);
@@ -120,9 +125,9 @@ impl Stream {
         }
     }
 
-    async fn round(&mut self, outlet: Outlet<'_>, has_caught_up: &mut bool) -> Result<()> {
+    async fn round(&mut self, outlet: StreamSink<'_>, has_caught_up: &mut bool) -> Result<()> {
         let (newest, last_change) = self.follow_rights(outlet).await?;
-        self.client.router().runtime().sleep(PAUSE).await;
+        self.client.router().runtime().sleep(ROUND_PAUSE).await;
         let before = self.position;
         if newest > before {
             self.send_up_to(newest, last_change > before, outlet).await?;
@@ -136,13 +141,13 @@ impl Stream {
     }
 
     /// Takes over the rights of the newest catalog. Returns the newest ID, and that of the last change of the catalog.
-    async fn follow_rights(&mut self, outlet: Outlet<'_>) -> Result<(TxnId, TxnId)> {
+    async fn follow_rights(&mut self, outlet: StreamSink<'_>) -> Result<(TxnId, TxnId)> {
         let txn = newest_state(&self.client).await?;
         if txn.catalog_id().0 != self.env.facts.rights.version() {
             let (newest, database) = (outlet.newest.at(&txn).await?, self.env.facts.database_id);
             newest.database(database).ok_or_else(slots::database_gone)?;
             slots::permit(&newest, self.env.facts.actor.role)?;
-            Wanted::new(&newest, database, &self.options.publications)?;
+            RequestedPublications::new(&newest, database, &self.options.publications)?;
             Arc::make_mut(&mut self.env.facts).rights = newest;
             derive(&mut self.env, None);
             let members = Vec::from_iter(self.selection.members.values());
@@ -152,7 +157,7 @@ impl Stream {
     }
 
     /// Switches to another version of the catalog.
-    pub(super) async fn enter(&mut self, selection: Arc<Selection>) -> Result<()> {
+    pub(super) async fn enter(&mut self, selection: Arc<PublishedTables>) -> Result<()> {
         Arc::make_mut(&mut self.env.facts).catalog = selection.catalog.clone();
         derive(&mut self.env, None);
         let members = Vec::from_iter(selection.members.values());
@@ -164,7 +169,7 @@ impl Stream {
     }
 
     /// Sends the commits up to `newest`, or up to the first that is not decided.
-    async fn send_up_to(&mut self, newest: TxnId, has_new_catalog: bool, outlet: Outlet<'_>) -> Result<()> {
+    async fn send_up_to(&mut self, newest: TxnId, has_new_catalog: bool, outlet: StreamSink<'_>) -> Result<()> {
         let (client, after) = (self.client.clone(), self.position);
         let mut spans: BTreeSet<Span> = self.selection.spans().collect();
         let watched: Vec<Span> = spans.iter().cloned().chain(has_new_catalog.then(descriptors)).collect();
@@ -176,8 +181,8 @@ impl Stream {
             upto = self.read_versions(upto, &mut versions).await?;
             spans.extend(versions.iter().flat_map(|version| version.after.spans().chain(version.edits.spans())));
         }
-        let interval = Interval { spans: spans.into_iter().collect(), after, upto, old_values: true };
-        let (mut commits, mut marks) = (Commits::new(&client, interval), None);
+        let interval = ChangeInterval { spans: spans.into_iter().collect(), after, upto, old_values: true };
+        let (mut commits, mut marks) = (CommitReader::new(&client, interval), None);
         while let Some(id) = commits.peek().await?.into_iter().chain(versions.front().map(|it| it.id)).min() {
             if marks.is_none() {
                 marks = Some(client.time_marks(after, upto, TIME_STEP).await?);
@@ -193,25 +198,26 @@ impl Stream {
     }
 
     /// Reads the catalogs of the commits up to `upto` that may concern the stream. Returns the ID up to which the list is whole.
-    async fn read_versions(&mut self, upto: TxnId, versions: &mut VecDeque<Version>) -> Result<TxnId> {
-        let interval = Interval { spans: vec![descriptors()], after: self.position, upto, old_values: false };
-        let (mut commits, database) = (Commits::new(&self.client, interval), self.env.facts.database_id);
+    async fn read_versions(&mut self, upto: TxnId, versions: &mut VecDeque<CatalogDelta>) -> Result<TxnId> {
+        let interval = ChangeInterval { spans: vec![descriptors()], after: self.position, upto, old_values: false };
+        let (mut commits, database) = (CommitReader::new(&self.client, interval), self.env.facts.database_id);
         while let Some(id) = commits.peek().await? {
             let known = versions.back().map_or(&self.selection, |version| &version.after);
             let (mut entries, mut matters) = (Vec::new(), false);
             while let Some(change) = commits.next_of(id).await? {
-                entries.extend(Entry::all(change.entries().unwrap_or_default())?);
+                entries.extend(RecordedEntry::all(change.entries().unwrap_or_default())?);
                 matters = matters || !entries.is_empty() || !is_apart(&change, &known.catalog, database)?;
             }
             if !matters {
                 continue;
             }
-            if versions.len() == MOST_VERSIONS {
+            if versions.len() == MAX_VERSIONS {
                 return Ok(TxnId(id.0 - 1));
             }
             let catalog = self.versions.at(&self.client.begin_as_of(id).await?).await?;
-            let edits = Edits::of(entries, &catalog, &self.wanted).await;
-            match edits.and_then(|edits| Ok(Version { id, after: Arc::new(self.wanted.select(catalog)?), edits })) {
+            let edits = CommitEdits::of(entries, &catalog, &self.wanted).await;
+            match edits.and_then(|edits| Ok(CatalogDelta { id, after: Arc::new(self.wanted.select(catalog)?), edits }))
+            {
                 Ok(version) => versions.push_back(version),
                 // The commits before it are sent first.
                 Err(_) if id.0 - 1 > self.position.0 => return Ok(TxnId(id.0 - 1)),
@@ -222,18 +228,18 @@ impl Stream {
     }
 
     /// `None` for a table that is not published at the position.
-    pub(super) fn encoder(&mut self, table: u32) -> Result<Option<Arc<Encoder>>> {
+    pub(super) fn encoder(&mut self, table: u32) -> Result<Option<Arc<TableEncoder>>> {
         if let Some(known) = self.encoders.get(&table) {
             return Ok(Some(known.clone()));
         }
         let Some(member) = self.selection.members.get(&table) else { return Ok(None) };
-        let encoder = Arc::new(Encoder::new(member, &self.format, false)?);
+        let encoder = Arc::new(TableEncoder::new(member, &self.format, false)?);
         self.encoders.insert(table, encoder.clone());
         Ok(Some(encoder))
     }
 
     /// Hands a full page over. A round may take long, so the rights are read again.
-    pub(super) async fn relieve(&mut self, outlet: Outlet<'_>) -> Result<()> {
+    pub(super) async fn relieve(&mut self, outlet: StreamSink<'_>) -> Result<()> {
         if self.pages.is_full() {
             Box::pin(self.follow_rights(outlet)).await?;
             self.hand_over(false, outlet).await?;
@@ -241,7 +247,7 @@ impl Stream {
         Ok(())
     }
 
-    async fn hand_over(&mut self, is_newest: bool, outlet: Outlet<'_>) -> Result<()> {
+    async fn hand_over(&mut self, is_newest: bool, outlet: StreamSink<'_>) -> Result<()> {
         let sent = outlet.pages.send(self.pages.take(self.position, is_newest)).await;
         sent.map_err(|_| Error::new(SqlState::CONNECTION_FAILURE, "connection to client lost"))
     }

@@ -1,7 +1,7 @@
 //! The tables that the publications of a stream have in one version of the catalog.
 
 use crate::history::lineage;
-use quorate_planner::catalog::publication::{Publication, Published};
+use quorate_planner::catalog::publication::{Publication, PublicationRules};
 use quorate_planner::catalog::{CatalogView, DatabaseId, Table, TableId};
 use quorate_storage::Span;
 use quorate_types::error::{Error, Result, SqlState};
@@ -9,48 +9,52 @@ use std::collections::BTreeMap;
 use std::sync::Arc;
 
 /// The publications that a consumer has named, each with its id at that time.
-pub(super) struct Wanted {
+pub(super) struct RequestedPublications {
     database: DatabaseId,
     publications: Vec<(String, u32)>,
 }
 
 /// A catalog with its published tables.
-pub(super) struct Selection {
+pub(super) struct PublishedTables {
     pub catalog: Arc<CatalogView>,
     /// Only tables that store rows, by id.
-    pub members: BTreeMap<u32, Member>,
+    pub members: BTreeMap<u32, PublishedMember>,
     /// Those of the chosen partitioned tables under whose names rows are sent, by id.
-    pub roots: BTreeMap<u32, Member>,
+    pub roots: BTreeMap<u32, PublishedMember>,
 }
 
 /// A table, and the way in which its rows are published.
 #[derive(Clone)]
-pub(super) struct Member {
+pub(super) struct PublishedMember {
     pub catalog: Arc<CatalogView>,
     pub table: Arc<Table>,
-    pub published: Published,
+    pub published: PublicationRules,
 }
 
-impl Wanted {
+impl RequestedPublications {
     /// # Errors
     /// 42704 for a name that the newest catalog lacks.
-    pub fn new(newest: &CatalogView, database: DatabaseId, names: &[String]) -> Result<Wanted> {
+    pub fn new(newest: &CatalogView, database: DatabaseId, names: &[String]) -> Result<RequestedPublications> {
         let find = |name: &String| match newest.publication(database, name) {
             Some(publication) => Ok((name.clone(), publication.id)),
             None => Err(Error::new(SqlState::UNDEFINED_OBJECT, format!("publication \"{name}\" does not exist"))),
         };
-        Ok(Wanted { database, publications: names.iter().map(find).collect::<Result<_>>()? })
+        Ok(RequestedPublications { database, publications: names.iter().map(find).collect::<Result<_>>()? })
     }
 
     /// The published tables of a catalog that store rows.
-    pub fn select(&self, catalog: Arc<CatalogView>) -> Result<Selection> {
+    pub fn select(&self, catalog: Arc<CatalogView>) -> Result<PublishedTables> {
         let has_rows = |table: &&Arc<Table>| table.partitioning.is_none();
         let tables = Vec::from_iter(catalog.tables_of(self.database).filter(has_rows).map(|table| table.id.0));
         self.select_among(catalog, tables.into_iter())
     }
 
-    /// Like [`Wanted::select`], for some tables, which may be partitioned.
-    pub fn select_among(&self, catalog: Arc<CatalogView>, tables: impl Iterator<Item = u32>) -> Result<Selection> {
+    /// Like [`RequestedPublications::select`], for some tables, which may be partitioned.
+    pub fn select_among(
+        &self,
+        catalog: Arc<CatalogView>,
+        tables: impl Iterator<Item = u32>,
+    ) -> Result<PublishedTables> {
         let publications = self.publications(&catalog);
         let (mut members, mut roots) = (BTreeMap::new(), BTreeMap::new());
         for table in tables.filter_map(|id| catalog.table(TableId(id))) {
@@ -59,15 +63,15 @@ impl Wanted {
                 && let Some(published) = catalog.published(&publications, table)?
                 && (has_rows || published.table.id == table.id)
             {
-                let member = Member { catalog: catalog.clone(), table: table.clone(), published };
+                let member = PublishedMember { catalog: catalog.clone(), table: table.clone(), published };
                 if has_rows { &mut members } else { &mut roots }.insert(table.id.0, member);
             }
         }
-        Ok(Selection { catalog, members, roots })
+        Ok(PublishedTables { catalog, members, roots })
     }
 
-    /// Like [`Wanted::select`], for one table.
-    pub fn member(&self, catalog: &Arc<CatalogView>, table: u32) -> Result<Option<Member>> {
+    /// Like [`RequestedPublications::select`], for one table.
+    pub fn member(&self, catalog: &Arc<CatalogView>, table: u32) -> Result<Option<PublishedMember>> {
         Ok(self.select_among(catalog.clone(), std::iter::once(table))?.members.remove(&table))
     }
 
@@ -86,10 +90,10 @@ impl Wanted {
     }
 }
 
-impl Selection {
+impl PublishedTables {
     /// The spans of the rows of its tables.
     pub fn spans(&self) -> impl Iterator<Item = Span> {
-        self.members.values().map(Member::span)
+        self.members.values().map(PublishedMember::span)
     }
 
     /// Whether a table is the one with the id `above`, or one of its partitions.
@@ -98,7 +102,7 @@ impl Selection {
     }
 }
 
-impl Member {
+impl PublishedMember {
     /// The id of the table under whose name the rows are sent.
     pub fn target(&self) -> u32 {
         self.published.table.id.0
@@ -115,7 +119,7 @@ impl Member {
     }
 
     /// Whether another version of the table has the same rows, and sends them under the same name.
-    pub fn is_like(&self, other: &Member) -> bool {
+    pub fn is_like(&self, other: &PublishedMember) -> bool {
         (self.index(), self.target()) == (other.index(), other.target())
     }
 

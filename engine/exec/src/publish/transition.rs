@@ -14,11 +14,11 @@
 //! Rows go by deletes, which spare the rows that the consumer has from elsewhere. A Truncate stands for TRUNCATE, and for rows that no
 //! key names. It must mean all rows of the consumer's table, and include all tables that refer to it: PostgreSQL refuses any other.
 
-use super::replay::Watch;
-use super::selection::{Member, Selection};
-use crate::dml::record::format::{Statement, Truncation};
+use super::replay::IndexWatch;
+use super::selection::{PublishedMember, PublishedTables};
+use crate::dml::record::format::{RecordedStatement, TruncateOptions};
 use crate::history::lineage;
-use quorate_planner::catalog::publication::Operation;
+use quorate_planner::catalog::publication::PublishedOperation;
 use quorate_planner::catalog::{Column, Table, TableId};
 use quorate_sort::IndirectSort;
 use std::collections::{BTreeMap, BTreeSet};
@@ -26,43 +26,48 @@ use std::sync::Arc;
 
 /// The rows that go and come between two catalogs.
 #[derive(Default)]
-pub(super) struct Transition {
+pub(super) struct CatalogTransition {
     /// That of its statement's end, or 0.
     pub time: u64,
     /// All their rows are sent as deletes.
-    pub emptied: Vec<Member>,
+    pub emptied: Vec<PublishedMember>,
     /// One table for each name that is truncated.
-    pub truncated: Vec<Member>,
-    pub truncation: Truncation,
+    pub truncated: Vec<PublishedMember>,
+    pub truncation: TruncateOptions,
     /// All their rows are sent as inserts.
-    loaded: Vec<Member>,
+    loaded: Vec<PublishedMember>,
     /// Their net changes are left out.
     pub skipped: BTreeSet<u32>,
 }
 
-impl Transition {
+impl CatalogTransition {
     /// The transition of changes that have no record.
-    pub fn between(before: &Selection, after: &Selection) -> Transition {
-        Transition::of(before, after, &|_| true, &|_| true, &BTreeSet::new())
+    pub fn between(before: &PublishedTables, after: &PublishedTables) -> CatalogTransition {
+        CatalogTransition::of(before, after, &|_| true, &|_| true, &BTreeSet::new())
     }
 
     /// The transition of a statement that has edited these descriptors.
-    pub fn of_statement(before: &Selection, after: &Selection, statement: &Statement, edited: &[u32]) -> Transition {
+    pub fn of_statement(
+        before: &PublishedTables,
+        after: &PublishedTables,
+        statement: &RecordedStatement,
+        edited: &[u32],
+    ) -> CatalogTransition {
         let accounted = BTreeSet::from_iter(&statement.accounted);
         let order = BTreeMap::from_iter(edited.iter().enumerate().map(|(at, id)| (*id, at)));
-        let has_record = |member: &Member| accounted.contains(&member.table.id.0);
+        let has_record = |member: &PublishedMember| accounted.contains(&member.table.id.0);
         // The consumer's table may have other rows than those of the partitions that it knows of.
-        let may_truncate = |member: &Member| {
+        let may_truncate = |member: &PublishedMember| {
             let now = after.members.get(&member.table.id.0);
             order.contains_key(&member.target()) && now.is_some_and(|now| now.target() == member.target())
         };
-        let may_lose = |member: &Member| statement.truncation.is_some() || !has_record(member);
+        let may_lose = |member: &PublishedMember| statement.truncation.is_some() || !has_record(member);
         let is_partitioned = |id: &u32| before.catalog.table(TableId(*id)).is_some_and(|it| it.partitioning.is_some());
         let parents = edited.iter().copied().filter(|id| statement.truncation.is_some() && is_partitioned(id));
-        let mut transition = Transition::of(before, after, &may_lose, &may_truncate, &parents.collect());
+        let mut transition = CatalogTransition::of(before, after, &may_lose, &may_truncate, &parents.collect());
         transition.loaded.retain(|member| !has_record(member));
         transition.truncated.indirect_sort_by_key(|member| order.get(&member.target()).copied());
-        Transition { time: statement.time, truncation: statement.truncation.unwrap_or_default(), ..transition }
+        CatalogTransition { time: statement.time, truncation: statement.truncation.unwrap_or_default(), ..transition }
     }
 
     pub fn is_empty(&self) -> bool {
@@ -70,33 +75,40 @@ impl Transition {
     }
 
     /// The tables whose rows are sent as deletes, each with the watch that finds them.
-    pub fn losses(&self) -> Vec<(&Member, Watch)> {
-        self.emptied.iter().zip((0..).map(|number| Watch { time: self.time, number })).collect()
+    pub fn losses(&self) -> Vec<(&PublishedMember, IndexWatch)> {
+        self.emptied.iter().zip((0..).map(|number| IndexWatch { time: self.time, number })).collect()
     }
 
-    /// Like [`Transition::losses`], for inserts.
-    pub fn gains(&self) -> Vec<(&Member, Watch)> {
-        self.loaded.iter().zip((self.emptied.len() as u64..).map(|number| Watch { time: self.time, number })).collect()
+    /// Like [`CatalogTransition::losses`], for inserts.
+    pub fn gains(&self) -> Vec<(&PublishedMember, IndexWatch)> {
+        self.loaded
+            .iter()
+            .zip((self.emptied.len() as u64..).map(|number| IndexWatch { time: self.time, number }))
+            .collect()
     }
 
     /// `parents` are the partitioned tables that were truncated, which their descriptors do not show.
     fn of(
-        before: &Selection,
-        after: &Selection,
-        may_lose: &dyn Fn(&Member) -> bool,
-        may_truncate: &dyn Fn(&Member) -> bool,
+        before: &PublishedTables,
+        after: &PublishedTables,
+        may_lose: &dyn Fn(&PublishedMember) -> bool,
+        may_truncate: &dyn Fn(&PublishedMember) -> bool,
         parents: &BTreeSet<u32>,
-    ) -> Transition {
-        let mut transition = Transition::default();
+    ) -> CatalogTransition {
+        let mut transition = CatalogTransition::default();
         let mut by_target = members_by_target(before);
-        let loses_rows = |it: &&Member| may_lose(it) && has_lost_rows(it, before, after) && sends_loss(it, after);
-        let is_whole = |members: &Vec<&Member>| {
+        let loses_rows =
+            |it: &&PublishedMember| may_lose(it) && has_lost_rows(it, before, after) && sends_loss(it, after);
+        let is_whole = |members: &Vec<&PublishedMember>| {
             members.iter().all(|member| loses_rows(member) && may_truncate(member) && needs_truncate(member, after))
         };
         let mut whole: BTreeSet<u32> = by_target.iter().filter(|(_, it)| is_whole(it)).map(|(id, _)| *id).collect();
         // A table without partitions has no rows to lose, but the consumer's table may refer to the others.
         for (id, root) in &before.roots {
-            if parents.contains(id) && root.published.publishes(Operation::Truncate) && !by_target.contains_key(id) {
+            if parents.contains(id)
+                && root.published.publishes(PublishedOperation::Truncate)
+                && !by_target.contains_key(id)
+            {
                 by_target.insert(*id, vec![root]);
                 whole.insert(*id);
             }
@@ -131,13 +143,14 @@ impl Transition {
         let mut outdated = members_by_target(after);
         outdated.retain(|_, members| is_outdated(members, before));
         transition.truncated.extend(outdated.values().map(|members| members[0].clone()));
-        let is_sent = |member: &&Member| has_new_rows(member, before) || outdated.contains_key(&member.target());
+        let is_sent =
+            |member: &&PublishedMember| has_new_rows(member, before) || outdated.contains_key(&member.target());
         for member in after.members.values().filter(is_sent) {
             let former = before.members.get(&member.table.id.0);
             // The consumer still has the rows of a rewrite whose loss is not sent.
             let is_kept = former.is_some_and(|it| is_reshaped(&it.table, &member.table) && !sends_loss(it, after));
             transition.skipped.insert(member.table.id.0);
-            if member.published.publishes(Operation::Insert) && !is_kept {
+            if member.published.publishes(PublishedOperation::Insert) && !is_kept {
                 transition.loaded.push(member.clone());
             }
         }
@@ -145,8 +158,8 @@ impl Transition {
     }
 }
 
-fn members_by_target(selection: &Selection) -> BTreeMap<u32, Vec<&Member>> {
-    let mut by_target: BTreeMap<u32, Vec<&Member>> = BTreeMap::new();
+fn members_by_target(selection: &PublishedTables) -> BTreeMap<u32, Vec<&PublishedMember>> {
+    let mut by_target: BTreeMap<u32, Vec<&PublishedMember>> = BTreeMap::new();
     selection.members.values().for_each(|member| by_target.entry(member.target()).or_default().push(member));
     by_target
 }
@@ -158,20 +171,20 @@ fn is_back(table: &Table) -> bool {
 
 /// Whether the commit has undropped the table that these are sent as, and taken rows from it. The catalog before the commit lacks
 /// the table, so only a Truncate can remove those rows.
-fn is_outdated(members: &[&Member], before: &Selection) -> bool {
+fn is_outdated(members: &[&PublishedMember], before: &PublishedTables) -> bool {
     let (published, is_new) = (&members[0].published, |table: &Table| before.catalog.table(table.id).is_none());
     let target = &published.table;
     let kept = || members.iter().filter(|member| is_new(&member.table) && is_back(&member.table)).count() as u64;
     is_new(target)
         && target.provenance.undropped.is_some()
-        && published.publishes(Operation::Truncate)
-        && published.publishes(Operation::Insert)
+        && published.publishes(PublishedOperation::Truncate)
+        && published.publishes(PublishedOperation::Insert)
         && (!is_back(target) || kept() != target.provenance.leaves)
 }
 
 /// Whether the rows of a table are new under the name that they are sent as. A table that only joins a publication has none:
 /// the consumer copies it.
-fn has_new_rows(member: &Member, before: &Selection) -> bool {
+fn has_new_rows(member: &PublishedMember, before: &PublishedTables) -> bool {
     match before.catalog.table(member.table.id) {
         Some(former) => former.primary.id != member.table.primary.id || !before.is_within(former, member.target()),
         None => !is_back(&member.table) || !is_back(&member.published.table),
@@ -179,7 +192,7 @@ fn has_new_rows(member: &Member, before: &Selection) -> bool {
 }
 
 /// Whether the rows of a table from before the commit are gone from a published table that still exists.
-fn has_lost_rows(member: &Member, before: &Selection, after: &Selection) -> bool {
+fn has_lost_rows(member: &PublishedMember, before: &PublishedTables, after: &PublishedTables) -> bool {
     let stays = after.catalog.table(member.table.id).is_some_and(|now| after.is_within(now, member.target()));
     let is_replaced = || after.members.get(&member.table.id.0).is_some_and(|now| has_new_rows(now, before));
     after.catalog.table(TableId(member.target())).is_some() && (!stays || is_replaced())
@@ -187,17 +200,18 @@ fn has_lost_rows(member: &Member, before: &Selection, after: &Selection) -> bool
 
 /// Whether the publications want such a loss sent. A rewrite replaces rows, so it needs inserts and a way to remove; all else counts
 /// as a truncation.
-fn sends_loss(member: &Member, after: &Selection) -> bool {
+fn sends_loss(member: &PublishedMember, after: &PublishedTables) -> bool {
     let publishes = |operation| member.published.publishes(operation);
     if after.catalog.table(member.table.id).is_some_and(|now| is_reshaped(&member.table, now)) {
-        publishes(Operation::Insert) && (publishes(Operation::Delete) || publishes(Operation::Truncate))
+        publishes(PublishedOperation::Insert)
+            && (publishes(PublishedOperation::Delete) || publishes(PublishedOperation::Truncate))
     } else {
-        publishes(Operation::Truncate)
+        publishes(PublishedOperation::Truncate)
     }
 }
 
 /// Whether the loss of a table's rows is best sent as a Truncate.
-fn needs_truncate(member: &Member, after: &Selection) -> bool {
+fn needs_truncate(member: &PublishedMember, after: &PublishedTables) -> bool {
     let (old, new) = (&member.table, after.catalog.table(member.table.id));
     let mut key =
         member.published.columns.iter().filter(|sent| sent.is_key).map(|sent| &old.columns[sent.place]).peekable();
@@ -205,7 +219,8 @@ fn needs_truncate(member: &Member, after: &Selection) -> bool {
     let is_converted =
         |column: &Column| new.and_then(|new| new.column(column.id)).is_some_and(|now| now.ty != column.ty);
     let lacks_key = member.published.identity == 'f' || key.peek().is_none() || key.any(is_converted);
-    member.published.publishes(Operation::Truncate) && (lacks_key || new.is_some_and(|new| is_truncated(old, new)))
+    member.published.publishes(PublishedOperation::Truncate)
+        && (lacks_key || new.is_some_and(|new| is_truncated(old, new)))
 }
 
 fn is_truncated(old: &Table, new: &Table) -> bool {
@@ -218,7 +233,7 @@ fn is_reshaped(old: &Table, new: &Table) -> bool {
 }
 
 /// The tables with a foreign key to this one.
-fn referrers(member: &Member) -> impl Iterator<Item = &Arc<Table>> {
+fn referrers(member: &PublishedMember) -> impl Iterator<Item = &Arc<Table>> {
     let references = lineage(&member.catalog, &member.table).flat_map(|table| &table.referenced_by);
     references.filter_map(|reference| member.catalog.table(reference.child))
 }

@@ -1,19 +1,21 @@
 //! Programs whose output is column batches, since `Feature::ColumnScans`.
 //!
 //! ```text
-//!   program   `Wire`, by the codec of all messages; it begins with a number that no `Source` has
+//!   program   `WireProgram`, by the codec of all messages; it begins with a number that no `SlotSource` has
 //!   output    one item (`wire.rs`) for each batch: the number of rows, and a `WireVector` for each column
 //!   groups    the keys, then the counts and the values of each aggregate
 //! ```
 
-use super::wire::{Source, constant_values, decode_values, encode_values, put_item, source_of, take_item, unreadable};
-use crate::column::{ColumnBatch, Direction, KeyFilter, Texts, Vector, Words, mark_slots};
+use super::wire::{
+    SlotSource, constant_values, decode_values, encode_values, put_item, source_of, take_item, unreadable,
+};
+use crate::column::{ColumnBatch, ColumnVector, KeyFilter, SortDirection, TextColumn, WordColumn, mark_slots};
 use crate::eval::Env;
 use crate::keys::ScanLayout;
 use bincode::{Decode, Encode};
 use bytes::Bytes;
 use quorate_net::codec;
-use quorate_planner::plan::fragment::{Code, Compiler, Grouping, PartialCall, is_simple};
+use quorate_planner::plan::fragment::{FragmentCode, FragmentCompiler, FragmentGrouping, PartialCall, is_simple};
 use quorate_planner::plan::{Expr, Scan, SortKey};
 use quorate_sort::IndirectSort;
 use quorate_storage::{ClusterVersion, Feature};
@@ -21,27 +23,27 @@ use quorate_types::error::Result;
 use quorate_types::{Type, Value};
 
 /// The first four bytes of a program.
-pub(super) const MARK: u32 = 2;
+pub(super) const PROGRAM_MAGIC: u32 = 2;
 /// Bytes of a program, which is sent for each piece.
-pub(super) const MOST_BYTES: usize = 1 << 20;
+pub(super) const MAX_BYTES: usize = 1 << 20;
 /// The part of those bytes that key filters may take.
-const MOST_FILTER_BYTES: usize = 512 << 10;
+const MAX_FILTER_BYTES: usize = 512 << 10;
 
 /// The use that the operator above a scan makes of its rows, as far as leaseholders can help with it.
 #[derive(Clone, Copy)]
-pub enum Demand<'p> {
+pub enum ColumnDemand<'p> {
     Rows,
-    Groups(Grouping<'p>),
+    Groups(FragmentGrouping<'p>),
     /// Only the first rows in this order, up to the given number. The keys are over the results of a projection, if one is given.
     First(&'p [SortKey], usize, Option<&'p [Expr]>),
 }
 
 /// All that is known of the use of a scan's rows.
-pub struct Wanted<'p> {
+pub struct ScanUsage<'p> {
     /// For each slot, its type and whether it is needed.
     pub types: &'p [Type],
     pub needed: &'p [bool],
-    pub demand: Demand<'p>,
+    pub demand: ColumnDemand<'p>,
     pub key_filters: Vec<(usize, KeyFilter)>,
     pub batch_rows: usize,
     pub version: &'p ClusterVersion,
@@ -49,37 +51,37 @@ pub struct Wanted<'p> {
 
 /// All that a leaseholder needs.
 #[derive(Debug, Encode, Decode)]
-pub(super) struct Wire {
+pub(super) struct WireProgram {
     pub mark: u32,
-    pub source: Source,
+    pub source: SlotSource,
     /// For each slot, its value in rows that were written before the column was added.
     pub defaults: Vec<u8>,
     pub constants: Vec<u8>,
     pub batch_rows: usize,
     pub key_filters: Vec<(u16, KeyFilter)>,
     /// Filter conditions, which must all hold.
-    pub conditions: Vec<Code>,
-    pub output: Output,
+    pub conditions: Vec<FragmentCode>,
+    pub output: OutputForm,
 }
 
 /// The form of a program's output. Variants are only appended.
 #[derive(Debug, Encode, Decode)]
-pub(super) enum Output {
+pub(super) enum OutputForm {
     /// For each slot, whether it is sent.
     Rows(Vec<bool>),
-    Groups(Vec<Code>, Vec<PartialCall<Code>>),
+    Groups(Vec<FragmentCode>, Vec<PartialCall<FragmentCode>>),
     /// Like `Rows`, but only the first rows in an order, up to the given number.
-    First(Vec<bool>, Vec<(Code, Direction)>, usize),
+    First(Vec<bool>, Vec<(FragmentCode, SortDirection)>, usize),
     /// Like `First`, with the computed values of a projection that are no keys: one that fails in any row fails the statement.
     /// Known since `Feature::CheckedTopN`.
-    CheckedFirst(Vec<bool>, Vec<(Code, Direction)>, usize, Vec<Code>),
+    CheckedFirst(Vec<bool>, Vec<(FragmentCode, SortDirection)>, usize, Vec<FragmentCode>),
 }
 
 #[derive(Encode, Decode)]
 enum WireVector {
     Nulls,
-    Words(Words),
-    Texts(Texts),
+    Words(WordColumn),
+    Texts(TextColumn),
     Values(Vec<u8>),
 }
 
@@ -105,8 +107,8 @@ pub fn conjuncts(scan: &Scan) -> &[Expr] {
 
 impl ColumnProgram {
     /// `None` if a needed column is of a type that is cheaper to send as it is stored, or a constant fails.
-    pub fn new(scan: &Scan, layout: &ScanLayout, wanted: Wanted<'_>, env: &Env) -> Option<ColumnProgram> {
-        let (mut compiler, mut sent) = (Compiler::extended(), wanted.needed.to_vec());
+    pub fn new(scan: &Scan, layout: &ScanLayout, wanted: ScanUsage<'_>, env: &Env) -> Option<ColumnProgram> {
+        let (mut compiler, mut sent) = (FragmentCompiler::extended(), wanted.needed.to_vec());
         let (mut conditions, mut residual) = (Vec::new(), Vec::new());
         for (place, condition) in conjuncts(scan).iter().enumerate() {
             if let Some(code) = compiler.code(condition) {
@@ -116,21 +118,21 @@ impl ColumnProgram {
                 residual.push(place);
             }
         }
-        let demand = if residual.is_empty() { wanted.demand } else { Demand::Rows };
+        let demand = if residual.is_empty() { wanted.demand } else { ColumnDemand::Rows };
         let output = reduced_output(demand, &sent, wanted.version, &mut compiler);
-        let output = output.unwrap_or_else(|| Output::Rows(sent.clone()));
+        let output = output.unwrap_or_else(|| OutputForm::Rows(sent.clone()));
         // Documents are parsed to be sent, which pays only if most rows are dropped before.
-        let is_first = matches!(output, Output::First(..) | Output::CheckedFirst(..));
+        let is_first = matches!(output, OutputForm::First(..) | OutputForm::CheckedFirst(..));
         let can_send = |ty: &Type| is_simple(ty) || is_first && matches!(ty.stored(), Type::Json | Type::Jsonb);
         let width = match &output {
-            Output::Groups(keys, calls) => keys.len() + 2 * calls.len(),
+            OutputForm::Groups(keys, calls) => keys.len() + 2 * calls.len(),
             _ if wanted.types.iter().zip(&sent).any(|(ty, is_sent)| *is_sent && !can_send(ty)) => return None,
             _ => sent.len(),
         };
         let mut defaults = vec![quorate_types::Value::Null; layout.defaults.last().map_or(0, |(slot, _)| slot + 1)];
         layout.defaults.iter().for_each(|(slot, value)| defaults[*slot] = value.clone());
-        let wire = Wire {
-            mark: MARK,
+        let wire = WireProgram {
+            mark: PROGRAM_MAGIC,
             source: source_of(layout)?,
             defaults: encode_values(defaults),
             constants: constant_values(compiler.constants(), env)?,
@@ -139,8 +141,8 @@ impl ColumnProgram {
             conditions,
             output,
         };
-        let (bytes, is_grouped) = (codec::encode(&wire), matches!(wire.output, Output::Groups(..)));
-        (bytes.len() <= MOST_BYTES).then(|| ColumnProgram {
+        let (bytes, is_grouped) = (codec::encode(&wire), matches!(wire.output, OutputForm::Groups(..)));
+        (bytes.len() <= MAX_BYTES).then(|| ColumnProgram {
             bytes: bytes.into(),
             is_grouped,
             residual,
@@ -160,13 +162,13 @@ impl ColumnProgram {
     }
 }
 
-impl Wire {
+impl WireProgram {
     fn summary(&self) -> String {
         let output = match &self.output {
-            Output::Rows(_) => "projection",
-            Output::Groups(_, calls) if calls.is_empty() => "distinct",
-            Output::Groups(..) => "aggregate",
-            Output::First(..) | Output::CheckedFirst(..) => "top N",
+            OutputForm::Rows(_) => "projection",
+            OutputForm::Groups(_, calls) if calls.is_empty() => "distinct",
+            OutputForm::Groups(..) => "aggregate",
+            OutputForm::First(..) | OutputForm::CheckedFirst(..) => "top N",
         };
         let filters = [(!self.key_filters.is_empty(), "join keys, "), (!self.conditions.is_empty(), "filter, ")];
         filters.iter().filter(|(is_there, _)| *is_there).map(|(_, name)| *name).chain([output]).collect()
@@ -174,28 +176,33 @@ impl Wire {
 }
 
 fn reduced_output<'p>(
-    demand: Demand<'p>,
+    demand: ColumnDemand<'p>,
     sent: &[bool],
     version: &ClusterVersion,
-    compiler: &mut Compiler<'p>,
-) -> Option<Output> {
+    compiler: &mut FragmentCompiler<'p>,
+) -> Option<OutputForm> {
     compiler.attempt(|compiler| match demand {
-        Demand::Rows => None,
-        Demand::Groups(grouping) => compiler.grouping(grouping).map(|(keys, calls)| Output::Groups(keys, calls)),
-        Demand::First(keys, limit, None) => {
-            let keys = keys.iter().map(|key| Some((compiler.code(&key.expr)?, Direction::of(key))));
-            Some(Output::First(sent.to_vec(), keys.collect::<Option<_>>()?, limit))
+        ColumnDemand::Rows => None,
+        ColumnDemand::Groups(grouping) => {
+            compiler.grouping(grouping).map(|(keys, calls)| OutputForm::Groups(keys, calls))
         }
-        Demand::First(keys, limit, Some(projection)) => {
+        ColumnDemand::First(keys, limit, None) => {
+            let keys = keys.iter().map(|key| Some((compiler.code(&key.expr)?, SortDirection::of(key))));
+            Some(OutputForm::First(sent.to_vec(), keys.collect::<Option<_>>()?, limit))
+        }
+        ColumnDemand::First(keys, limit, Some(projection)) => {
             let is_key = |at| keys.iter().any(|key| matches!(key.expr, Expr::Column { slot, .. } if slot == at));
             let may_fail = |expr: &Expr| !matches!(expr, Expr::Column { .. } | Expr::Literal { .. });
             let checked = projection.iter().enumerate().filter(|(at, expr)| may_fail(expr) && !is_key(*at));
-            let checks: Vec<Code> = checked.map(|(_, expr)| compiler.code(expr)).collect::<Option<_>>()?;
-            let keys = keys.iter().map(|key| Some((compiler.code_through(&key.expr, projection)?, Direction::of(key))));
+            let checks: Vec<FragmentCode> = checked.map(|(_, expr)| compiler.code(expr)).collect::<Option<_>>()?;
+            let keys =
+                keys.iter().map(|key| Some((compiler.code_through(&key.expr, projection)?, SortDirection::of(key))));
             let (sent, keys) = (sent.to_vec(), keys.collect::<Option<_>>()?);
             match checks.is_empty() {
-                true => Some(Output::First(sent, keys, limit)),
-                false => version.has(Feature::CheckedTopN).then_some(Output::CheckedFirst(sent, keys, limit, checks)),
+                true => Some(OutputForm::First(sent, keys, limit)),
+                false => {
+                    version.has(Feature::CheckedTopN).then_some(OutputForm::CheckedFirst(sent, keys, limit, checks))
+                }
             }
         }
     })
@@ -207,19 +214,19 @@ fn smallest(mut filters: Vec<(usize, KeyFilter)>) -> Vec<(u16, KeyFilter)> {
     let mut bytes = 0;
     let fitting = filters.into_iter().take_while(|(_, filter)| {
         bytes += filter.size();
-        bytes <= MOST_FILTER_BYTES
+        bytes <= MAX_FILTER_BYTES
     });
     fitting.filter_map(|(slot, filter)| Some((u16::try_from(slot).ok()?, filter))).collect()
 }
 
 /// Appends a batch to an output, unless it has no rows.
 pub(super) fn put_batch(batch: ColumnBatch, output: &mut Vec<u8>) {
-    let column = |column: Vector| match column {
-        Vector::Repeated(Value::Null, _) => WireVector::Nulls,
-        Vector::Repeated(value, rows) => WireVector::Values(encode_values(vec![value; rows])),
-        Vector::Words(words) => WireVector::Words(words),
-        Vector::Texts(texts) => WireVector::Texts(texts),
-        Vector::Values(values) => WireVector::Values(encode_values(values)),
+    let column = |column: ColumnVector| match column {
+        ColumnVector::Repeated(Value::Null, _) => WireVector::Nulls,
+        ColumnVector::Repeated(value, rows) => WireVector::Values(encode_values(vec![value; rows])),
+        ColumnVector::Words(words) => WireVector::Words(words),
+        ColumnVector::Texts(texts) => WireVector::Texts(texts),
+        ColumnVector::Values(values) => WireVector::Values(encode_values(values)),
     };
     if batch.count > 0 {
         let columns: Vec<WireVector> = batch.columns.into_iter().map(column).collect();
@@ -229,14 +236,14 @@ pub(super) fn put_batch(batch: ColumnBatch, output: &mut Vec<u8>) {
 
 fn decode_batch(bytes: &[u8]) -> Option<ColumnBatch> {
     /// More rows than any piece has.
-    const MOST_ROWS: u32 = 1 << 20;
+    const MAX_ROWS: u32 = 1 << 20;
     let (count, columns): (u32, Vec<WireVector>) = codec::decode(bytes, bytes.len()).ok()?;
-    let count = (1..=MOST_ROWS).contains(&count).then_some(count as usize)?;
+    let count = (1..=MAX_ROWS).contains(&count).then_some(count as usize)?;
     let column = |column: WireVector| {
         let column = match column {
-            WireVector::Nulls => Vector::nulls(count),
-            WireVector::Words(words) => words.nulls.is_within(count).then_some(Vector::Words(words))?,
-            WireVector::Texts(texts) => texts.is_valid().then_some(Vector::Texts(texts))?,
+            WireVector::Nulls => ColumnVector::nulls(count),
+            WireVector::Words(words) => words.nulls.is_within(count).then_some(ColumnVector::Words(words))?,
+            WireVector::Texts(texts) => texts.is_valid().then_some(ColumnVector::Texts(texts))?,
             WireVector::Values(bytes) => decode_values(&bytes)?.into_iter().collect(),
         };
         (column.count() == count).then_some(column)
@@ -255,11 +262,11 @@ mod tests {
         let keys = [SortKey { expr: column, descending: false, nulls_first: false }];
         let output = |projection: &[Expr], reached| {
             let (demand, version) =
-                (Demand::First(&keys, 3, Some(projection)), ClusterVersion::new(5, reached, reached));
-            reduced_output(demand, &[true], &version, &mut Compiler::extended())
+                (ColumnDemand::First(&keys, 3, Some(projection)), ClusterVersion::new(5, reached, reached));
+            reduced_output(demand, &[true], &version, &mut FragmentCompiler::extended())
         };
-        assert!(matches!(output(&projection, 5), Some(Output::CheckedFirst(..))));
+        assert!(matches!(output(&projection, 5), Some(OutputForm::CheckedFirst(..))));
         assert!(output(&projection, 4).is_none());
-        assert!(matches!(output(&projection[..1], 4), Some(Output::First(..))));
+        assert!(matches!(output(&projection[..1], 4), Some(OutputForm::First(..))));
     }
 }

@@ -1,20 +1,20 @@
-//! `Cutoff`: drops the rows that are too far from a vector to be among the nearest, before they are copied into a batch.
+//! `DistanceCutoff`: drops the rows that are too far from a vector to be among the nearest, before they are copied into a batch.
 
-use quorate_function::extension::vector::Query;
-use quorate_types::row::{Field, locate_fields};
+use quorate_function::extension::vector::QueryVector;
+use quorate_types::row::{FieldLocation, locate_fields};
 
 /// The distance that a row must not exceed.
-pub(super) struct Cutoff {
+pub(super) struct DistanceCutoff {
     /// The id of the column with the vectors.
     column: u32,
-    query: Query,
+    query: QueryVector,
     /// That of the last of the nearest rows so far; `None` until there are enough.
     pub(super) distance: Option<f64>,
 }
 
-impl Cutoff {
-    pub(super) fn new(column: u32, query: Query) -> Cutoff {
-        Cutoff { column, query, distance: None }
+impl DistanceCutoff {
+    pub(super) fn new(column: u32, query: QueryVector) -> DistanceCutoff {
+        DistanceCutoff { column, query, distance: None }
     }
 
     /// A row without a distance is left to the batch, where it is NULL, has a default, or fails.
@@ -24,7 +24,7 @@ impl Cutoff {
     }
 
     fn distance_of(&self, row: &[u8]) -> Option<f64> {
-        let mut fields = [Field::ABSENT];
+        let mut fields = [FieldLocation::ABSENT];
         locate_fields(row, 0, &[self.column], &mut fields)?;
         self.query.distance(fields[0].bytes(row)?)
     }

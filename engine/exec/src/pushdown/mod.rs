@@ -21,7 +21,7 @@ mod output;
 mod reduction;
 mod wire;
 
-pub use columns::{ColumnProgram, Demand, Wanted, conjuncts};
+pub use columns::{ColumnDemand, ColumnProgram, ScanUsage, conjuncts};
 pub use reduction::RowReduce;
 pub use wire::{groups, pairs, program};
 

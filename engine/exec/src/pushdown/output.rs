@@ -3,11 +3,11 @@
 use super::columns::{self, put_batch};
 use super::wire::{encode_values, put_item};
 use crate::column::{
-    ColumnBatch, Columns, Direction, GroupTable, Kernel, KernelReader, MOST_RANKED, Partials, Ranking, Selected,
-    Vector, all_rows,
+    ColumnBatch, ColumnSorter, ColumnSource, ColumnVector, GroupTable, Kernel, KernelReader, MAX_RANKED,
+    PartialAggregates, SelectedRows, SortDirection, all_rows,
 };
-use quorate_function::extension::vector::Query;
-use quorate_planner::plan::fragment::{Code, Fold, PartialCall};
+use quorate_function::extension::vector::QueryVector;
+use quorate_planner::plan::fragment::{FoldKind, FragmentCode, PartialCall};
 use quorate_types::{Numeric, Value};
 use std::borrow::Cow;
 
@@ -16,12 +16,12 @@ const FULL_BYTES: usize = 512 << 10;
 /// Bytes of groups in memory at which a piece ends. The more rows a piece folds, the less the gateway has to merge.
 const FULL_GROUP_BYTES: usize = 3 << 20;
 /// Bytes of output at which a piece is declined; far below the limit of a message.
-const MOST_BYTES: usize = 4 << 20;
+const MAX_BYTES: usize = 4 << 20;
 /// Keys and aggregates of all groups that are sent as rows. With more, that costs about as much as sending the pairs.
-const MOST_CELLS: usize = 32_768;
+const MAX_CELLS: usize = 32_768;
 
 /// The output of a piece while it is being built.
-pub(super) struct Output {
+pub(super) struct OutputBuilder {
     form: Form,
     bytes: Vec<u8>,
 }
@@ -44,49 +44,53 @@ struct First {
     keys: Vec<Kernel>,
     /// Expressions that must not fail in any row.
     checks: Vec<Kernel>,
-    ranking: Ranking,
+    ranking: ColumnSorter,
 }
 
 /// The groups of a piece, in order of first appearance.
 struct Groups {
     keys: Vec<Kernel>,
-    calls: Vec<(PartialCall<Kernel>, Partials)>,
+    calls: Vec<(PartialCall<Kernel>, PartialAggregates)>,
     /// The slots that keys and calls read are below this.
     width: usize,
     table: GroupTable,
 }
 
-impl Output {
+impl OutputBuilder {
     /// For a program whose output is pairs, or groups as rows.
     pub(super) fn of_rows(
-        grouping: Option<(Vec<Code>, Vec<PartialCall<Code>>)>,
+        grouping: Option<(Vec<FragmentCode>, Vec<PartialCall<FragmentCode>>)>,
         reader: &mut KernelReader,
-    ) -> Option<Output> {
+    ) -> Option<OutputBuilder> {
         let form = match grouping {
             Some((keys, calls)) => Form::GroupsAsRows(Groups::new(&keys, &calls, reader)?),
             None => Form::Pairs(Vec::new(), Vec::new()),
         };
-        Some(Output { form, bytes: Vec::new() })
+        Some(OutputBuilder { form, bytes: Vec::new() })
     }
 
     /// For a program whose output is batches.
-    pub(super) fn of_columns(output: columns::Output, batch_rows: usize, reader: &mut KernelReader) -> Option<Output> {
-        if let columns::Output::Rows(sent)
-        | columns::Output::First(sent, ..)
-        | columns::Output::CheckedFirst(sent, ..) = &output
+    pub(super) fn of_columns(
+        output: columns::OutputForm,
+        batch_rows: usize,
+        reader: &mut KernelReader,
+    ) -> Option<OutputBuilder> {
+        if let columns::OutputForm::Rows(sent)
+        | columns::OutputForm::First(sent, ..)
+        | columns::OutputForm::CheckedFirst(sent, ..) = &output
         {
             u16::try_from(sent.len()).ok()?;
             reader.slots.extend((0..sent.len()).filter(|slot| sent[*slot]));
         }
         let form = match output {
-            columns::Output::Rows(sent) => Form::Rows(sent, ColumnBatch::default(), batch_rows),
-            columns::Output::Groups(keys, calls) => Form::Groups(Groups::new(&keys, &calls, reader)?),
-            columns::Output::First(sent, keys, limit) => Form::First(First::new(sent, &keys, limit, &[], reader)?),
-            columns::Output::CheckedFirst(sent, keys, limit, checks) => {
+            columns::OutputForm::Rows(sent) => Form::Rows(sent, ColumnBatch::default(), batch_rows),
+            columns::OutputForm::Groups(keys, calls) => Form::Groups(Groups::new(&keys, &calls, reader)?),
+            columns::OutputForm::First(sent, keys, limit) => Form::First(First::new(sent, &keys, limit, &[], reader)?),
+            columns::OutputForm::CheckedFirst(sent, keys, limit, checks) => {
                 Form::First(First::new(sent, &keys, limit, &checks, reader)?)
             }
         };
-        Some(Output { form, bytes: Vec::new() })
+        Some(OutputBuilder { form, bytes: Vec::new() })
     }
 
     /// Notes the next pair of the batch, if pairs are sent as they are.
@@ -100,7 +104,7 @@ impl Output {
     }
 
     /// Takes the selected `rows` of a batch.
-    pub(super) fn add(&mut self, pairs: &dyn Columns, rows: &[u32]) -> Option<()> {
+    pub(super) fn add(&mut self, pairs: &dyn ColumnSource, rows: &[u32]) -> Option<()> {
         match &mut self.form {
             Form::Pairs(items, starts) => {
                 starts.push(items.len());
@@ -114,7 +118,7 @@ impl Output {
             Form::GroupsAsRows(groups) => {
                 groups.add(pairs, rows)?;
                 let cells = (groups.table.count() - 1) * (groups.keys.len() + groups.calls.len());
-                return (cells < MOST_CELLS).then_some(());
+                return (cells < MAX_CELLS).then_some(());
             }
             Form::Groups(groups) => groups.add(pairs, rows)?,
             Form::Rows(sent, waiting, batch_rows) => {
@@ -133,14 +137,14 @@ impl Output {
     }
 
     /// The slot and the vector of an order by distance, if nothing else is computed that could fail in a distant row.
-    pub(super) fn nearest(&self) -> Option<(usize, &Query)> {
+    pub(super) fn nearest(&self) -> Option<(usize, &QueryVector)> {
         let Form::First(First { keys, checks, .. }) = &self.form else { return None };
         let (Kernel::Distance(input, query), others) = keys.split_first()? else { return None };
         let Kernel::Column(slot) = **input else { return None };
         others.iter().chain(checks).all(|other| matches!(other, Kernel::Column(_))).then_some((slot, query))
     }
 
-    /// See [`Ranking::cutoff`].
+    /// See [`ColumnSorter::cutoff`].
     pub(super) fn cutoff(&self) -> Option<f64> {
         if let Form::First(first) = &self.form { first.ranking.cutoff() } else { None }
     }
@@ -155,7 +159,7 @@ impl Output {
     }
 
     pub(super) fn finish(self) -> Option<Vec<u8>> {
-        let Output { form, mut bytes } = self;
+        let OutputBuilder { form, mut bytes } = self;
         match form {
             Form::Pairs(..) => {}
             Form::GroupsAsRows(groups) => groups.put_rows(&mut bytes)?,
@@ -166,36 +170,37 @@ impl Output {
                 put_batch(ranking.rows().gather(&sent, &all_rows(ranking.rows().count)), &mut bytes);
             }
         }
-        (bytes.len() <= MOST_BYTES).then_some(bytes)
+        (bytes.len() <= MAX_BYTES).then_some(bytes)
     }
 }
 
 impl First {
     fn new(
         sent: Vec<bool>,
-        keys: &[(Code, Direction)],
+        keys: &[(FragmentCode, SortDirection)],
         limit: usize,
-        checks: &[Code],
+        checks: &[FragmentCode],
         reader: &mut KernelReader,
     ) -> Option<First> {
         let order = (sent.len()..).zip(keys.iter().map(|(_, direction)| *direction)).collect();
         let keys = keys.iter().map(|(code, _)| reader.read(code)).collect::<Option<_>>()?;
         let checks = checks.iter().map(|code| reader.read(code)).collect::<Option<_>>()?;
-        (limit <= MOST_RANKED).then(|| First { sent, keys, checks, ranking: Ranking::new(order, Some(limit)) })
+        (limit <= MAX_RANKED).then(|| First { sent, keys, checks, ranking: ColumnSorter::new(order, Some(limit)) })
     }
 
     /// Computes the keys of all `rows`, and decodes the other columns only in the few that may come out.
-    fn add(&mut self, pairs: &dyn Columns, rows: &[u32]) -> Option<()> {
-        let (selected, all) = (Selected::new(pairs, rows, self.sent.len()), all_rows(rows.len()));
+    fn add(&mut self, pairs: &dyn ColumnSource, rows: &[u32]) -> Option<()> {
+        let (selected, all) = (SelectedRows::new(pairs, rows, self.sent.len()), all_rows(rows.len()));
         self.checks.iter().try_for_each(|check| check.values(&selected, &all).map(drop))?;
-        let mut keys = ColumnBatch { count: rows.len(), columns: vec![Vector::nulls(rows.len()); self.sent.len()] };
+        let mut keys =
+            ColumnBatch { count: rows.len(), columns: vec![ColumnVector::nulls(rows.len()); self.sent.len()] };
         for key in &self.keys {
             keys.columns.push(key.values(&selected, &all)?.into_owned());
         }
         let admitted = self.ranking.admitted(&keys);
         if !admitted.is_empty() {
             let mut batch = selected.into_batch(&self.sent, &admitted)?;
-            let of_admitted = |key: Vector| if admitted.len() == all.len() { key } else { key.gather(&admitted) };
+            let of_admitted = |key: ColumnVector| if admitted.len() == all.len() { key } else { key.gather(&admitted) };
             batch.columns.extend(keys.columns.into_iter().skip(self.sent.len()).map(of_admitted));
             self.ranking.append(&batch, &all[..admitted.len()]);
         }
@@ -204,21 +209,22 @@ impl First {
 }
 
 impl Groups {
-    fn new(keys: &[Code], calls: &[PartialCall<Code>], reader: &mut KernelReader) -> Option<Groups> {
+    fn new(keys: &[FragmentCode], calls: &[PartialCall<FragmentCode>], reader: &mut KernelReader) -> Option<Groups> {
         let keys: Vec<Kernel> = keys.iter().map(|key| reader.read(key)).collect::<Option<_>>()?;
         let calls = calls.iter().map(|PartialCall { fold, argument, filter }| {
             let (argument, filter) = (reader.optional(argument.as_deref())?, reader.optional(filter.as_deref())?);
-            Some((PartialCall { fold: *fold, argument, filter }, Partials::new(*fold)))
+            Some((PartialCall { fold: *fold, argument, filter }, PartialAggregates::new(*fold)))
         });
         let calls = calls.collect::<Option<_>>()?;
         let width = reader.slots.last().map_or(0, |last| last + 1);
         Some(Groups { table: GroupTable::new(keys.len()), keys, calls, width })
     }
 
-    fn add(&mut self, pairs: &dyn Columns, rows: &[u32]) -> Option<()> {
-        let (batch, all) = (Selected::new(pairs, rows, self.width), all_rows(rows.len()));
-        let keys: Vec<Cow<'_, Vector>> = self.keys.iter().map(|key| key.values(&batch, &all)).collect::<Option<_>>()?;
-        let groups = self.table.insert(&keys.iter().map(AsRef::as_ref).collect::<Vec<&Vector>>(), all.len());
+    fn add(&mut self, pairs: &dyn ColumnSource, rows: &[u32]) -> Option<()> {
+        let (batch, all) = (SelectedRows::new(pairs, rows, self.width), all_rows(rows.len()));
+        let keys: Vec<Cow<'_, ColumnVector>> =
+            self.keys.iter().map(|key| key.values(&batch, &all)).collect::<Option<_>>()?;
+        let groups = self.table.insert(&keys.iter().map(AsRef::as_ref).collect::<Vec<&ColumnVector>>(), all.len());
         for (call, partials) in &mut self.calls {
             let (mut rows, mut groups) = (Cow::Borrowed(&all[..]), Cow::Borrowed(&groups[..]));
             if let Some(filter) = &call.filter {
@@ -251,11 +257,11 @@ impl Groups {
         for group in 0..self.table.count() {
             let mut values: Vec<Value> = self.table.keys().iter().map(|key| key.value(group).into_owned()).collect();
             for (call, partials) in &self.calls {
-                let is_empty_sum = call.fold == Fold::Sum && partials.count(group) == 0;
+                let is_empty_sum = call.fold == FoldKind::Sum && partials.count(group) == 0;
                 let value = if is_empty_sum { Value::Numeric(Numeric::ZERO) } else { partials.value(group).ok()? };
                 values.extend([Value::Int8(partials.count(group)), value]);
             }
-            if output.len() + values.iter().map(Value::size).sum::<usize>() > MOST_BYTES {
+            if output.len() + values.iter().map(Value::size).sum::<usize>() > MAX_BYTES {
                 return None;
             }
             put_item(&encode_values(values), output);

@@ -2,17 +2,17 @@
 //!
 //! A batch ends by the number and the size of its pairs alone, so the output does not depend on how the pairs arrive.
 
-use super::columns::{self, MARK, Wire};
-use super::cutoff::Cutoff;
-use super::output::Output;
-use super::wire::{MOST_PROGRAM_BYTES, Program, Source, decode_values};
-use crate::column::{Columns, Kernel, KernelReader, KeyFilter, StoredColumn, StoredPairs, all_rows, type_of};
+use super::columns::{self, PROGRAM_MAGIC, WireProgram};
+use super::cutoff::DistanceCutoff;
+use super::output::OutputBuilder;
+use super::wire::{MAX_PROGRAM_BYTES, PushdownProgram, SlotSource, decode_values};
+use crate::column::{ColumnSource, Kernel, KernelReader, KeyFilter, StoredColumn, StoredPairs, all_rows, type_of};
 use crate::keys::KeyPart;
-use crate::settings::{BATCH_ROWS, MOST_BATCH_ROWS};
+use crate::settings::{BATCH_ROWS, MAX_BATCH_ROWS};
 use quorate_net::codec;
 use quorate_sort::IndirectSort;
-use quorate_storage::large_value::Envelope;
-use quorate_txn::reduce::{Reduce, Reduction};
+use quorate_storage::large_value::LargeRow;
+use quorate_txn::reduce::{Reducer, Reduction};
 use quorate_types::Value;
 use quorate_types::row::plain_row;
 use std::collections::BTreeSet;
@@ -24,12 +24,12 @@ const BATCH_BYTES: usize = 256 << 10;
 #[derive(Clone, Copy, Debug)]
 pub struct RowReduce;
 
-impl Reduce for RowReduce {
+impl Reducer for RowReduce {
     fn begin(&self, program: &[u8]) -> Option<Box<dyn Reduction>> {
-        let reduction = if program.starts_with(&MARK.to_le_bytes()) {
-            RowReduction::of_columns(codec::decode(program, columns::MOST_BYTES).ok()?)?
+        let reduction = if program.starts_with(&PROGRAM_MAGIC.to_le_bytes()) {
+            RowReduction::of_columns(codec::decode(program, columns::MAX_BYTES).ok()?)?
         } else {
-            RowReduction::of_rows(codec::decode(program, MOST_PROGRAM_BYTES).ok()?)?
+            RowReduction::of_rows(codec::decode(program, MAX_PROGRAM_BYTES).ok()?)?
         };
         Some(Box::new(reduction))
     }
@@ -47,18 +47,18 @@ struct RowReduction {
     /// Key filters by column id, which drop a row before it enters a batch; and the others, by slot.
     row_filters: Vec<(u32, KeyFilter)>,
     key_filters: Vec<(u16, KeyFilter)>,
-    cutoff: Option<Cutoff>,
+    cutoff: Option<DistanceCutoff>,
     conditions: Vec<Kernel>,
-    output: Output,
+    output: OutputBuilder,
 }
 
 impl RowReduction {
-    fn of_rows(Program { source, constants, fragment }: Program) -> Option<RowReduction> {
+    fn of_rows(PushdownProgram { source, constants, fragment }: PushdownProgram) -> Option<RowReduction> {
         let mut reader = KernelReader::new(decode_values(&constants)?);
         let conditions = reader.optional(fragment.filter.as_deref())?.into_iter().collect();
         let tested = column_ids(&source, |slot| reader.slots.contains(&slot));
         let sends_pairs = fragment.grouping.is_none();
-        let output = Output::of_rows(fragment.grouping, &mut reader)?;
+        let output = OutputBuilder::of_rows(fragment.grouping, &mut reader)?;
         let needed = column_ids(&source, |slot| sends_pairs || reader.slots.contains(&slot));
         let pairs = stored_pairs(source, &reader.slots, &[])?;
         let (row_filters, key_filters, cutoff) = Default::default();
@@ -76,13 +76,13 @@ impl RowReduction {
         })
     }
 
-    fn of_columns(wire: Wire) -> Option<RowReduction> {
-        let Wire { source, defaults, constants, batch_rows, key_filters, conditions, output, .. } = wire;
-        if !(1..=MOST_BATCH_ROWS).contains(&batch_rows) || !key_filters.iter().all(|(_, filter)| filter.is_valid()) {
+    fn of_columns(wire: WireProgram) -> Option<RowReduction> {
+        let WireProgram { source, defaults, constants, batch_rows, key_filters, conditions, output, .. } = wire;
+        if !(1..=MAX_BATCH_ROWS).contains(&batch_rows) || !key_filters.iter().all(|(_, filter)| filter.is_valid()) {
             return None;
         }
         let mut reader = KernelReader::new(decode_values(&constants)?);
-        let output = Output::of_columns(output, batch_rows, &mut reader)?;
+        let output = OutputBuilder::of_columns(output, batch_rows, &mut reader)?;
         // A condition must see every row, since it may fail, and it spares the distances of those that it drops.
         let cutoff = if conditions.is_empty() { cutoff_of(&output, &source) } else { None };
         let output_slots = std::mem::take(&mut reader.slots);
@@ -137,7 +137,7 @@ impl Reduction for RowReduction {
         self.needed.contains(&column)
     }
 
-    fn rejects(&mut self, key: &[u8], row: Envelope<'_>) -> Option<bool> {
+    fn rejects(&mut self, key: &[u8], row: LargeRow<'_>) -> Option<bool> {
         if self.row_filters.iter().any(|(id, filter)| filter.excludes(row.inline, *id)) {
             return Some(true);
         }
@@ -157,7 +157,7 @@ impl Reduction for RowReduction {
     fn add(&mut self, key: &[u8], stored: &[u8]) -> Option<()> {
         let plain;
         let mut value = stored;
-        if Envelope::parse(stored).is_some() {
+        if LargeRow::parse(stored).is_some() {
             plain = plain_row(stored, &|id| self.needs(id)).ok()?;
             value = &plain;
         }
@@ -182,19 +182,22 @@ impl Reduction for RowReduction {
     }
 }
 
-fn column_ids(source: &Source, has_slot: impl Fn(usize) -> bool) -> Vec<u32> {
-    let Source::Row(columns) = source else { return Vec::new() };
+fn column_ids(source: &SlotSource, has_slot: impl Fn(usize) -> bool) -> Vec<u32> {
+    let SlotSource::Row(columns) = source else { return Vec::new() };
     columns.iter().filter(|(_, slot, _)| has_slot(*slot)).map(|(id, ..)| *id).collect()
 }
 
-fn cutoff_of(output: &Output, source: &Source) -> Option<Cutoff> {
-    let (Source::Row(columns), (slot, query)) = (source, output.nearest()?) else { return None };
-    columns.iter().find(|(_, own, _)| *own == slot).map(|(id, ..)| Cutoff::new(*id, query.clone()))
+fn cutoff_of(output: &OutputBuilder, source: &SlotSource) -> Option<DistanceCutoff> {
+    let (SlotSource::Row(columns), (slot, query)) = (source, output.nearest()?) else { return None };
+    columns.iter().find(|(_, own, _)| *own == slot).map(|(id, ..)| DistanceCutoff::new(*id, query.clone()))
 }
 
 /// The filters on integer columns of rows, by ascending id since the first columns are found soonest, and the others.
-fn divide_filters(filters: Vec<(u16, KeyFilter)>, source: &Source) -> (Vec<(u32, KeyFilter)>, Vec<(u16, KeyFilter)>) {
-    let Source::Row(columns) = source else { return (Vec::new(), filters) };
+fn divide_filters(
+    filters: Vec<(u16, KeyFilter)>,
+    source: &SlotSource,
+) -> (Vec<(u32, KeyFilter)>, Vec<(u16, KeyFilter)>) {
+    let SlotSource::Row(columns) = source else { return (Vec::new(), filters) };
     let (mut of_rows, mut others) = (Vec::new(), Vec::new());
     for (slot, filter) in filters {
         let column = columns.iter().find(|(_, own, _)| *own == usize::from(slot));
@@ -207,10 +210,10 @@ fn divide_filters(filters: Vec<(u16, KeyFilter)>, source: &Source) -> (Vec<(u32,
     (of_rows, others)
 }
 
-/// An empty batch of a [`Source`], narrowed to the slots that are read.
-fn stored_pairs(source: Source, slots: &BTreeSet<usize>, defaults: &[Value]) -> Option<StoredPairs> {
+/// An empty batch of a [`SlotSource`], narrowed to the slots that are read.
+fn stored_pairs(source: SlotSource, slots: &BTreeSet<usize>, defaults: &[Value]) -> Option<StoredPairs> {
     Some(match source {
-        Source::Row(columns) => {
+        SlotSource::Row(columns) => {
             let read = columns.into_iter().filter(|(_, slot, _)| slots.contains(slot)).map(|(id, slot, ty)| {
                 Some(StoredColumn {
                     id,
@@ -221,7 +224,7 @@ fn stored_pairs(source: Source, slots: &BTreeSet<usize>, defaults: &[Value]) -> 
             });
             StoredPairs::of_rows(read.collect::<Option<_>>()?)
         }
-        Source::Entry(in_key, parts) => {
+        SlotSource::Entry(in_key, parts) => {
             let parts = parts.into_iter().map(|(ty, descending, slot)| {
                 Some(KeyPart { ty: type_of(ty)?, descending, slot: slot.filter(|slot| slots.contains(slot)) })
             });

@@ -1,20 +1,20 @@
 //! Programs as bytes: their layout is fixed, and damaged ones are declined. Results are tested in `session/tests/pushdown.rs`.
 
 use super::RowReduce;
-use super::wire::{Program, Source, encode_values};
+use super::wire::{PushdownProgram, SlotSource, encode_values};
 use quorate_net::codec;
-use quorate_planner::plan::fragment::{Fold, Fragment, MOST_DEPTH, Op, PartialCall, type_code};
-use quorate_txn::reduce::Reduce;
+use quorate_planner::plan::fragment::{FoldKind, Fragment, FragmentOp, MAX_DEPTH, PartialCall, type_code};
+use quorate_txn::reduce::Reducer;
 use quorate_types::row::encode_row;
 use quorate_types::{Type, Value};
 
-const PARITY: [Op; 3] = [Op::Remainder, Op::Column(0), Op::Constant(0)];
+const PARITY: [FragmentOp; 3] = [FragmentOp::Remainder, FragmentOp::Column(0), FragmentOp::Constant(0)];
 
 /// `SELECT key, sum(n) GROUP BY 1`, with the constant 2.
-fn sums_by(key: &[Op]) -> Vec<u8> {
-    let sum = PartialCall { fold: Fold::Sum, argument: Some(vec![Op::Column(0)]), filter: None };
-    codec::encode(&Program {
-        source: Source::Row(vec![(1, 0, type_code(&Type::Int4))]),
+fn sums_by(key: &[FragmentOp]) -> Vec<u8> {
+    let sum = PartialCall { fold: FoldKind::Sum, argument: Some(vec![FragmentOp::Column(0)]), filter: None };
+    codec::encode(&PushdownProgram {
+        source: SlotSource::Row(vec![(1, 0, type_code(&Type::Int4))]),
         constants: encode_values(vec![Value::Int4(2)]),
         fragment: Fragment { filter: None, grouping: Some((vec![key.to_vec()], vec![sum])) },
     })
@@ -47,11 +47,11 @@ fn programs_and_outputs_keep_their_layout() {
 
 #[test]
 fn malformed_programs_and_too_many_groups_are_declined() {
-    let nested = |depth| sums_by(&[vec![Op::Negate; depth], vec![Op::Column(0)]].concat());
-    assert!(run(&nested(MOST_DEPTH), 3).is_some());
-    assert_eq!(run(&nested(MOST_DEPTH + 1), 3), None);
+    let nested = |depth| sums_by(&[vec![FragmentOp::Negate; depth], vec![FragmentOp::Column(0)]].concat());
+    assert!(run(&nested(MAX_DEPTH), 3).is_some());
+    assert_eq!(run(&nested(MAX_DEPTH + 1), 3), None);
     assert_eq!(run(&nested(0), 20_000), None);
-    for key in [&PARITY[..2], &PARITY[1..], &[Op::Constant(1)], &[Op::And(u16::MAX)]] {
+    for key in [&PARITY[..2], &PARITY[1..], &[FragmentOp::Constant(1)], &[FragmentOp::And(u16::MAX)]] {
         assert_eq!(run(&sums_by(key), 3), None, "{key:?}");
     }
     let good = sums_by(&PARITY);

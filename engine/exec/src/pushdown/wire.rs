@@ -1,7 +1,7 @@
 //! Programs whose output is pairs or rows, as bytes. Nodes of different releases exchange them, so the layout is fixed.
 //!
 //! ```text
-//!   program   `Program`, by the codec of all messages
+//!   program   `PushdownProgram`, by the codec of all messages
 //!   output    item*                                  item: length (4, little-endian), bytes
 //!   pairs     two items each: key, value
 //!   groups    one item each: the values of the key, then count and value of each aggregate
@@ -14,26 +14,26 @@ use crate::keys::ScanLayout;
 use bincode::{Decode, Encode};
 use bytes::{Buf, Bytes};
 use quorate_net::codec;
-use quorate_planner::plan::fragment::{Fragment, Grouping, TypeCode, type_code};
+use quorate_planner::plan::fragment::{Fragment, FragmentGrouping, TypeCode, type_code};
 use quorate_planner::plan::{Expr, Scan};
 use quorate_types::error::{Error, Result};
 use quorate_types::row::{decode_row, encode_row};
 use quorate_types::{Type, Value};
 
 /// Bytes of a program, which is sent for each piece.
-pub(super) const MOST_PROGRAM_BYTES: usize = 16 << 10;
+pub(super) const MAX_PROGRAM_BYTES: usize = 16 << 10;
 
 /// All that a leaseholder needs; it does not read the catalog.
 #[derive(Debug, Encode, Decode)]
-pub(super) struct Program {
-    pub source: Source,
+pub(super) struct PushdownProgram {
+    pub source: SlotSource,
     pub constants: Vec<u8>,
     pub fragment: Fragment,
 }
 
 /// Where the slots of a row come from.
 #[derive(Debug, Encode, Decode)]
-pub(super) enum Source {
+pub(super) enum SlotSource {
     /// The value of a row: column id (ascending), slot, type.
     Row(Vec<(u32, usize, TypeCode)>),
     /// An index entry: how many parts are in its key, the others being in its value; of each, type, descending, slot.
@@ -41,23 +41,23 @@ pub(super) enum Source {
 }
 
 /// The program for a scan; `None` if the gateway has to do the work.
-pub fn program(scan: &Scan, layout: &ScanLayout, grouping: Option<Grouping<'_>>, env: &Env) -> Option<Bytes> {
+pub fn program(scan: &Scan, layout: &ScanLayout, grouping: Option<FragmentGrouping<'_>>, env: &Env) -> Option<Bytes> {
     // This format cannot carry the values of columns that a stored row lacks.
     let (fragment, constants) = Fragment::of(scan, grouping).filter(|_| layout.defaults.is_empty())?;
     let (mut source, constants) = (source_of(layout)?, constant_values(&constants, env)?);
-    if let Source::Row(columns) = &mut source {
+    if let SlotSource::Row(columns) = &mut source {
         columns.retain(|(id, ..)| quorate_txn::needs_column(&layout.used, *id));
     }
-    let bytes = codec::encode(&Program { source, constants, fragment });
-    (bytes.len() <= MOST_PROGRAM_BYTES).then(|| bytes.into())
+    let bytes = codec::encode(&PushdownProgram { source, constants, fragment });
+    (bytes.len() <= MAX_PROGRAM_BYTES).then(|| bytes.into())
 }
 
-pub(super) fn source_of(layout: &ScanLayout) -> Option<Source> {
+pub(super) fn source_of(layout: &ScanLayout) -> Option<SlotSource> {
     Some(if layout.is_primary {
-        Source::Row(layout.row_columns.iter().map(|(id, slot, ty)| (*id, *slot, type_code(ty))).collect())
+        SlotSource::Row(layout.row_columns.iter().map(|(id, slot, ty)| (*id, *slot, type_code(ty))).collect())
     } else {
         let parts = layout.covering.as_ref()?.iter().map(|part| (type_code(&part.ty), part.descending, part.slot));
-        Source::Entry(layout.index.columns.len(), parts.collect())
+        SlotSource::Entry(layout.index.columns.len(), parts.collect())
     })
 }
 
@@ -76,7 +76,7 @@ pub fn pairs(mut output: &[u8]) -> Result<Vec<(&[u8], &[u8])>> {
 }
 
 /// The groups in the output of `grouping`.
-pub fn groups(mut output: &[u8], (keys, calls): Grouping<'_>) -> Result<Vec<Row>> {
+pub fn groups(mut output: &[u8], (keys, calls): FragmentGrouping<'_>) -> Result<Vec<Row>> {
     let mut groups = Vec::new();
     while !output.is_empty() {
         let group = decode_values(take_item(&mut output)?);

@@ -9,22 +9,22 @@
 //! Invariant: the result is that of the expression. The operands are evaluated once; unless they plainly fit the array, the
 //! expression is computed from them in the general way, which also raises the errors.
 
-use super::machine::Machine;
-use super::statement::Planned;
-use super::variables::{Growth, part};
+use super::machine::Interpreter;
+use super::statement::BodyStatement;
+use super::variables::{ValueGrowth, part};
 use crate::eval::field_of;
 use quorate_function::syntax::{ARRAY_ASSIGN, ARRAY_ASSIGN_SLICE};
 use quorate_function::value::as_array;
-use quorate_planner::parser::plpgsql::{SqlId, Target};
+use quorate_planner::parser::plpgsql::{AssignmentTarget, SqlId};
 use quorate_planner::plan::{Expr, Operator};
 use quorate_types::budget::weight;
 use quorate_types::error::Result;
 use quorate_types::{Array, Type, Value};
 
 /// Shorter arrays are copied faster than an edit is recognized.
-const LONG: usize = 16;
+const MIN_EDITED_LENGTH: usize = 16;
 /// Larger arrays are left to the general evaluator, which enforces the size limits.
-const MOST_ASSIGNED: i64 = 1 << 24;
+const MAX_ASSIGNED: i64 = 1 << 24;
 
 #[derive(Clone, Copy)]
 enum Kind {
@@ -56,15 +56,15 @@ struct Placement<'v> {
 /// Whether a value is a long array, or a row with one.
 pub(super) fn has_long_array(value: &Value) -> bool {
     match value {
-        Value::Array(array) => array.values().len() >= LONG,
+        Value::Array(array) => array.values().len() >= MIN_EDITED_LENGTH,
         Value::Record(fields) => fields.iter().any(has_long_array),
         _ => false,
     }
 }
 
-impl Machine<'_, '_> {
+impl Interpreter<'_, '_> {
     /// Runs an assignment in place if it is such an edit. Returns false otherwise.
-    pub(super) async fn edit_array(&mut self, target: &Target, id: SqlId) -> Result<bool> {
+    pub(super) async fn edit_array(&mut self, target: &AssignmentTarget, id: SqlId) -> Result<bool> {
         let (planned, slot) = (self.planned(id)?, target.slot);
         let mut path = Vec::new();
         if let Some(field) = &target.field {
@@ -98,7 +98,7 @@ impl Machine<'_, '_> {
         Ok(true)
     }
 
-    async fn operands(&mut self, planned: &Planned, whole: &Expr, operands: &[Expr]) -> Result<Vec<Value>> {
+    async fn operands(&mut self, planned: &BodyStatement, whole: &Expr, operands: &[Expr]) -> Result<Vec<Value>> {
         // A paused step is taken again from its start.
         if !planned.is_plain && whole.calls_routine() {
             self.may_go_on()?;
@@ -179,7 +179,7 @@ fn placement<'v>(kind: Kind, array: &Array, operands: &'v [Value]) -> Option<Pla
     let spanning = |from: i64, to: i64, values| {
         let (lower, end) = (i64::from(first.lower), i64::from(first.lower) + i64::from(first.length));
         let (new_lower, new_end) = (lower.min(from), end.max(to + 1));
-        (inner.is_empty() && new_end - new_lower <= MOST_ASSIGNED).then_some(Placement {
+        (inner.is_empty() && new_end - new_lower <= MAX_ASSIGNED).then_some(Placement {
             before: (lower - new_lower) as usize,
             after: (new_end - end) as usize,
             lower: i32::try_from(new_lower).ok()?,
@@ -212,11 +212,11 @@ fn placement<'v>(kind: Kind, array: &Array, operands: &'v [Value]) -> Option<Pla
 }
 
 impl Placement<'_> {
-    fn growth(&self, array: &Array, values: &[Value]) -> Result<Growth> {
+    fn growth(&self, array: &Array, values: &[Value]) -> Result<ValueGrowth> {
         let stride = array.values().len() / array.dimensions().first().map_or(1, |first| first.length as usize);
         let old = |place: usize| place.saturating_sub(self.before * stride).min(array.values().len());
         let sum = |values: &[Value]| values.iter().map(weight).sum::<Result<usize>>();
-        Ok(Growth {
+        Ok(ValueGrowth {
             added: (self.before + self.after) * stride * size_of::<Value>() + sum(values)?,
             removed: sum(&array.values()[old(self.start)..old(self.start + values.len())])?,
         })

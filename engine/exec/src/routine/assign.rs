@@ -1,11 +1,11 @@
 //! Converts values for assignment to variables and results. As in PL/pgSQL, a value that has no assignment cast is
 //! converted through its text.
 
-use super::machine::Machine;
+use super::machine::Interpreter;
 use crate::Row;
-use crate::memory::LISTED;
+use crate::memory::LIST_ROW_OVERHEAD;
 use quorate_planner::catalog::routine::{Language, TRIGGER};
-use quorate_planner::parser::plpgsql::{SqlId, Target, VariableType};
+use quorate_planner::parser::plpgsql::{AssignmentTarget, SqlId, VariableType};
 use quorate_types::budget::text_of;
 use quorate_types::error::{Error, Result, SqlState};
 use quorate_types::{Array, CastKind, RowType, Type, TypeContext, Value, can_cast, cast, record_types};
@@ -58,7 +58,7 @@ fn mismatch(message: &'static str) -> Error {
     Error::new(SqlState::DATATYPE_MISMATCH, message)
 }
 
-impl Machine<'_, '_> {
+impl Interpreter<'_, '_> {
     /// A value as one of type `to`, whose domains it must satisfy.
     pub(super) fn converted(&self, value: Value, from: &Type, to: &Type) -> Result<Value> {
         let value = convert(value, from, to, &self.env.types)?;
@@ -86,7 +86,7 @@ impl Machine<'_, '_> {
         }
     }
 
-    pub(super) fn store(&mut self, target: &Target, value: Value, from: &Type) -> Result<()> {
+    pub(super) fn store(&mut self, target: &AssignmentTarget, value: Value, from: &Type) -> Result<()> {
         let (slot, instance) = (target.slot, self.instance);
         let (variable, declared) = (&instance.code.variables[slot], &instance.types[slot]);
         if variable.not_null && value.is_null() && target.field.is_none() {
@@ -135,7 +135,7 @@ impl Machine<'_, '_> {
     }
 
     /// The declared type of a target.
-    pub(super) fn type_of(&self, target: &Target) -> Result<&Type> {
+    pub(super) fn type_of(&self, target: &AssignmentTarget) -> Result<&Type> {
         match &target.field {
             Some(field) => self.field(target.slot, field).map(|(_, ty)| ty),
             None => Ok(&self.instance.types[target.slot]),
@@ -143,7 +143,7 @@ impl Machine<'_, '_> {
     }
 
     /// Assigns a row of type `ty` to one row variable, or field by field. A missing row assigns NULLs.
-    pub(super) fn store_row(&mut self, targets: &[Target], row: Option<Row>, ty: &Type) -> Result<()> {
+    pub(super) fn store_row(&mut self, targets: &[AssignmentTarget], row: Option<Row>, ty: &Type) -> Result<()> {
         let fields = fields_of(ty);
         let row = row.unwrap_or_else(|| vec![Value::Null; fields.len()]);
         if let [only] = targets
@@ -214,7 +214,7 @@ impl Machine<'_, '_> {
 
     /// Appends a row to the result of a function that returns a set.
     pub(super) fn add_row(&mut self, row: Value) -> Result<()> {
-        self.env.memory.grow(row.size() + LISTED)?;
+        self.env.memory.grow(row.size() + LIST_ROW_OVERHEAD)?;
         self.frame.rows.push(row);
         Ok(())
     }

@@ -3,7 +3,7 @@
 //! The calls in an expression are made first, and `Env::eval` then finds their values. AND, OR, CASE and COALESCE are walked
 //! here instead, so that a call is made only if its value is needed. No part is evaluated twice.
 
-use super::invocation::{Host, Invocation};
+use super::invocation::{CallHost, Invocation};
 use crate::Row;
 use crate::eval::{Context, Env, truth};
 use futures::future::BoxFuture;
@@ -16,14 +16,14 @@ use std::sync::Arc;
 use std::task::{Poll, Waker};
 
 /// One level of a recursion of futures. It makes sure of enough stack when it is polled and dropped.
-pub struct Deeper<'a, T>(Option<BoxFuture<'a, T>>);
+pub struct NestedFuture<'a, T>(Option<BoxFuture<'a, T>>);
 
-pub(super) fn deeper<'a, F: Future + Send + 'a>(make: impl FnOnce() -> F) -> Deeper<'a, F::Output> {
+pub(super) fn deeper<'a, F: Future + Send + 'a>(make: impl FnOnce() -> F) -> NestedFuture<'a, F::Output> {
     let future: BoxFuture<'a, F::Output> = stack::deeper(|| Box::pin(make()));
-    Deeper(Some(future))
+    NestedFuture(Some(future))
 }
 
-impl<T> Future for Deeper<'_, T> {
+impl<T> Future for NestedFuture<'_, T> {
     type Output = T;
 
     fn poll(mut self: Pin<&mut Self>, task: &mut std::task::Context<'_>) -> Poll<T> {
@@ -31,7 +31,7 @@ impl<T> Future for Deeper<'_, T> {
     }
 }
 
-impl<T> Drop for Deeper<'_, T> {
+impl<T> Drop for NestedFuture<'_, T> {
     fn drop(&mut self) {
         let future = self.0.take();
         stack::deeper(|| drop(future));
@@ -55,7 +55,7 @@ pub fn values<'a>(context: &'a mut Context<'_>, exprs: &'a [Expr], row: &'a [Val
 }
 
 /// The value of `expr` over `row`.
-pub fn value<'a>(context: &'a mut Context<'_>, expr: &'a Expr, row: &'a [Value]) -> Deeper<'a, Result<Value>> {
+pub fn value<'a>(context: &'a mut Context<'_>, expr: &'a Expr, row: &'a [Value]) -> NestedFuture<'a, Result<Value>> {
     deeper(move || async move {
         if is_walked(expr) && expr.calls_routine() {
             return walk(context, expr, row).await;
@@ -126,7 +126,7 @@ async fn walk(context: &mut Context<'_>, expr: &Expr, row: &[Value]) -> Result<V
                 }
             };
             let txn = (!context.env.nesting.is_detached).then_some(&mut *context.txn);
-            invocation.run(Host { txn, client: context.client }, context.env).await
+            invocation.run(CallHost { txn, client: context.client }, context.env).await
         }
         Expr::And(parts) | Expr::Or(parts) => {
             let (decides, mut is_unknown) = (matches!(expr, Expr::Or(_)), false);
@@ -182,7 +182,7 @@ pub fn call_detached(env: &Env, call: &Arc<RoutineCall>, args: &[Expr], row: &[V
     caller.nesting.is_detached = true;
     let mut invocation = Invocation::new(&mut caller, call, args)?;
     let result = {
-        let host = Host { txn: None, client: &state.client };
+        let host = CallHost { txn: None, client: &state.client };
         let mut work = pin!(tokio::task::coop::unconstrained(invocation.run(host, &mut caller)));
         // The future is pending only to yield to other tasks, which it cannot do here.
         loop {

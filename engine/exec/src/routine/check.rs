@@ -1,8 +1,8 @@
 //! The checks of a body at CREATE: its syntax, its declarations and, in SQL, its statements and its result.
 
 use super::assign::{fields_of, is_row};
-use super::instance::Instance;
-use crate::eval::{Env, Facts};
+use super::instance::RoutineInstance;
+use crate::eval::{Env, SessionFacts};
 use quorate_planner::catalog::CatalogView;
 use quorate_planner::catalog::routine::Language;
 use quorate_planner::parser;
@@ -14,12 +14,13 @@ use std::sync::Arc;
 /// Fails if the body cannot run. `catalog` has the routine, which may call itself.
 pub fn check_body(env: &Env, catalog: &Arc<CatalogView>, call: RoutineCall) -> Result<()> {
     let mut env = env.inner(Vec::new());
-    env.facts = Arc::new(Facts { catalog: catalog.clone(), rights: catalog.clone(), ..Facts::clone(&env.facts) });
+    env.facts =
+        Arc::new(SessionFacts { catalog: catalog.clone(), rights: catalog.clone(), ..SessionFacts::clone(&env.facts) });
     let mut settings = env.settings.as_ref().clone();
     call.routine.settings.iter().try_for_each(|(name, value)| settings.set(name, value, true, true))?;
     env.settings = Arc::new(settings);
     crate::eval::nesting::derive(&mut env, None);
-    let instance = Instance::new(&env.facts, &Arc::new(call))?;
+    let instance = RoutineInstance::new(&env.facts, &Arc::new(call))?;
     for sql in &instance.code.sql {
         // Any other refusal waits until the statement runs, which it may never do.
         if let Err(error) = parser::parse(&sql.text)
@@ -36,7 +37,7 @@ pub fn check_body(env: &Env, catalog: &Arc<CatalogView>, call: RoutineCall) -> R
         .map_err(|error| error.without_span().with_context(format!("SQL function \"{}\"", routine.name)))
 }
 
-fn check_statements(env: &Env, instance: &Instance) -> Result<()> {
+fn check_statements(env: &Env, instance: &RoutineInstance) -> Result<()> {
     let mut last = None;
     for (id, sql) in instance.code.sql.iter().enumerate() {
         let planned = match instance.plan(env, id, &instance.types) {
@@ -45,7 +46,7 @@ fn check_statements(env: &Env, instance: &Instance) -> Result<()> {
             Err(error) if !instance.call.routine.is_standard && may_run_later(&sql.text, &error) => return Ok(()),
             planned => planned?,
         };
-        let is_ddl = matches!(&planned.work, super::statement::Work::Program(it) if matches!(it.program.plan.body, PlanBody::Ddl(_)));
+        let is_ddl = matches!(&planned.work, super::statement::StatementWork::Program(it) if matches!(it.program.plan.body, PlanBody::Ddl(_)));
         if is_ddl || planned.changes() == Some("SET") {
             // The following statements may depend on this one.
             return Ok(());

@@ -4,37 +4,37 @@
 //! call resumes from the saved state. So each of its transactions is an ordinary attempt, and is retried after a
 //! conflict.
 
-use super::instance::Instance;
-use super::machine::{Frame, Machine};
+use super::instance::RoutineInstance;
+use super::machine::{CallFrame, Interpreter};
 use crate::session_call::SessionState;
 use quorate_types::Value;
 use quorate_types::error::{Error, Result, SqlState};
 use std::sync::Arc;
 
 /// A call between two of its transactions.
-pub(super) struct Suspended {
-    pub instance: Arc<Instance>,
+pub(super) struct SuspendedCall {
+    pub instance: Arc<RoutineInstance>,
     pub variables: Vec<Value>,
-    pub frame: Frame,
+    pub frame: CallFrame,
     /// The size of its notices so far.
     pub notice_bytes: usize,
 }
 
 /// The transactions of the CALL or DO that a session runs.
 #[derive(Default)]
-pub(super) struct Progress {
+pub(super) struct CallProgress {
     /// The statement is its own transaction.
     is_alone: bool,
     /// The state at the last commit.
-    pub committed: Option<Arc<Suspended>>,
+    pub committed: Option<Arc<SuspendedCall>>,
     /// The state that the current attempt has reached.
-    pub reached: Option<Arc<Suspended>>,
+    pub reached: Option<Arc<SuspendedCall>>,
 }
 
 impl SessionState {
     /// Forgets the last CALL or DO. The next may commit if it `is_alone`.
     pub fn reset_call(&self, is_alone: bool) {
-        *self.routines.progress() = Progress { is_alone, ..Progress::default() };
+        *self.routines.progress() = CallProgress { is_alone, ..CallProgress::default() };
     }
 
     /// After an attempt at a CALL or DO: whether it stopped at a COMMIT or ROLLBACK, and must be resumed.
@@ -48,7 +48,7 @@ impl SessionState {
     }
 }
 
-impl Machine<'_, '_> {
+impl Interpreter<'_, '_> {
     pub(super) fn may_end_transaction(&self) -> bool {
         let routine = &self.instance.call.routine;
         let is_free = routine.is_called_alone() && !routine.is_definer && routine.settings.is_empty();

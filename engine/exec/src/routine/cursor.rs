@@ -1,15 +1,15 @@
 //! The cursors of PL/pgSQL. They belong to the transaction, so one routine may open what another, or the client, reads.
 
 use super::assign::fields_of;
-use super::invocation::Host;
-use super::machine::Machine;
-use super::portal::Portal;
+use super::invocation::CallHost;
+use super::machine::Interpreter;
+use super::portal::RoutinePortal;
 use crate::Row;
 use crate::eval::Env;
-use crate::memory::LISTED;
+use crate::memory::LIST_ROW_OVERHEAD;
 use crate::session_call::SessionState;
-use quorate_planner::parser::Direction;
-use quorate_planner::parser::plpgsql::{Source, SqlId, Target};
+use quorate_planner::parser::FetchDirection;
+use quorate_planner::parser::plpgsql::{AssignmentTarget, RowSource, SqlId};
 use quorate_planner::plan::OutputColumn;
 use quorate_txn::Transaction;
 use quorate_types::error::{Error, Result, SqlState};
@@ -22,7 +22,7 @@ const CURSOR_BYTES: usize = 512;
 
 /// The open cursors of a transaction.
 #[derive(Default)]
-pub(crate) struct Cursors {
+pub(crate) struct TransactionCursors {
     open: OpenCursors,
     /// Those that were open before the first call of the outermost statement.
     before: Option<OpenCursors>,
@@ -37,12 +37,12 @@ pub(super) struct OpenCursors(Arc<BTreeMap<String, Cursor>>);
 #[derive(Clone)]
 struct Cursor {
     number: u64,
-    portal: Arc<Portal>,
+    portal: Arc<RoutinePortal>,
     /// The number of the current row: 0 before the first, and the row count plus one after the last.
     position: i64,
 }
 
-impl Cursors {
+impl TransactionCursors {
     pub(crate) fn mark(&self) -> u64 {
         self.opened
     }
@@ -100,27 +100,27 @@ impl Cursors {
 
 impl Cursor {
     /// The number of rows that must be fetched before a move.
-    fn reach(&self, direction: Direction) -> usize {
+    fn reach(&self, direction: FetchDirection) -> usize {
         let furthest = match direction {
-            Direction::Rows(rows) | Direction::Relative(rows) => self.position.saturating_add(rows).max(0),
-            Direction::Absolute(row) if row < 0 => i64::MAX,
-            Direction::Absolute(row) => row,
+            FetchDirection::Rows(rows) | FetchDirection::Relative(rows) => self.position.saturating_add(rows).max(0),
+            FetchDirection::Absolute(row) if row < 0 => i64::MAX,
+            FetchDirection::Absolute(row) => row,
         };
         usize::try_from(furthest).unwrap_or(usize::MAX)
     }
 
     /// Moves among the fetched rows; returns the number of rows that it has passed or landed on.
-    fn go(&mut self, direction: Direction) -> u64 {
+    fn go(&mut self, direction: FetchDirection) -> u64 {
         let (before, count) = (self.position, self.portal.rows().len() as i64);
         self.position = match direction {
-            Direction::Rows(rows) | Direction::Relative(rows) => before.saturating_add(rows),
-            Direction::Absolute(row) if row < 0 => row + count + 1,
-            Direction::Absolute(row) => row,
+            FetchDirection::Rows(rows) | FetchDirection::Relative(rows) => before.saturating_add(rows),
+            FetchDirection::Absolute(row) if row < 0 => row + count + 1,
+            FetchDirection::Absolute(row) => row,
         }
         .clamp(0, count + 1);
         match direction {
-            Direction::Rows(rows) if rows > 0 => (self.position.min(count) - before).max(0) as u64,
-            Direction::Rows(rows) if rows < 0 => (before - self.position.max(1)).max(0) as u64,
+            FetchDirection::Rows(rows) if rows > 0 => (self.position.min(count) - before).max(0) as u64,
+            FetchDirection::Rows(rows) if rows < 0 => (before - self.position.max(1)).max(0) as u64,
             _ => u64::from((1..=count).contains(&self.position)),
         }
     }
@@ -145,20 +145,20 @@ impl SessionState {
     pub async fn fetch(
         &self,
         name: &str,
-        direction: Direction,
+        direction: FetchDirection,
         txn: &mut Transaction,
         env: &mut Env,
     ) -> Result<Vec<Row>> {
         let mut cursor = self.routines.cursors().get(name).ok_or_else(|| unknown(name))?;
-        let mut host = Host { txn: Some(txn), client: &self.client };
+        let mut host = CallHost { txn: Some(txn), client: &self.client };
         cursor.portal.fetch_up_to(cursor.reach(direction), &mut host, env).await?;
         let (before, count) = (cursor.position as usize, cursor.go(direction) as usize);
         self.routines.cursors().moved(name, &cursor);
         let rows = match direction {
-            Direction::Rows(rows) if rows > 0 => {
+            FetchDirection::Rows(rows) if rows > 0 => {
                 cursor.portal.rows().iter().skip(before).take(count).cloned().collect()
             }
-            Direction::Rows(rows) if rows < 0 => {
+            FetchDirection::Rows(rows) if rows < 0 => {
                 cursor.portal.rows()[..before.saturating_sub(1)].iter().rev().take(count).cloned().collect()
             }
             _ => cursor.current().into_iter().collect(),
@@ -191,7 +191,7 @@ fn unknown(name: &str) -> Error {
     Error::new(SqlState::INVALID_CURSOR_NAME, format!("cursor \"{name}\" does not exist"))
 }
 
-impl Machine<'_, '_> {
+impl Interpreter<'_, '_> {
     fn cursor_name(&self, slot: usize) -> Result<String> {
         self.env.params[slot].as_str().map(str::to_owned).ok_or_else(|| {
             let message = format!("cursor variable \"{}\" is null", self.instance.code.variables[slot].name);
@@ -199,7 +199,7 @@ impl Machine<'_, '_> {
         })
     }
 
-    pub(super) async fn open_cursor(&mut self, slot: usize, source: &Source) -> Result<()> {
+    pub(super) async fn open_cursor(&mut self, slot: usize, source: &RowSource) -> Result<()> {
         if self.instance.types[slot] != Type::Text {
             let message =
                 format!("variable \"{}\" must be of type cursor or refcursor", self.instance.code.variables[slot].name);
@@ -213,7 +213,7 @@ impl Machine<'_, '_> {
         if cursors.get(&name).is_some() {
             return Err(Error::new(SqlState::DUPLICATE_CURSOR, format!("cursor \"{name}\" already in use")));
         }
-        portal.charge(CURSOR_BYTES + name.len() + fields_of(&portal.ty).len() * LISTED)?;
+        portal.charge(CURSOR_BYTES + name.len() + fields_of(&portal.ty).len() * LIST_ROW_OVERHEAD)?;
         self.set(slot, Value::text(name.as_str()))?;
         cursors.opened = number;
         cursors.change().insert(name, Cursor { number, portal, position: 0 });
@@ -224,14 +224,15 @@ impl Machine<'_, '_> {
     pub(super) async fn fetch(
         &mut self,
         slot: usize,
-        mut direction: Direction,
+        mut direction: FetchDirection,
         count: Option<SqlId>,
-        targets: &[Target],
+        targets: &[AssignmentTarget],
     ) -> Result<()> {
         if let Some(count) = count {
             let null = || Error::new(SqlState::NULL_VALUE_NOT_ALLOWED, "relative or absolute cursor position is null");
             let count = self.value_as(count, &Type::Int4).await?.as_i64().ok_or_else(null)?;
-            let (Direction::Rows(number) | Direction::Absolute(number) | Direction::Relative(number)) = &mut direction;
+            let (FetchDirection::Rows(number) | FetchDirection::Absolute(number) | FetchDirection::Relative(number)) =
+                &mut direction;
             *number *= count;
         }
         let (name, state) = (self.cursor_name(slot)?, self.env.facts.state.clone());

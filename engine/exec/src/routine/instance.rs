@@ -3,14 +3,14 @@
 //! A plan is made when its statement first runs. It stays valid until one of its catalog look-ups gives another result,
 //! the role or the search path changes, or a `record` that it reads gets other fields.
 
-use super::commit::Progress;
-use super::cursor::Cursors;
-use super::statement::{Planned, plan};
-use crate::eval::{Env, Facts};
+use super::commit::CallProgress;
+use super::cursor::TransactionCursors;
+use super::statement::{BodyStatement, plan};
+use crate::eval::{Env, SessionFacts};
 use parking_lot::{Mutex, MutexGuard};
 use quorate_planner::binder::{self, BindContext};
-use quorate_planner::catalog::{Basis, CatalogView, RoleId, SearchPath};
-use quorate_planner::parser::plpgsql::{Code, SqlId};
+use quorate_planner::catalog::{CatalogBasis, CatalogView, RoleId, SearchPath};
+use quorate_planner::parser::plpgsql::{RoutineCode, SqlId};
 use quorate_planner::parser::{self, Statement};
 use quorate_planner::plan::{RoutineCall, ValueRule};
 use quorate_types::Type;
@@ -19,46 +19,46 @@ use std::collections::BTreeMap;
 use std::sync::{Arc, Weak};
 
 /// Maximum cached bodies per session and per routine. A routine has one for each set of types, and for each table.
-const MOST_KEPT: usize = 1_024;
-const MOST_OF_ONE: usize = 128;
+const MAX_KEPT: usize = 1_024;
+const MAX_OF_ONE: usize = 128;
 
 /// The routines' part of the state of a session. Each lock is held for one look-up.
 #[derive(Default, quorate_derive::SendSync)]
-pub struct Routines {
-    instances: Mutex<BTreeMap<u32, Vec<Arc<Instance>>>>,
-    cursors: Mutex<Cursors>,
-    progress: Mutex<Progress>,
+pub struct SessionRoutines {
+    instances: Mutex<BTreeMap<u32, Vec<Arc<RoutineInstance>>>>,
+    cursors: Mutex<TransactionCursors>,
+    progress: Mutex<CallProgress>,
 }
 
-impl Routines {
+impl SessionRoutines {
     /// Closes the cursors.
     pub fn end_transaction(&self) {
         self.cursors().close_all();
     }
 
-    pub(crate) fn cursors(&self) -> MutexGuard<'_, Cursors> {
+    pub(crate) fn cursors(&self) -> MutexGuard<'_, TransactionCursors> {
         self.cursors.lock()
     }
 
-    pub(super) fn progress(&self) -> MutexGuard<'_, Progress> {
+    pub(super) fn progress(&self) -> MutexGuard<'_, CallProgress> {
         self.progress.lock()
     }
 
-    pub(super) fn instance(&self, facts: &Facts, call: &Arc<RoutineCall>) -> Result<Arc<Instance>> {
+    pub(super) fn instance(&self, facts: &SessionFacts, call: &Arc<RoutineCall>) -> Result<Arc<RoutineInstance>> {
         let id = call.routine.id;
         let known = self.instances.lock().get(&id).and_then(|all| all.iter().find(|it| it.call == *call).cloned());
         if let Some(known) = known.filter(|known| known.validity.holds(facts)) {
             return Ok(known);
         }
-        let instance = Arc::new(Instance::new(facts, call)?);
+        let instance = Arc::new(RoutineInstance::new(facts, call)?);
         if id != 0 {
             let mut instances = self.instances.lock();
-            if instances.len() >= MOST_KEPT {
+            if instances.len() >= MAX_KEPT {
                 instances.clear();
             }
             let all = instances.entry(id).or_default();
             all.retain(|other| other.call.routine == call.routine && other.call != *call);
-            all.truncate(MOST_OF_ONE);
+            all.truncate(MAX_OF_ONE);
             all.insert(0, instance.clone());
         }
         Ok(instance)
@@ -66,32 +66,35 @@ impl Routines {
 }
 
 /// The conditions under which something was bound.
-pub(super) struct Validity {
-    basis: Arc<Basis>,
+pub(super) struct BindingValidity {
+    basis: Arc<CatalogBasis>,
     path: Arc<SearchPath>,
     role: RoleId,
     /// The catalog and the rights under which it was last found valid.
     seen: Mutex<[Weak<CatalogView>; 2]>,
 }
 
-impl Validity {
+impl BindingValidity {
     /// Runs `bind` with what the statement sees.
-    pub(super) fn of<T>(facts: &Facts, bind: impl FnOnce(BindContext<'_>) -> Result<T>) -> Result<(T, Validity)> {
+    pub(super) fn of<T>(
+        facts: &SessionFacts,
+        bind: impl FnOnce(BindContext<'_>) -> Result<T>,
+    ) -> Result<(T, BindingValidity)> {
         let (path, actor) = (&*facts.search_path, Some(&*facts.actor));
-        let (bound, basis) = Basis::of(&facts.catalog, |catalog| {
+        let (bound, basis) = CatalogBasis::of(&facts.catalog, |catalog| {
             bind(BindContext { catalog, path, sql: "", parameters: &[], literals: false, actor })
         });
         let seen = Mutex::new([&facts.catalog, &facts.rights].map(Arc::downgrade));
-        Ok((bound?, Validity { basis, path: facts.search_path.clone(), role: facts.actor.role, seen }))
+        Ok((bound?, BindingValidity { basis, path: facts.search_path.clone(), role: facts.actor.role, seen }))
     }
 
-    fn holds(&self, facts: &Facts) -> bool {
+    fn holds(&self, facts: &SessionFacts) -> bool {
         self.holds_if(facts, || true)
     }
 
     /// Whether the binding is still valid. `is_allowed` is called only if the catalog or the rights have changed since
     /// the last time.
-    pub(super) fn holds_if(&self, facts: &Facts, is_allowed: impl FnOnce() -> bool) -> bool {
+    pub(super) fn holds_if(&self, facts: &SessionFacts, is_allowed: impl FnOnce() -> bool) -> bool {
         if self.role != facts.actor.role || self.path != facts.search_path {
             return false;
         }
@@ -109,47 +112,47 @@ impl Validity {
 
 /// A body for one set of types.
 #[derive(quorate_derive::SendSync)]
-pub(super) struct Instance {
+pub(super) struct RoutineInstance {
     pub call: Arc<RoutineCall>,
-    pub code: Code,
+    pub code: RoutineCode,
     /// The declared type of each variable.
     pub types: Vec<Type>,
-    validity: Validity,
-    plans: Vec<Mutex<Option<Arc<Planned>>>>,
+    validity: BindingValidity,
+    plans: Vec<Mutex<Option<Arc<BodyStatement>>>>,
     /// The constraints of the domains that values were assigned to.
-    rules: Mutex<BTreeMap<Type, (Arc<[ValueRule]>, Validity)>>,
+    rules: Mutex<BTreeMap<Type, (Arc<[ValueRule]>, BindingValidity)>>,
 }
 
-impl Instance {
-    pub(super) fn new(facts: &Facts, call: &Arc<RoutineCall>) -> Result<Instance> {
+impl RoutineInstance {
+    pub(super) fn new(facts: &SessionFacts, call: &Arc<RoutineCall>) -> Result<RoutineInstance> {
         let code = call.code(&facts.catalog)?;
-        let (types, validity) =
-            Validity::of(facts, |context| binder::variable_types(call, &code, context)).map_err(|error| {
+        let (types, validity) = BindingValidity::of(facts, |context| binder::variable_types(call, &code, context))
+            .map_err(|error| {
                 error.with_context(format!("compilation of PL/pgSQL function \"{}\"", call.routine.name))
             })?;
         let plans = code.sql.iter().map(|_| Mutex::default()).collect();
-        Ok(Instance { call: call.clone(), code, types, validity, plans, rules: Mutex::default() })
+        Ok(RoutineInstance { call: call.clone(), code, types, validity, plans, rules: Mutex::default() })
     }
 
     /// The plan of an embedded statement, when the variables have these types.
-    pub(super) fn plan(&self, env: &Env, id: SqlId, types: &[Type]) -> Result<Arc<Planned>> {
+    pub(super) fn plan(&self, env: &Env, id: SqlId, types: &[Type]) -> Result<Arc<BodyStatement>> {
         let known = self.plans[id].lock().clone();
         if let Some(known) = known.filter(|known| known.serves(env, types)) {
             return Ok(known);
         }
         let sql = &self.code.sql[id];
         let statement = parser::parse(&sql.text)?.pop().unwrap_or_else(Statement::nothing);
-        let variables = binder::Variables::in_body(&self.call, &self.code, id);
+        let variables = binder::VisibleVariables::in_body(&self.call, &self.code, id);
         let planned = Arc::new(plan(env, &statement, (&sql.text, sql.purpose), &variables, types)?);
         *self.plans[id].lock() = Some(planned.clone());
         Ok(planned)
     }
 
-    pub(super) fn rules(&self, facts: &Facts, ty: &Type) -> Result<Arc<[ValueRule]>> {
+    pub(super) fn rules(&self, facts: &SessionFacts, ty: &Type) -> Result<Arc<[ValueRule]>> {
         if let Some((rules, _)) = self.rules.lock().get(ty).filter(|(_, validity)| validity.holds(facts)) {
             return Ok(rules.clone());
         }
-        let (rules, validity) = Validity::of(facts, |context| binder::rules_of(ty, context))?;
+        let (rules, validity) = BindingValidity::of(facts, |context| binder::rules_of(ty, context))?;
         self.rules.lock().insert(ty.clone(), (rules.clone(), validity));
         Ok(rules)
     }

@@ -2,15 +2,15 @@
 //!
 //! Invariant: a step that meets anything else (another type, NULL, an overflow) changes nothing, and is taken in the general way.
 
-use super::machine::Machine;
-use quorate_planner::parser::plpgsql::{Op, SqlId, Target};
+use super::machine::Interpreter;
+use quorate_planner::parser::plpgsql::{AssignmentTarget, Op, SqlId};
 use quorate_planner::plan::{Expr, Operator};
 use quorate_types::{Type, Value};
 
 /// Steps between two checks for a cancel request.
-const MOST_STEPS: usize = 256;
+const MAX_STEPS: usize = 256;
 /// Maximum depth of an expression. Deeper ones need the stack checks of the general evaluator.
-const MOST_LEVELS: u32 = 16;
+const MAX_LEVELS: u32 = 16;
 
 fn number(value: &Value) -> Option<i64> {
     match value {
@@ -54,10 +54,10 @@ fn integer(expr: &Expr, variables: &[Value], levels: u32) -> Option<i64> {
     fits(found, ty).then_some(found)
 }
 
-impl Machine<'_, '_> {
+impl Interpreter<'_, '_> {
     /// Runs integer steps up to a limit, and returns how many it ran.
     pub(super) fn take_integer_steps(&mut self) -> usize {
-        (0..MOST_STEPS).take_while(|_| self.take_integer_step().is_some()).count()
+        (0..MAX_STEPS).take_while(|_| self.take_integer_step().is_some()).count()
     }
 
     fn looped_expr(&self, id: SqlId) -> Option<&Expr> {
@@ -73,11 +73,11 @@ impl Machine<'_, '_> {
             }
             Op::JumpUnless(condition, to) => {
                 let Expr::Compare { op, left, right } = self.looped_expr(*condition)? else { return None };
-                let [left, right] = [left, right].map(|side| integer(side, &self.env.params, MOST_LEVELS));
+                let [left, right] = [left, right].map(|side| integer(side, &self.env.params, MAX_LEVELS));
                 if op.holds(left?.cmp(&right?)) { at + 1 } else { *to }
             }
-            Op::Assign(Target { slot, field: None }, value) => {
-                let found = integer(self.looped_expr(*value)?, &self.env.params, MOST_LEVELS)?;
+            Op::Assign(AssignmentTarget { slot, field: None }, value) => {
+                let found = integer(self.looped_expr(*value)?, &self.env.params, MAX_LEVELS)?;
                 self.env.params[*slot] = match instance.types[*slot] {
                     Type::Int4 => Value::Int4(found.try_into().ok()?),
                     Type::Int8 => Value::Int8(found),

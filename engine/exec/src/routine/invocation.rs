@@ -1,10 +1,10 @@
 //! One call of a routine: its variables, the role and settings that it runs with, and its result.
 
-use super::awaited::{Deeper, deeper};
-use super::commit::Suspended;
-use super::instance::Instance;
-use super::machine::{Frame, Machine};
-use crate::eval::{Authority, Calls, Env, Facts, nesting};
+use super::awaited::{NestedFuture, deeper};
+use super::commit::SuspendedCall;
+use super::instance::RoutineInstance;
+use super::machine::{CallFrame, Interpreter};
+use crate::eval::{Authority, CalledRoutines, Env, SessionFacts, nesting};
 use crate::settings::Settings;
 use quorate_planner::catalog::acl::ObjectClass;
 use quorate_planner::catalog::routine::{Language, Routine, TRIGGER};
@@ -18,7 +18,7 @@ use std::sync::Arc;
 const MAX_DEPTH: u32 = 1_000;
 
 /// The transaction that a call runs in; a detached call has none.
-pub struct Host<'a> {
+pub struct CallHost<'a> {
     pub txn: Option<&'a mut Transaction>,
     pub client: &'a Client,
 }
@@ -29,7 +29,7 @@ pub struct Invocation {
     env: Env,
     /// The rows of the transition tables, until they join the variables.
     tables: Vec<Value>,
-    begun: Option<(Arc<Instance>, Frame)>,
+    begun: Option<(Arc<RoutineInstance>, CallFrame)>,
 }
 
 impl Invocation {
@@ -58,7 +58,7 @@ impl Invocation {
         let mut env = caller.inner(args);
         env.nesting.depth += 1;
         env.nesting.triggers += u32::from(routine.result == TRIGGER);
-        (env.nesting.calls, env.nesting.skips_execute) = (Calls::Volatile, false.into());
+        (env.nesting.calls, env.nesting.skips_execute) = (CalledRoutines::Volatile, false.into());
         if routine.is_definer {
             let owner = env.facts.rights.owner(ObjectClass::Function, routine.id);
             env.nesting.authority = env.authority_of(owner, Authority::Definer)?;
@@ -92,18 +92,22 @@ impl Invocation {
     }
 
     /// Runs to the end; the rows of a set come as an array.
-    pub fn run<'a>(&'a mut self, host: Host<'a>, caller: &'a mut Env) -> Deeper<'a, Result<Value>> {
+    pub fn run<'a>(&'a mut self, host: CallHost<'a>, caller: &'a mut Env) -> NestedFuture<'a, Result<Value>> {
         deeper(move || async move { Ok(self.resume(host, caller, false).await?.unwrap_or_default()) })
     }
 
     /// Runs as long as the routine only computes. `None` if it has paused before a step that may read tables.
-    pub fn compute<'a>(&'a mut self, host: Host<'a>, caller: &'a mut Env) -> Deeper<'a, Result<Option<Value>>> {
+    pub fn compute<'a>(
+        &'a mut self,
+        host: CallHost<'a>,
+        caller: &'a mut Env,
+    ) -> NestedFuture<'a, Result<Option<Value>>> {
         deeper(move || async move {
             if self.call.routine.settings.is_empty() { self.resume(host, caller, true).await } else { Ok(None) }
         })
     }
 
-    async fn resume(&mut self, mut host: Host<'_>, caller: &mut Env, may_pause: bool) -> Result<Option<Value>> {
+    async fn resume(&mut self, mut host: CallHost<'_>, caller: &mut Env, may_pause: bool) -> Result<Option<Value>> {
         if let Some(txn) = &mut host.txn {
             // A routine may do anything, so the plan that calls it must be confirmed.
             txn.fix_start().await?;
@@ -112,7 +116,7 @@ impl Invocation {
         let before = host.txn.as_deref().map(Transaction::snapshot);
         self.env.snapshot = caller.snapshot.or(before).filter(|_| self.call.routine.volatility != Volatility::Volatile);
         caller.exchange(&mut self.env);
-        let own = Host { txn: host.txn.as_deref_mut(), client: host.client };
+        let own = CallHost { txn: host.txn.as_deref_mut(), client: host.client };
         let result = self.run_with_settings(own, may_pause).await;
         caller.exchange(&mut self.env);
         if let (Some(txn), Some(before)) = (&host.txn, before) {
@@ -122,7 +126,7 @@ impl Invocation {
         nesting::follow(caller).map(|()| result)
     }
 
-    async fn run_with_settings(&mut self, host: Host<'_>, may_pause: bool) -> Result<Option<Value>> {
+    async fn run_with_settings(&mut self, host: CallHost<'_>, may_pause: bool) -> Result<Option<Value>> {
         let before = self.enter()?;
         let result = self.run_body(host, may_pause).await;
         let Some((outer, entered, pending)) = before else { return result };
@@ -161,7 +165,7 @@ impl Invocation {
         nesting::follow(env).map(|()| Some((outer, entered, pending)))
     }
 
-    async fn run_body(&mut self, host: Host<'_>, may_pause: bool) -> Result<Option<Value>> {
+    async fn run_body(&mut self, host: CallHost<'_>, may_pause: bool) -> Result<Option<Value>> {
         let (instance, frame) = match &mut self.begun {
             Some(begun) => begun,
             none => {
@@ -171,11 +175,11 @@ impl Invocation {
                 if let Some(found) = instance.code.found {
                     self.env.params[found] = Value::Bool(false);
                 }
-                let frame = Frame::new(&instance);
+                let frame = CallFrame::new(&instance);
                 none.insert((instance, frame))
             }
         };
-        let mut machine = Machine {
+        let mut machine = Interpreter {
             host,
             env: &mut self.env,
             instance,
@@ -187,7 +191,7 @@ impl Invocation {
         let result = machine.run().await?;
         if frame.has_ended_transaction {
             let (variables, notice_bytes) = (self.env.params.clone(), self.env.effects.get_mut().nested.notice_bytes);
-            let reached = Suspended { instance: instance.clone(), variables, frame: frame.resumed(), notice_bytes };
+            let reached = SuspendedCall { instance: instance.clone(), variables, frame: frame.resumed(), notice_bytes };
             self.env.facts.state.routines.progress().reached = Some(Arc::new(reached));
         }
         Ok(result)
@@ -195,7 +199,7 @@ impl Invocation {
 }
 
 /// Only the current definition of a routine runs with its owner's rights, whichever catalog the call was planned with.
-fn newest_if_definer(facts: &Facts, call: &Arc<RoutineCall>) -> Result<Arc<RoutineCall>> {
+fn newest_if_definer(facts: &SessionFacts, call: &Arc<RoutineCall>) -> Result<Arc<RoutineCall>> {
     let planned = &call.routine;
     if !planned.is_definer && Arc::ptr_eq(&facts.rights, &facts.catalog) {
         return Ok(call.clone());

@@ -1,10 +1,10 @@
 //! FOR and FOREACH. A loop over a query takes its rows from a portal (`portal.rs`).
 
 use super::assign::{is_row, row_type_of};
-use super::machine::Machine;
-use super::portal::Portal;
-use crate::memory::hold::Hold;
-use quorate_planner::parser::plpgsql::{Iteration, Op, SqlId, Target};
+use super::machine::Interpreter;
+use super::portal::RoutinePortal;
+use crate::memory::hold::MemoryHold;
+use quorate_planner::parser::plpgsql::{AssignmentTarget, Iteration, Op, SqlId};
 use quorate_types::error::{Error, Result, SqlState};
 use quorate_types::{Array, Type, Value};
 use std::sync::Arc;
@@ -14,11 +14,11 @@ const PREFETCHED: [usize; 2] = [10, 50];
 
 /// A running loop.
 #[derive(Clone)]
-pub(super) struct Loop {
+pub(super) struct LoopState {
     items: Items,
     rounds: usize,
     /// The charge for the array of FOREACH.
-    _hold: Option<Arc<Hold>>,
+    _hold: Option<Arc<MemoryHold>>,
 }
 
 #[derive(Clone)]
@@ -29,7 +29,7 @@ enum Items {
         step: i64,
     },
     Rows {
-        portal: Arc<Portal>,
+        portal: Arc<RoutinePortal>,
         prefetches: bool,
     },
     /// `slice` is the number of dimensions of each item.
@@ -40,7 +40,7 @@ enum Items {
     },
 }
 
-impl Machine<'_, '_> {
+impl Interpreter<'_, '_> {
     pub(super) async fn begin_loop(&mut self, number: usize, iteration: &Iteration) -> Result<()> {
         let mut hold = None;
         let items = match iteration {
@@ -65,7 +65,7 @@ impl Machine<'_, '_> {
                 elements(value, &ty, *slice)?
             }
         };
-        self.frame.loops[number] = Some(Loop { items, rounds: 0, _hold: hold });
+        self.frame.loops[number] = Some(LoopState { items, rounds: 0, _hold: hold });
         Ok(())
     }
 
@@ -75,8 +75,9 @@ impl Machine<'_, '_> {
     }
 
     /// Assigns the next number of a loop over integers: false after the last, and `None` for another kind of loop.
-    pub(super) fn next_number(&mut self, number: usize, targets: &[Target]) -> Option<bool> {
-        let Some(Loop { items: Items::Range { next, last, step }, rounds, .. }) = &mut self.frame.loops[number] else {
+    pub(super) fn next_number(&mut self, number: usize, targets: &[AssignmentTarget]) -> Option<bool> {
+        let Some(LoopState { items: Items::Range { next, last, step }, rounds, .. }) = &mut self.frame.loops[number]
+        else {
             return None;
         };
         if (*last - *next) * step.signum() < 0 {
@@ -88,8 +89,9 @@ impl Machine<'_, '_> {
     }
 
     /// The portal of a loop that must fetch before its next round, with the number of rows that it then needs.
-    pub(super) fn due_fetch(&self, number: usize) -> Option<(Arc<Portal>, usize)> {
-        let Some(Loop { items: Items::Rows { portal, prefetches }, rounds, .. }) = &self.frame.loops[number] else {
+    pub(super) fn due_fetch(&self, number: usize) -> Option<(Arc<RoutinePortal>, usize)> {
+        let Some(LoopState { items: Items::Rows { portal, prefetches }, rounds, .. }) = &self.frame.loops[number]
+        else {
             return None;
         };
         let more = if *prefetches { PREFETCHED[usize::from(*rounds > 0)] } else { 1 };
@@ -97,8 +99,8 @@ impl Machine<'_, '_> {
     }
 
     /// Assigns the next item; false after the last.
-    pub(super) fn next_item(&mut self, number: usize, targets: &[Target]) -> Result<bool> {
-        let Some(Loop { items, rounds, .. }) = &mut self.frame.loops[number] else { return Ok(false) };
+    pub(super) fn next_item(&mut self, number: usize, targets: &[AssignmentTarget]) -> Result<bool> {
+        let Some(LoopState { items, rounds, .. }) = &mut self.frame.loops[number] else { return Ok(false) };
         let round = *rounds;
         match items {
             Items::Range { .. } => return Ok(self.next_number(number, targets) == Some(true)),
@@ -121,7 +123,7 @@ impl Machine<'_, '_> {
         Ok(true)
     }
 
-    fn store_element(&mut self, targets: &[Target], value: Value, ty: &Type) -> Result<()> {
+    fn store_element(&mut self, targets: &[AssignmentTarget], value: Value, ty: &Type) -> Result<()> {
         let mismatch = |message: &'static str| Err(Error::new(SqlState::DATATYPE_MISMATCH, message));
         match (targets, ty.element().is_some(), self.type_of(&targets[0])?.element().is_some()) {
             ([_], true, false) => mismatch("FOREACH ... SLICE loop variable must be of an array type"),
@@ -137,7 +139,8 @@ impl Machine<'_, '_> {
 
     /// Fetches the remaining rows of the running loops, which outlive their transaction.
     pub(super) async fn hold_loops(&mut self) -> Result<()> {
-        let is_open = |running: &Loop| matches!(&running.items, Items::Rows { portal, .. } if portal.lacks(usize::MAX));
+        let is_open =
+            |running: &LoopState| matches!(&running.items, Items::Rows { portal, .. } if portal.lacks(usize::MAX));
         if !self.frame.loops.iter().flatten().any(is_open) {
             return Ok(());
         }
@@ -147,7 +150,7 @@ impl Machine<'_, '_> {
             if !(at..=exit).contains(&self.frame.next) {
                 // An exception or the EXIT of an outer block has left it.
                 self.frame.loops[number] = None;
-            } else if let Some(Loop { items: Items::Rows { portal, .. }, .. }) = &self.frame.loops[number] {
+            } else if let Some(LoopState { items: Items::Rows { portal, .. }, .. }) = &self.frame.loops[number] {
                 let portal = portal.clone();
                 self.fill(&portal, usize::MAX).await?;
             }

@@ -1,29 +1,29 @@
 //! The interpreter: it takes the steps of a body in turn, and hands an error to the innermost handler that names it.
 
 use super::array_edit::has_long_array;
-use super::instance::Instance;
-use super::invocation::Host;
-use super::loops::Loop;
-use super::query::Looped;
-use super::variables::Variables;
+use super::instance::RoutineInstance;
+use super::invocation::CallHost;
+use super::loops::LoopState;
+use super::query::LoopPlanCache;
+use super::variables::VariableCharges;
 use crate::eval::Env;
 use crate::eval::nesting::SavedEnv;
 use crate::memory::MemoryCharge;
 use quorate_net::runtime::boxed;
 use quorate_planner::catalog::routine::{Language, TRIGGER};
-use quorate_planner::parser::plpgsql::{Op, Step, Target};
-use quorate_txn::Mark;
+use quorate_planner::parser::plpgsql::{AssignmentTarget, Instruction, Op};
+use quorate_txn::WriteMark;
 use quorate_types::error::{Error, Result, SqlState};
 use quorate_types::{Type, Value, interrupt};
 use std::ops::Range;
 use std::sync::Arc;
 
 /// The state of a call beside its variables.
-pub(super) struct Frame {
+pub(super) struct CallFrame {
     /// The type of each variable; of a `record`, that of its present value.
     pub types: Vec<Type>,
-    pub variables: Variables,
-    pub loops: Vec<Option<Loop>>,
+    pub variables: VariableCharges,
+    pub loops: Vec<Option<LoopState>>,
     /// The rows that the last statement returned or changed.
     pub row_count: u64,
     /// The rows of RETURN NEXT and RETURN QUERY.
@@ -33,32 +33,32 @@ pub(super) struct Frame {
     /// The blocks with handlers that the step is in, the innermost last, each with its steps.
     guards: Vec<(Range<usize>, Guard)>,
     /// The state that ROLLBACK returns to, if the body has one.
-    pub start: Option<Box<Savepoint>>,
+    pub start: Option<Box<BlockSavepoint>>,
     /// The last step was COMMIT or ROLLBACK.
     pub has_ended_transaction: bool,
 }
 
 enum Guard {
-    Trying(Box<Savepoint>),
+    Trying(Box<BlockSavepoint>),
     /// A handler runs for this error.
     Handling(Arc<(Error, MemoryCharge)>),
 }
 
 /// The state at the start of a block with handlers.
-pub(super) struct Savepoint {
+pub(super) struct BlockSavepoint {
     /// The position of its `Op::Try`.
     step: usize,
-    mark: Option<Mark>,
+    mark: Option<WriteMark>,
     claims: u64,
     saved: SavedEnv,
 }
 
-impl Frame {
-    pub(super) fn new(instance: &Instance) -> Frame {
+impl CallFrame {
+    pub(super) fn new(instance: &RoutineInstance) -> CallFrame {
         let loops = (0..instance.code.loops).map(|_| None).collect();
-        Frame {
+        CallFrame {
             types: instance.types.clone(),
-            variables: Variables::default(),
+            variables: VariableCharges::default(),
             loops,
             row_count: 0,
             rows: Vec::new(),
@@ -70,16 +70,16 @@ impl Frame {
     }
 
     /// A copy that resumes in the next transaction.
-    pub(super) fn resumed(&self) -> Frame {
+    pub(super) fn resumed(&self) -> CallFrame {
         let handling = |(steps, guard): &(Range<usize>, Guard)| match guard {
             Guard::Handling(error) => Some((steps.clone(), Guard::Handling(error.clone()))),
             Guard::Trying(_) => None,
         };
         let (types, loops, guards) =
             (self.types.clone(), self.loops.clone(), self.guards.iter().filter_map(handling).collect());
-        Frame {
+        CallFrame {
             types,
-            variables: Variables::default(),
+            variables: VariableCharges::default(),
             loops,
             guards,
             rows: Vec::new(),
@@ -104,19 +104,19 @@ impl Frame {
 }
 
 /// A call while it runs.
-pub(super) struct Machine<'a, 'h> {
-    pub host: Host<'h>,
+pub(super) struct Interpreter<'a, 'h> {
+    pub host: CallHost<'h>,
     /// The environment, whose parameters are the routine's variables.
     pub env: &'a mut Env,
-    pub instance: &'a Instance,
-    pub frame: &'a mut Frame,
+    pub instance: &'a RoutineInstance,
+    pub frame: &'a mut CallFrame,
     /// Whether to pause before the first step that may read tables. That step is run again later.
     pub may_pause: bool,
     pub is_paused: bool,
-    pub looped: Looped,
+    pub looped: LoopPlanCache,
 }
 
-impl Machine<'_, '_> {
+impl Interpreter<'_, '_> {
     /// Runs to the result; `None` after a pause.
     pub(super) async fn run(&mut self) -> Result<Option<Value>> {
         let instance = self.instance;
@@ -178,7 +178,7 @@ impl Machine<'_, '_> {
             Op::Declare(slot, value) => {
                 let (value, ty) =
                     if let Some(value) = value { self.value(*value).await? } else { (Value::Null, Type::Unknown) };
-                self.store(&Target { slot: *slot, field: None }, value, &ty)?;
+                self.store(&AssignmentTarget { slot: *slot, field: None }, value, &ty)?;
             }
             Op::Next { number, targets, exit } => {
                 if let Some((portal, count)) = self.due_fetch(*number) {
@@ -245,7 +245,7 @@ impl Machine<'_, '_> {
     }
 
     /// The line of an error's context for a step.
-    fn place_of(&self, step: &Step) -> String {
+    fn place_of(&self, step: &Instruction) -> String {
         let routine = &self.instance.call.routine;
         match routine.language {
             Language::Sql => format!("SQL function \"{}\" statement {}", routine.name, step.line),
@@ -267,9 +267,9 @@ impl Machine<'_, '_> {
         Ok(())
     }
 
-    fn savepoint(&mut self, step: usize) -> Box<Savepoint> {
+    fn savepoint(&mut self, step: usize) -> Box<BlockSavepoint> {
         let env = &mut *self.env;
-        Box::new(Savepoint {
+        Box::new(BlockSavepoint {
             step,
             mark: self.host.txn.as_ref().map(|txn| txn.mark()),
             claims: env.facts.state.keeper.mark(),
@@ -300,7 +300,7 @@ impl Machine<'_, '_> {
         Err(error)
     }
 
-    pub(super) async fn roll_back(&mut self, savepoint: Savepoint) -> Result<()> {
+    pub(super) async fn roll_back(&mut self, savepoint: BlockSavepoint) -> Result<()> {
         let env = &mut *self.env;
         if let (Some(txn), Some(mark)) = (&mut self.host.txn, savepoint.mark) {
             env.facts.state.keeper.give_up_since(savepoint.claims);

@@ -35,5 +35,5 @@ mod variables;
 
 pub use awaited::{call_detached, value, values};
 pub use check::check_body;
-pub use instance::Routines;
-pub use invocation::{Host, Invocation};
+pub use instance::SessionRoutines;
+pub use invocation::{CallHost, Invocation};

@@ -4,20 +4,20 @@
 //! a row that such a query has locked is left out if the transaction changes it before it is fetched.
 
 use super::assign::fields_of;
-use super::invocation::Host;
-use super::statement::Done;
+use super::invocation::CallHost;
+use super::statement::StatementResult;
 use crate::Row;
 use crate::eval::{Env, nesting};
 use crate::locked_rows::LockedRows;
 use crate::memory::MemoryCharge;
-use crate::run::{Outcome, Run};
+use crate::run::{PlanRun, RunOutcome};
 use parking_lot::{MappedMutexGuard, Mutex, MutexGuard};
 use quorate_txn::{Client, Error as TxnError, RetryReason, Transaction};
 use quorate_types::error::{Error, Result, SqlState, wants_restart};
 use quorate_types::{Type, interrupt};
 
 #[derive(quorate_derive::SendSync)]
-pub(super) struct Portal {
+pub(super) struct RoutinePortal {
     pub ty: Type,
     /// Only one statement of a session runs at a time, so this lock is never contended.
     state: Mutex<State>,
@@ -26,27 +26,27 @@ pub(super) struct Portal {
 struct State {
     /// The rows that are fetched.
     rows: Vec<Row>,
-    rest: Rest,
+    rest: UnfetchedRows,
     memory: MemoryCharge,
 }
 
 /// The rows of a statement that are not fetched yet. Each is followed by its keys.
 #[derive(Default)]
-pub(super) enum Rest {
+pub(super) enum UnfetchedRows {
     #[default]
     None,
     Locked(Box<(std::vec::IntoIter<Row>, LockedRows)>),
-    Query(Box<Run>),
+    Query(Box<PlanRun>),
     /// A fetch is running, or has failed.
     Taken,
     /// A fetch has asked for a restart, which cannot bring back the query of an earlier statement.
     Outdated,
 }
 
-impl Portal {
-    pub(super) fn new(ty: Type, Done { mut rows, memory, rest, .. }: Done) -> Portal {
+impl RoutinePortal {
+    pub(super) fn new(ty: Type, StatementResult { mut rows, memory, rest, .. }: StatementResult) -> RoutinePortal {
         rows.iter_mut().for_each(|row| row.truncate(fields_of(&ty).len()));
-        Portal { ty, state: Mutex::new(State { rows, rest, memory }) }
+        RoutinePortal { ty, state: Mutex::new(State { rows, rest, memory }) }
     }
 
     /// The rows that are fetched.
@@ -61,26 +61,26 @@ impl Portal {
     /// Whether it has fetched fewer than `count` rows, and may have more.
     pub(super) fn lacks(&self, count: usize) -> bool {
         let state = self.state.lock();
-        state.rows.len() < count && !matches!(state.rest, Rest::None)
+        state.rows.len() < count && !matches!(state.rest, UnfetchedRows::None)
     }
 
     /// Fetches inside `env` until there are `count` rows, or no more.
     #[crate::boxed]
-    pub(super) async fn fetch_up_to(&self, count: usize, host: &mut Host<'_>, env: &mut Env) -> Result<()> {
+    pub(super) async fn fetch_up_to(&self, count: usize, host: &mut CallHost<'_>, env: &mut Env) -> Result<()> {
         while self.lacks(count) {
             let wanted = count - self.rows().len();
-            let mut rest = std::mem::replace(&mut self.state.lock().rest, Rest::Taken);
+            let mut rest = std::mem::replace(&mut self.state.lock().rest, UnfetchedRows::Taken);
             let fetched = rest.next(wanted, host, env).await;
             let state = &mut *self.state.lock();
-            if fetched.as_ref().is_err_and(wants_restart) || matches!(rest, Rest::Outdated) {
-                state.rest = Rest::Outdated;
+            if fetched.as_ref().is_err_and(wants_restart) || matches!(rest, UnfetchedRows::Outdated) {
+                state.rest = UnfetchedRows::Outdated;
             }
             let Some(mut rows) = fetched? else {
-                state.rest = Rest::None;
+                state.rest = UnfetchedRows::None;
                 break;
             };
             rows.iter_mut().for_each(|row| row.truncate(fields_of(&self.ty).len()));
-            if matches!(rest, Rest::Query(_)) {
+            if matches!(rest, UnfetchedRows::Query(_)) {
                 state.memory.charge_rows(&rows)?;
             }
             state.rows.append(&mut rows);
@@ -90,12 +90,12 @@ impl Portal {
     }
 }
 
-impl Rest {
+impl UnfetchedRows {
     /// The next rows for a caller that wants `count`; `None` at the end.
-    async fn next(&mut self, count: usize, host: &mut Host<'_>, env: &mut Env) -> Result<Option<Vec<Row>>> {
+    async fn next(&mut self, count: usize, host: &mut CallHost<'_>, env: &mut Env) -> Result<Option<Vec<Row>>> {
         match (self, host.txn.as_deref_mut()) {
-            (Rest::None, _) => Ok(None),
-            (Rest::Locked(locked), txn) => {
+            (UnfetchedRows::None, _) => Ok(None),
+            (UnfetchedRows::Locked(locked), txn) => {
                 let (rows, locked) = &mut **locked;
                 for row in rows {
                     interrupt::spend(1)?;
@@ -105,20 +105,22 @@ impl Rest {
                 }
                 Ok(None)
             }
-            (Rest::Query(run), Some(txn)) => pull(run, count, (txn, host.client), env).await,
-            (Rest::Query(_), None) => Err(Error::unsupported(
+            (UnfetchedRows::Query(run), Some(txn)) => pull(run, count, (txn, host.client), env).await,
+            (UnfetchedRows::Query(_), None) => Err(Error::unsupported(
                 "a cursor that locks rows cannot be fetched here",
                 "In an index, a generated column, a partition key or the SFUNC of an aggregate, a function can only compute.",
             )),
-            (Rest::Taken, _) => Err(Error::new(SqlState::OBJECT_NOT_IN_PREREQUISITE_STATE, "portal cannot be run")),
-            (Rest::Outdated, _) => Err(TxnError::Retry(RetryReason::ReadConflict).into()),
+            (UnfetchedRows::Taken, _) => {
+                Err(Error::new(SqlState::OBJECT_NOT_IN_PREREQUISITE_STATE, "portal cannot be run"))
+            }
+            (UnfetchedRows::Outdated, _) => Err(TxnError::Retry(RetryReason::ReadConflict).into()),
         }
     }
 }
 
 /// The next rows of a suspended query, for a fetch inside `env`.
 async fn pull(
-    run: &mut Run,
+    run: &mut PlanRun,
     count: usize,
     (txn, client): (&mut Transaction, &Client),
     env: &mut Env,
@@ -137,6 +139,6 @@ async fn pull(
         let effects = env.effects.get_mut();
         (effects.settings, effects.nested.settings) = (None, hidden);
     }
-    let rows = if let Outcome::Rows(rows) = outcome? { Some(rows) } else { None };
+    let rows = if let RunOutcome::Rows(rows) = outcome? { Some(rows) } else { None };
     nesting::follow(env).map(|()| rows)
 }

@@ -2,16 +2,16 @@
 
 use super::assign::{fields_of, is_row};
 use super::check::check_result;
-use super::machine::Machine;
-use super::portal::Portal;
-use super::statement::{self, Done, Planned, Work};
+use super::machine::Interpreter;
+use super::portal::RoutinePortal;
+use super::statement::{self, BodyStatement, StatementResult, StatementWork};
 use crate::Row;
-use crate::eval::kept::Kept;
-use crate::eval::{Calls, Context, Env, Facts, nesting};
+use crate::eval::kept::ExecutionCache;
+use crate::eval::{CalledRoutines, Context, Env, SessionFacts, nesting};
 use quorate_net::runtime::boxed;
-use quorate_planner::binder::Variables;
+use quorate_planner::binder::VisibleVariables;
 use quorate_planner::catalog::routine::Language;
-use quorate_planner::parser::plpgsql::{Code, Purpose, Source, SqlId, Target, Usage};
+use quorate_planner::parser::plpgsql::{AssignmentTarget, RoutineCode, RowSource, RowUsage, SqlId, SqlPurpose};
 use quorate_planner::parser::{self, Statement};
 use quorate_planner::plan::{Expr, PlanBody, Volatility};
 use quorate_types::error::{Error, Result, SqlState};
@@ -20,14 +20,14 @@ use std::sync::Arc;
 
 /// The expression plans that a call with a loop caches for itself, to avoid the locks of its instance.
 #[derive(Default)]
-pub(super) struct Looped {
+pub(super) struct LoopPlanCache {
     /// By `SqlId`; empty before the second round.
-    plans: Vec<Option<Arc<Planned>>>,
+    plans: Vec<Option<Arc<BodyStatement>>>,
     /// The catalog, role and path for which they hold.
-    facts: Option<Arc<Facts>>,
+    facts: Option<Arc<SessionFacts>>,
 }
 
-impl Looped {
+impl LoopPlanCache {
     /// Starts caching for a body with `count` plans.
     pub(super) fn begin(&mut self, count: usize) {
         if self.plans.is_empty() {
@@ -39,15 +39,15 @@ impl Looped {
         !self.plans.is_empty()
     }
 
-    fn holds(&self, facts: &Arc<Facts>) -> bool {
+    fn holds(&self, facts: &Arc<SessionFacts>) -> bool {
         self.facts.as_ref().is_some_and(|own| Arc::ptr_eq(own, facts))
     }
 
-    pub(super) fn get(&self, id: SqlId, facts: &Arc<Facts>) -> Option<&Planned> {
+    pub(super) fn get(&self, id: SqlId, facts: &Arc<SessionFacts>) -> Option<&BodyStatement> {
         self.plans.get(id)?.as_deref().filter(|_| self.holds(facts))
     }
 
-    fn keep(&mut self, id: SqlId, facts: &Arc<Facts>, planned: Arc<Planned>) {
+    fn keep(&mut self, id: SqlId, facts: &Arc<SessionFacts>, planned: Arc<BodyStatement>) {
         if self.plans.is_empty() {
             return;
         }
@@ -59,7 +59,7 @@ impl Looped {
     }
 }
 
-impl Machine<'_, '_> {
+impl Interpreter<'_, '_> {
     /// The value of an expression, and its type.
     pub(super) async fn value(&mut self, id: SqlId) -> Result<(Value, Type)> {
         if let Some(planned) = self.looped.get(id, &self.env.facts).filter(|it| it.suits(&self.frame.types))
@@ -81,7 +81,7 @@ impl Machine<'_, '_> {
         self.converted(value, &from, to)
     }
 
-    async fn awaited_value(&mut self, id: SqlId, planned: &Planned) -> Result<(Value, Type)> {
+    async fn awaited_value(&mut self, id: SqlId, planned: &BodyStatement) -> Result<(Value, Type)> {
         if let Some(expr) = &planned.value {
             if expr.calls_routine() {
                 self.may_go_on()?;
@@ -104,20 +104,20 @@ impl Machine<'_, '_> {
     }
 
     /// The values of parts of the expression of a plan.
-    pub(super) async fn values_of(&mut self, planned: &Planned, parts: &[Expr]) -> Result<Row> {
+    pub(super) async fn values_of(&mut self, planned: &BodyStatement, parts: &[Expr]) -> Result<Row> {
         match compute(self.env, planned, |env| env.eval_all(parts, &[])) {
             Some(values) => values,
             None => self.awaited_values(planned, parts).await,
         }
     }
 
-    async fn awaited_values(&mut self, planned: &Planned, exprs: &[Expr]) -> Result<Row> {
-        let (Some(txn), Work::Program(compiled)) = (&mut self.host.txn, &planned.work) else {
+    async fn awaited_values(&mut self, planned: &BodyStatement, exprs: &[Expr]) -> Result<Row> {
+        let (Some(txn), StatementWork::Program(compiled)) = (&mut self.host.txn, &planned.work) else {
             return self.env.eval_all(exprs, &[]);
         };
         let (client, program) = (self.host.client, &*compiled.program);
         let own = self.env.snapshot;
-        if own.is_none() && program.calls != Calls::None {
+        if own.is_none() && program.calls != CalledRoutines::None {
             statement::catch_up(txn, self.env).await?;
             self.env.snapshot = Some(txn.snapshot());
         }
@@ -128,7 +128,7 @@ impl Machine<'_, '_> {
         nesting::follow(self.env).map(|()| values)
     }
 
-    pub(super) fn planned(&self, id: SqlId) -> Result<Arc<Planned>> {
+    pub(super) fn planned(&self, id: SqlId) -> Result<Arc<BodyStatement>> {
         self.instance.plan(self.env, id, &self.frame.types).map_err(|error| self.in_sql(error, id))
     }
 
@@ -137,12 +137,12 @@ impl Machine<'_, '_> {
         let sql = &self.instance.code.sql[id];
         match sql.purpose {
             _ if self.instance.call.routine.language == Language::Sql => error,
-            Purpose::Statement | Purpose::Cursor => error.with_context(format!("SQL statement \"{}\"", sql.text)),
+            SqlPurpose::Statement | SqlPurpose::Cursor => error.with_context(format!("SQL statement \"{}\"", sql.text)),
             _ => error.with_context(format!("SQL expression \"{}\"", sql.text.trim_start_matches("SELECT "))),
         }
     }
 
-    async fn execute(&mut self, planned: &Planned, params: Vec<Value>, most: usize) -> Result<Done> {
+    async fn execute(&mut self, planned: &BodyStatement, params: Vec<Value>, most: usize) -> Result<StatementResult> {
         self.may_go_on()?;
         if let Some(verb) = planned.changes().filter(|_| self.instance.call.routine.volatility != Volatility::Volatile)
         {
@@ -157,19 +157,19 @@ impl Machine<'_, '_> {
     /// Runs a statement, or the statements of an EXECUTE. Keeps as many rows of the last one as `most` asks for.
     pub(super) async fn query(
         &mut self,
-        source: &Source,
-        purpose: Purpose,
-        most: fn(&Planned) -> usize,
-    ) -> Result<(Arc<Planned>, Done)> {
+        source: &RowSource,
+        purpose: SqlPurpose,
+        most: fn(&BodyStatement) -> usize,
+    ) -> Result<(Arc<BodyStatement>, StatementResult)> {
         self.may_go_on()?;
         match source {
-            Source::Static(id) => {
+            RowSource::Static(id) => {
                 let planned = self.planned(*id)?;
                 let params = planned.arguments(&self.env.params);
                 let done = self.execute(&planned, params, most(&planned)).await;
                 Ok((planned, done.map_err(|error| self.in_sql(error, *id))?))
             }
-            Source::Dynamic(text, using) => boxed(|| self.dynamic(*text, using, purpose, most)).await,
+            RowSource::Dynamic(text, using) => boxed(|| self.dynamic(*text, using, purpose, most)).await,
         }
     }
 
@@ -177,9 +177,9 @@ impl Machine<'_, '_> {
         &mut self,
         text: SqlId,
         using: &[SqlId],
-        purpose: Purpose,
-        most: fn(&Planned) -> usize,
-    ) -> Result<(Arc<Planned>, Done)> {
+        purpose: SqlPurpose,
+        most: fn(&BodyStatement) -> usize,
+    ) -> Result<(Arc<BodyStatement>, StatementResult)> {
         let text = self.value_as(text, &Type::Text).await?;
         let mut holds = Vec::from_iter(self.env.hold(std::slice::from_ref(&text))?);
         let Some(text) = text.as_str() else {
@@ -195,15 +195,16 @@ impl Machine<'_, '_> {
         let tables = instance.code.variables.len();
         values.extend_from_slice(&self.env.params[tables..]);
         types.extend_from_slice(&instance.types[tables..]);
-        let (code, in_text) =
-            (Code::of_parameters(using.len()), |error: Error| error.with_context(format!("SQL statement \"{text}\"")));
+        let (code, in_text) = (RoutineCode::of_parameters(using.len()), |error: Error| {
+            error.with_context(format!("SQL statement \"{text}\""))
+        });
         let text = self.env.facts.catalog.text_in(&self.instance.call.routine, text);
         let text = &*text;
         let mut statements = parser::parse(text).map_err(in_text)?.into_iter();
         let mut next = statements.next().unwrap_or_else(Statement::nothing);
         loop {
             let planned = {
-                let variables = Variables::new(&code, None, &instance.call.tables);
+                let variables = VisibleVariables::new(&code, None, &instance.call.tables);
                 statement::plan(self.env, &next, (text, purpose), &variables, &types).map_err(in_text)?
             };
             let done = self.execute(&planned, values.clone(), most(&planned)).await.map_err(in_text)?;
@@ -215,15 +216,15 @@ impl Machine<'_, '_> {
     }
 
     /// Begins the statement of a cursor or loop.
-    pub(super) async fn open_portal(&mut self, source: &Source) -> Result<Portal> {
-        let (planned, done) = self.query(source, Purpose::Cursor, |_| usize::MAX).await?;
+    pub(super) async fn open_portal(&mut self, source: &RowSource) -> Result<RoutinePortal> {
+        let (planned, done) = self.query(source, SqlPurpose::Cursor, |_| usize::MAX).await?;
         let no_rows =
             || Error::new(SqlState::INVALID_CURSOR_DEFINITION, "cannot open a statement without rows as cursor");
-        Ok(Portal::new(planned.row.clone().ok_or_else(no_rows)?, done))
+        Ok(RoutinePortal::new(planned.row.clone().ok_or_else(no_rows)?, done))
     }
 
     /// Fetches from a portal until it has `count` rows, or no more.
-    pub(super) async fn fill(&mut self, portal: &Portal, count: usize) -> Result<()> {
+    pub(super) async fn fill(&mut self, portal: &RoutinePortal, count: usize) -> Result<()> {
         if portal.lacks(count) {
             self.may_go_on()?;
             portal.fetch_up_to(count, &mut self.host, self.env).await?;
@@ -232,40 +233,40 @@ impl Machine<'_, '_> {
     }
 
     /// The step of a statement; the result of the routine, if that is its rows.
-    pub(super) async fn run_statement(&mut self, source: &Source, usage: &Usage) -> Result<Option<Value>> {
-        let most: fn(&Planned) -> usize = match usage {
-            Usage::Nothing | Usage::Discard => |_| 0,
-            Usage::Into { strict: true, .. } => |_| 2,
-            Usage::Append => |_| usize::MAX,
-            Usage::Result if self.instance.call.routine.returns_set => |_| usize::MAX,
-            Usage::Into { .. } | Usage::Outputs(_) | Usage::Result => |_| 1,
+    pub(super) async fn run_statement(&mut self, source: &RowSource, usage: &RowUsage) -> Result<Option<Value>> {
+        let most: fn(&BodyStatement) -> usize = match usage {
+            RowUsage::Nothing | RowUsage::Discard => |_| 0,
+            RowUsage::Into { strict: true, .. } => |_| 2,
+            RowUsage::Append => |_| usize::MAX,
+            RowUsage::Result if self.instance.call.routine.returns_set => |_| usize::MAX,
+            RowUsage::Into { .. } | RowUsage::Outputs(_) | RowUsage::Result => |_| 1,
         };
-        let (planned, mut done) = self.query(source, Purpose::Statement, most).await?;
-        let (is_static, tag) = (matches!(source, Source::Static(_)), counted_tag(&planned));
+        let (planned, mut done) = self.query(source, SqlPurpose::Statement, most).await?;
+        let (is_static, tag) = (matches!(source, RowSource::Static(_)), counted_tag(&planned));
         self.frame.row_count =
             if tag.is_some() || planned.row.is_none() && planned.changes().is_some() { done.count } else { 0 };
-        if is_static && tag.is_some() || matches!(usage, Usage::Append) {
+        if is_static && tag.is_some() || matches!(usage, RowUsage::Append) {
             self.set_found(done.count > 0);
         }
         let syntax = |message: &'static str| Error::new(SqlState::SYNTAX_ERROR, message);
         match (usage, &planned.row) {
-            (Usage::Result, row) => return self.sql_result(done.rows, row.as_ref()).map(Some),
-            (Usage::Nothing, Some(_)) => {
+            (RowUsage::Result, row) => return self.sql_result(done.rows, row.as_ref()).map(Some),
+            (RowUsage::Nothing, Some(_)) => {
                 let hint = "If you want to discard the results of a SELECT, use PERFORM instead.";
                 let error = syntax("query has no destination for result data");
                 return Err(if tag == Some("SELECT") { error.with_hint(hint) } else { error });
             }
-            (Usage::Into { .. } | Usage::Append, None) => {
+            (RowUsage::Into { .. } | RowUsage::Append, None) => {
                 return Err(syntax("INTO used with a command that cannot return data"));
             }
-            (Usage::Into { targets, strict }, Some(row)) => {
+            (RowUsage::Into { targets, strict }, Some(row)) => {
                 expect_one(done.count, *strict, is_static && tag != Some("SELECT"))?;
                 self.store_row(targets, done.rows.pop(), row)?;
             }
-            (Usage::Outputs(arguments), Some(row)) => {
+            (RowUsage::Outputs(arguments), Some(row)) => {
                 self.store_outputs(arguments, &planned.outputs, done.rows.pop().unwrap_or_default(), row)?;
             }
-            (Usage::Append, Some(row)) => self.append(done.rows, row)?,
+            (RowUsage::Append, Some(row)) => self.append(done.rows, row)?,
             _ => {}
         }
         Ok(None)
@@ -273,7 +274,7 @@ impl Machine<'_, '_> {
 
     fn store_outputs(
         &mut self,
-        arguments: &[Option<Target>],
+        arguments: &[Option<AssignmentTarget>],
         outputs: &[Option<usize>],
         row: Row,
         ty: &Type,
@@ -346,7 +347,7 @@ impl Machine<'_, '_> {
 }
 
 /// The value of an expression, if it needs no wait.
-fn computed(env: &mut Env, planned: &Planned) -> Option<Result<(Value, Type)>> {
+fn computed(env: &mut Env, planned: &BodyStatement) -> Option<Result<(Value, Type)>> {
     let expr = planned.value.as_ref();
     compute(env, planned, |env| {
         let expr = expr.ok_or_else(|| Error::internal("a plain statement has no expression"))?;
@@ -355,10 +356,10 @@ fn computed(env: &mut Env, planned: &Planned) -> Option<Result<(Value, Type)>> {
 }
 
 /// Evaluates the expression of a plan, or parts of it, unless that has to wait.
-fn compute<T>(env: &mut Env, planned: &Planned, evaluate: impl FnOnce(&Env) -> Result<T>) -> Option<Result<T>> {
+fn compute<T>(env: &mut Env, planned: &BodyStatement, evaluate: impl FnOnce(&Env) -> Result<T>) -> Option<Result<T>> {
     // The cached sets are keyed by address, and were built from earlier values of the variables.
     if !env.kept.is_empty() {
-        env.kept = Kept::default();
+        env.kept = ExecutionCache::default();
     }
     match planned.is_plain.then(|| evaluate(env))? {
         Err(_) if env.effects.get_mut().wanted_call.take().is_some() => None,
@@ -367,8 +368,8 @@ fn compute<T>(env: &mut Env, planned: &Planned, evaluate: impl FnOnce(&Env) -> R
 }
 
 /// The tag of a statement that counts rows.
-fn counted_tag(planned: &Planned) -> Option<&'static str> {
-    let Work::Program(compiled) = &planned.work else { return None };
+fn counted_tag(planned: &BodyStatement) -> Option<&'static str> {
+    let StatementWork::Program(compiled) = &planned.work else { return None };
     let plan = &compiled.program.plan;
     (!matches!(plan.body, PlanBody::Ddl(_) | PlanBody::Analyze(_) | PlanBody::Nothing)
         && !matches!(plan.tag, "CALL" | "DO"))

@@ -1,9 +1,9 @@
 //! RAISE, ASSERT and GET DIAGNOSTICS.
 
-use super::machine::Machine;
+use super::machine::Interpreter;
 use crate::eval::{Notice, Severity};
-use quorate_planner::parser::plpgsql::{Diagnostic as D, Level, Raise, SqlId, Target, condition_named};
-use quorate_types::budget::{Budget, TextBuilder, text_of};
+use quorate_planner::parser::plpgsql::{AssignmentTarget, Diagnostic as D, Raise, RaiseLevel, SqlId, condition_named};
+use quorate_types::budget::{TextBuilder, ValueBudget, text_of};
 use quorate_types::error::{Error, Result, SqlState};
 use quorate_types::{Type, Value};
 
@@ -50,7 +50,7 @@ fn outside_handler(what: &str) -> Error {
     Error::new(SqlState::STACKED_DIAGNOSTICS_ACCESSED_WITHOUT_ACTIVE_HANDLER, message)
 }
 
-impl Machine<'_, '_> {
+impl Interpreter<'_, '_> {
     async fn text(&mut self, id: SqlId) -> Result<Option<String>> {
         let (value, ty) = self.value(id).await?;
         (!value.is_null()).then(|| text_of(&value, &ty, &self.env.types)).transpose()
@@ -78,7 +78,7 @@ impl Machine<'_, '_> {
         if let Some(format) = &raise.format {
             fields.push((D::Message, self.formatted(format, &raise.arguments).await?));
         }
-        let mut budget = Budget::default();
+        let mut budget = ValueBudget::default();
         for (option, id) in &raise.options {
             // The texts so far are held while the next option is evaluated, which may call routines.
             budget.reach(fields.iter().map(|(_, text)| text.len()).sum())?;
@@ -95,8 +95,8 @@ impl Machine<'_, '_> {
             }
         }
         let usual = match raise.level {
-            Level::Exception => SqlState::RAISE_EXCEPTION,
-            Level::Warning => SqlState::WARNING,
+            RaiseLevel::Exception => SqlState::RAISE_EXCEPTION,
+            RaiseLevel::Warning => SqlState::WARNING,
             _ => SqlState::SUCCESSFUL_COMPLETION,
         };
         let (name, state) =
@@ -105,11 +105,11 @@ impl Machine<'_, '_> {
         let error =
             fields.into_iter().fold(Error::new(state, message), |error, (field, text)| with_field(error, field, text));
         match raise.level {
-            Level::Exception => Err(error),
-            Level::Warning => self.tell(Severity::Warning, state, &error),
-            Level::Notice => self.tell(Severity::Notice, state, &error),
-            Level::Info => self.tell(Severity::Info, state, &error),
-            Level::Log => {
+            RaiseLevel::Exception => Err(error),
+            RaiseLevel::Warning => self.tell(Severity::Warning, state, &error),
+            RaiseLevel::Notice => self.tell(Severity::Notice, state, &error),
+            RaiseLevel::Info => self.tell(Severity::Info, state, &error),
+            RaiseLevel::Log => {
                 tracing::debug!(routine = self.instance.call.routine.name, message = error.message(), "RAISE");
                 Ok(())
             }
@@ -141,7 +141,7 @@ impl Machine<'_, '_> {
         Err(Error::new(SqlState::ASSERT_FAILURE, message.unwrap_or_else(|| "assertion failed".to_owned())))
     }
 
-    pub(super) fn diagnostics(&mut self, items: &[(Target, D)]) -> Result<()> {
+    pub(super) fn diagnostics(&mut self, items: &[(AssignmentTarget, D)]) -> Result<()> {
         for (target, item) in items {
             let (value, ty) = match (item, self.frame.handled()) {
                 (D::RowCount, _) => (Value::Int8(self.frame.row_count as i64), Type::Int8),

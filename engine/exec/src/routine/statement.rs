@@ -1,30 +1,30 @@
 //! A statement inside another: its plan, the checks that a session would make before it, and its run.
 
-use super::instance::Validity;
-use super::invocation::Host;
-use super::portal::Rest;
+use super::instance::BindingValidity;
+use super::invocation::CallHost;
+use super::portal::UnfetchedRows;
 use crate::Row;
 use crate::catalog::store::descriptor_key;
 use crate::catalog::{closed_table, gates, lock_tables, relied_ids, relied_spans};
 use crate::ddl::{DdlContext, run_ddl};
-use crate::dml::Deferred;
+use crate::dml::DeferredWork;
 use crate::eval::step_retry::StepRetry;
-use crate::eval::{Calls, Env, nesting};
+use crate::eval::{CalledRoutines, Env, nesting};
 use crate::locked_rows::LockedRows;
 use crate::memory::MemoryCharge;
-use crate::notify::Listen;
+use crate::notify::ListenChange;
 use crate::program::Program;
-use crate::run::{Outcome, Run};
+use crate::run::{PlanRun, RunOutcome};
 use crate::settings::{Settings, joined};
-use crate::statistics::Evaluator;
+use crate::statistics::EstimateEvaluator;
 use quorate_net::runtime::boxed;
-use quorate_planner::binder::{BindContext, Variables};
+use quorate_planner::binder::{BindContext, VisibleVariables};
 use quorate_planner::catalog::stored::quoted;
 use quorate_planner::catalog::{TableId, quote_ident};
 use quorate_planner::compile;
-use quorate_planner::parser::plpgsql::Purpose;
+use quorate_planner::parser::plpgsql::SqlPurpose;
 use quorate_planner::parser::{self, Statement, StatementKind};
-use quorate_planner::plan::{Ddl, Expr, Narrowing, Need, Plan, PlanBody, explain};
+use quorate_planner::plan::{Ddl, Expr, PartitionPlans, Plan, PlanBody, RequiredPrivilege, explain};
 use quorate_txn::{Client, Error as TxnError, Gate, Isolation, LockWait, Transaction};
 use quorate_types::error::{Error, Result, SqlState};
 use quorate_types::{RowType, Type, Value};
@@ -32,8 +32,8 @@ use std::sync::Arc;
 
 /// A statement of a body, ready to run.
 #[derive(quorate_derive::SendSync)]
-pub(super) struct Planned {
-    pub work: Work,
+pub(super) struct BodyStatement {
+    pub work: StatementWork,
     /// The expression of a statement that only computes one value.
     pub value: Option<Expr>,
     /// That expression calls nothing that is volatile, and no routine.
@@ -44,11 +44,11 @@ pub(super) struct Planned {
     pub outputs: Vec<Option<usize>>,
     /// The variables that it reads, with the types that they had.
     used: Vec<(usize, Type)>,
-    validity: Validity,
+    validity: BindingValidity,
 }
 
-pub(super) enum Work {
-    Program(Compiled),
+pub(super) enum StatementWork {
+    Program(CompiledStatement),
     /// SET, or RESET without a value.
     Set {
         name: String,
@@ -60,12 +60,12 @@ pub(super) enum Work {
         names: Vec<(Option<String>, String)>,
         deferred: bool,
     },
-    Listen(Listen),
+    Listen(ListenChange),
 }
 
-pub(super) struct Compiled {
+pub(super) struct CompiledStatement {
     pub program: Arc<Program>,
-    relied: Arc<[quorate_txn::Relied]>,
+    relied: Arc<[quorate_txn::CatalogDependency]>,
     gates: Arc<[Gate]>,
     closed: Option<TableId>,
     /// The command as errors name it, if only a volatile routine may run it.
@@ -75,12 +75,12 @@ pub(super) struct Compiled {
     keys: Vec<(TableId, usize)>,
     /// It is the query of a cursor or loop, and runs as its rows are fetched.
     is_lazy: bool,
-    narrowing: Option<Box<Narrowing<Compiled>>>,
+    narrowing: Option<Box<PartitionPlans<CompiledStatement>>>,
 }
 
-impl Compiled {
+impl CompiledStatement {
     /// The form of the statement for the partitions that these values select.
-    fn narrowed(&self, env: &Env, values: &[Value]) -> Result<&Compiled> {
+    fn narrowed(&self, env: &Env, values: &[Value]) -> Result<&CompiledStatement> {
         let Some(narrowing) = &self.narrowing else { return Ok(self) };
         let compile = |plan| self.program.plan.room.provide(|| compiled(plan, Vec::new(), false));
         let copy = narrowing.get((&self.program.plan, &env.facts.catalog), values, compile)?;
@@ -88,31 +88,31 @@ impl Compiled {
     }
 }
 
-impl Drop for Planned {
+impl Drop for BodyStatement {
     fn drop(&mut self) {
-        if let Work::Program(compiled) = &self.work {
+        if let StatementWork::Program(compiled) = &self.work {
             compiled.program.plan.room.provide(|| drop(self.value.take()));
         }
     }
 }
 
 /// The rows of a statement, and how many it returned or changed.
-pub(super) struct Done {
+pub(super) struct StatementResult {
     pub rows: Vec<Row>,
     pub count: u64,
     pub memory: MemoryCharge,
     /// For the query of a cursor that locks, in place of `rows`.
-    pub rest: Rest,
+    pub rest: UnfetchedRows,
 }
 
 /// Plans a statement for variables of these types, and checks the rights that it needs.
 pub(super) fn plan(
     env: &Env,
     statement: &Statement,
-    (sql, purpose): (&str, Purpose),
-    variables: &Variables<'_>,
+    (sql, purpose): (&str, SqlPurpose),
+    variables: &VisibleVariables<'_>,
     types: &[Type],
-) -> Result<Planned> {
+) -> Result<BodyStatement> {
     if let StatementKind::Show(Some(name)) = &statement.kind {
         let sql = format!("SELECT pg_catalog.current_setting({}) AS {}", quoted(name), quote_ident(name));
         return plan(
@@ -124,13 +124,13 @@ pub(super) fn plan(
         );
     }
     let parameters: Vec<Option<Type>> = types.iter().cloned().map(Some).collect();
-    let ((work, value), validity) = Validity::of(&env.facts, |context| {
+    let ((work, value), validity) = BindingValidity::of(&env.facts, |context| {
         if let Some(work) = of_session(&statement.kind)? {
             return Ok((work, None));
         }
         let (context, options) =
             (BindContext { sql, parameters: &parameters, ..context }, env.settings.derived().planning);
-        let knowledge = Evaluator::beside(env).into_knowledge();
+        let knowledge = EstimateEvaluator::beside(env).into_knowledge();
         let compile::RoutinePlan { plan, value, keys } =
             compile::plan_in_routine(statement, purpose, context, variables, options, &knowledge)?;
         env.facts.state.statistics.node.note_plan(&plan.choices, env.settings.derived().refreshes_statistics);
@@ -138,37 +138,41 @@ pub(super) fn plan(
         if env.settings.derived().refuses_policies {
             plan.needs.refuse_policies(&env.facts.catalog)?;
         }
-        Ok((Work::Program(compiled(plan, keys, matches!(purpose, Purpose::Cursor))?), value))
+        Ok((StatementWork::Program(compiled(plan, keys, matches!(purpose, SqlPurpose::Cursor))?), value))
     })?;
-    let plan = if let Work::Program(compiled) = &work { Some(&compiled.program.plan) } else { None };
+    let plan = if let StatementWork::Program(compiled) = &work { Some(&compiled.program.plan) } else { None };
     let row = plan.and_then(|plan| plan.columns.as_ref()).map(|columns| {
         let fields = columns.iter().map(|column| (column.name.clone(), column.ty.clone())).collect();
         Type::Row(Arc::new(RowType { table: None, oids: None, fields }))
     });
-    let is_plain =
-        plan.is_some_and(|plan| Calls::of(plan) == Calls::None) && value.as_ref().is_some_and(|it| !it.is_volatile());
+    let is_plain = plan.is_some_and(|plan| CalledRoutines::of(plan) == CalledRoutines::None)
+        && value.as_ref().is_some_and(|it| !it.is_volatile());
     let used = variables.used().into_iter().map(|slot| (slot, types[slot].clone())).collect();
-    Ok(Planned { work, value, is_plain, row, outputs: variables.outputs(), used, validity })
+    Ok(BodyStatement { work, value, is_plain, row, outputs: variables.outputs(), used, validity })
 }
 
 /// The work of a statement that has no plan; an error for those that only a session can run.
-fn of_session(kind: &StatementKind) -> Result<Option<Work>> {
+fn of_session(kind: &StatementKind) -> Result<Option<StatementWork>> {
     use StatementKind as K;
     Ok(Some(match kind {
         K::Sql(_) | K::Definition(_) | K::Notify { .. } | K::Vacuum { analyze: true, .. } => return Ok(None),
-        K::Set { name, value, local } => Work::Set {
+        K::Set { name, value, local } => StatementWork::Set {
             value: value.as_ref().map(|values| joined(name, values)).transpose()?,
             name: name.clone(),
             local: *local,
         },
-        K::Reset(Some(name)) => Work::Set { name: name.clone(), value: None, local: false },
-        K::Reset(None) => Work::ResetAll,
+        K::Reset(Some(name)) => StatementWork::Set { name: name.clone(), value: None, local: false },
+        K::Reset(None) => StatementWork::ResetAll,
         K::LockTables { .. } => return Ok(None),
         K::Explain { options, .. } if options.analyze => return Err(only_alone("EXPLAIN ANALYZE")),
         K::Explain { statement, .. } if matches!(statement.kind, K::Sql(_)) => return Ok(None),
-        K::SetConstraints { names, deferred } => Work::SetConstraints { names: names.clone(), deferred: *deferred },
-        K::Listen(channel) => Work::Listen(Listen::On(channel.as_str().into())),
-        K::Unlisten(channel) => Work::Listen(channel.as_deref().map_or(Listen::AllOff, |it| Listen::Off(it.into()))),
+        K::SetConstraints { names, deferred } => {
+            StatementWork::SetConstraints { names: names.clone(), deferred: *deferred }
+        }
+        K::Listen(channel) => StatementWork::Listen(ListenChange::On(channel.as_str().into())),
+        K::Unlisten(channel) => {
+            StatementWork::Listen(channel.as_deref().map_or(ListenChange::AllOff, |it| ListenChange::Off(it.into())))
+        }
         K::Begin { .. }
         | K::Commit { .. }
         | K::Rollback { .. }
@@ -186,7 +190,7 @@ fn only_alone(what: &str) -> Error {
     Error::unsupported(format!("{what} cannot be executed from a function"), "Send it by itself.")
 }
 
-fn compiled(plan: Plan, keys: Vec<(TableId, usize)>, is_cursor: bool) -> Result<Compiled> {
+fn compiled(plan: Plan, keys: Vec<(TableId, usize)>, is_cursor: bool) -> Result<CompiledStatement> {
     if matches!(&plan.body, PlanBody::Ddl(ddl) if matches!(**ddl, Ddl::DropDatabase { .. } | Ddl::CreateDatabase { .. }))
     {
         return Err(Error::new(SqlState::ACTIVE_SQL_TRANSACTION, only_alone(plan.tag).message().to_owned()));
@@ -199,7 +203,7 @@ fn compiled(plan: Plan, keys: Vec<(TableId, usize)>, is_cursor: bool) -> Result<
     }
     let (relied, closed) = (relied_spans(&plan), closed_table(&plan.body));
     let is_query = matches!(plan.body, PlanBody::Query(_));
-    let has_tables = !is_query || plan.needs.iter().any(|need| matches!(need, Need::Rows { .. }));
+    let has_tables = !is_query || plan.needs.iter().any(|need| matches!(need, RequiredPrivilege::Rows { .. }));
     let program = Arc::new(Program::new(Arc::new(plan))?);
     let changes = match program.plan.body {
         PlanBody::Query(_) => program.locking_clause(),
@@ -207,28 +211,41 @@ fn compiled(plan: Plan, keys: Vec<(TableId, usize)>, is_cursor: bool) -> Result<
         _ => Some(program.plan.tag),
     };
     let is_lazy = is_query && is_cursor && program.locks_lazily();
-    let narrowing =
-        (!is_lazy && keys.is_empty()).then(|| program.plan.room.provide(|| Narrowing::of(&program.plan))).flatten();
-    Ok(Compiled { gates: gates(&program.plan), program, relied, closed, changes, has_tables, keys, is_lazy, narrowing })
+    let narrowing = (!is_lazy && keys.is_empty())
+        .then(|| program.plan.room.provide(|| PartitionPlans::of(&program.plan)))
+        .flatten();
+    Ok(CompiledStatement {
+        gates: gates(&program.plan),
+        program,
+        relied,
+        closed,
+        changes,
+        has_tables,
+        keys,
+        is_lazy,
+        narrowing,
+    })
 }
 
-impl Planned {
+impl BodyStatement {
     /// Whether it is the plan that would be made now, and the role may still run it.
     pub(super) fn serves(&self, env: &Env, types: &[Type]) -> bool {
         let facts = &env.facts;
         let is_allowed = || match &self.work {
-            Work::Program(Compiled { program, .. }) => {
+            StatementWork::Program(CompiledStatement { program, .. }) => {
                 let needs = &program.plan.needs;
                 needs.suits(&facts.rights, &facts.actor) && facts.permit(needs).is_ok()
             }
             _ => true,
         };
         let is_current = match &self.work {
-            Work::Program(compiled) => compiled.program.plan.choices.are_current(&*facts.state.statistics.node),
+            StatementWork::Program(compiled) => {
+                compiled.program.plan.choices.are_current(&*facts.state.statistics.node)
+            }
             _ => true,
         };
         let is_refused = env.settings.derived().refuses_policies
-            && matches!(&self.work, Work::Program(it) if it.program.plan.needs.refuse_policies(&facts.catalog).is_err());
+            && matches!(&self.work, StatementWork::Program(it) if it.program.plan.needs.refuse_policies(&facts.catalog).is_err());
         is_current && !is_refused && self.suits(types) && self.validity.holds_if(facts, is_allowed)
     }
 
@@ -239,7 +256,7 @@ impl Planned {
 
     /// The name of the statement, if it changes anything.
     pub(super) fn changes(&self) -> Option<&'static str> {
-        if let Work::Program(compiled) = &self.work { compiled.changes } else { Some("SET") }
+        if let StatementWork::Program(compiled) = &self.work { compiled.changes } else { Some("SET") }
     }
 
     /// The values of the variables that it reads; NULL for the others.
@@ -252,25 +269,25 @@ impl Planned {
 
 /// Runs a statement inside `env`, and keeps `most` rows. A query stops once it has them, unless `most` is 0.
 pub(super) async fn run(
-    host: &mut Host<'_>,
+    host: &mut CallHost<'_>,
     env: &mut Env,
-    planned: &Planned,
+    planned: &BodyStatement,
     params: Vec<Value>,
     most: usize,
-) -> Result<Done> {
+) -> Result<StatementResult> {
     if env.nesting.retries_steps
         && let Some(txn) = host.txn.as_deref_mut()
     {
         return run_as_step((txn, host.client), env, planned, params, most).await;
     }
-    let mut done = Done {
+    let mut done = StatementResult {
         rows: Vec::new(),
         count: 0,
-        rest: Rest::None,
+        rest: UnfetchedRows::None,
         memory: env.facts.memory.reserve("the rows of a routine"),
     };
     let compiled = match &planned.work {
-        Work::Program(compiled) => compiled.narrowed(env, &params)?,
+        StatementWork::Program(compiled) => compiled.narrowed(env, &params)?,
         other => return boxed(|| run_unplanned(host, env, other)).await.map(|()| done),
     };
     let mut unused = None;
@@ -284,7 +301,7 @@ pub(super) async fn run(
         None => unused.insert(host.client.begin_unused()),
     };
     if env.snapshot.is_none()
-        && (compiled.has_tables || compiled.program.calls != Calls::None)
+        && (compiled.has_tables || compiled.program.calls != CalledRoutines::None)
         && !env.nesting.is_detached
     {
         catch_up(txn, env).await?;
@@ -292,7 +309,7 @@ pub(super) async fn run(
     if compiled.has_tables {
         admit(txn, env, compiled).await?;
     }
-    let mut run = Run::new(compiled.program.clone(), env.inner(params));
+    let mut run = PlanRun::new(compiled.program.clone(), env.inner(params));
     if txn.is_changing_catalog() && is_redefined(txn, env, &compiled.program.plan)? {
         run.env_mut().snapshot = None;
     }
@@ -304,7 +321,7 @@ pub(super) async fn run(
         }
         let own = run.env_mut();
         (own.snapshot, own.row_by_row) = (Some(txn.snapshot()), true);
-        done.rest = Rest::Query(Box::new(run));
+        done.rest = UnfetchedRows::Query(Box::new(run));
         return Ok(done);
     }
     env.exchange(run.env_mut());
@@ -320,7 +337,7 @@ pub(super) async fn run(
     if !compiled.keys.is_empty()
         && let Some(locked) = LockedRows::of(&compiled.keys, &run)
     {
-        done.rest = Rest::Locked(Box::new((std::mem::take(&mut done.rows).into_iter(), locked)));
+        done.rest = UnfetchedRows::Locked(Box::new((std::mem::take(&mut done.rows).into_iter(), locked)));
     }
     nesting::follow(env).map(|()| done)
 }
@@ -330,14 +347,14 @@ pub(super) async fn run(
 async fn run_as_step(
     (txn, client): (&mut Transaction, &Client),
     env: &mut Env,
-    planned: &Planned,
+    planned: &BodyStatement,
     params: Vec<Value>,
     most: usize,
-) -> Result<Done> {
+) -> Result<StatementResult> {
     let mut retry = StepRetry::begin(txn, env).await?;
     let cursors = env.facts.state.routines.cursors().save();
     loop {
-        let done = run(&mut Host { txn: Some(&mut *txn), client }, env, planned, params.clone(), most).await;
+        let done = run(&mut CallHost { txn: Some(&mut *txn), client }, env, planned, params.clone(), most).await;
         if !retry.goes_again(txn, env, done.as_ref().err()).await? {
             return done;
         }
@@ -356,24 +373,24 @@ fn is_redefined(txn: &Transaction, env: &Env, plan: &Plan) -> Result<bool> {
     Ok(false)
 }
 
-async fn run_unplanned(host: &mut Host<'_>, env: &mut Env, work: &Work) -> Result<()> {
+async fn run_unplanned(host: &mut CallHost<'_>, env: &mut Env, work: &StatementWork) -> Result<()> {
     let mut settings = Settings::clone(&env.settings);
     match work {
-        Work::Listen(change) => {
+        StatementWork::Listen(change) => {
             env.nesting.authority.refuse_restricted("execute LISTEN or UNLISTEN")?;
             return env.facts.state.channels.change(env.facts.database_id, change.clone());
         }
-        Work::SetConstraints { names, deferred } => {
-            let constraints = Deferred::named(env, names, *deferred)?;
-            Deferred::set(env, constraints.as_deref(), *deferred)?;
+        StatementWork::SetConstraints { names, deferred } => {
+            let constraints = DeferredWork::named(env, names, *deferred)?;
+            DeferredWork::set(env, constraints.as_deref(), *deferred)?;
             if *deferred {
                 return Ok(());
             }
             let txn = host.txn.as_deref_mut().ok_or_else(|| only_alone("SET CONSTRAINTS"))?;
-            Deferred::verify(txn, env, constraints.as_deref()).await?;
-            return Deferred::settle(env, constraints);
+            DeferredWork::verify(txn, env, constraints.as_deref()).await?;
+            return DeferredWork::settle(env, constraints);
         }
-        Work::Set { name, value, local } => env.setter().set(&mut settings, name, value.as_deref(), *local)?,
+        StatementWork::Set { name, value, local } => env.setter().set(&mut settings, name, value.as_deref(), *local)?,
         _ => settings.reset_all(true)?,
     }
     env.effects.get_mut().settings = Some(settings);
@@ -396,7 +413,7 @@ pub(super) async fn catch_up(txn: &mut Transaction, env: &mut Env) -> Result<()>
 }
 
 /// Restarts the outermost statement if `error` is about a name that the former holder of a row lock may have created.
-pub(super) async fn restart_if_outdated(host: &mut Host<'_>, env: &mut Env, error: &Error) -> Result<()> {
+pub(super) async fn restart_if_outdated(host: &mut CallHost<'_>, env: &mut Env, error: &Error) -> Result<()> {
     use SqlState as S;
     let missing =
         [S::UNDEFINED_TABLE, S::UNDEFINED_COLUMN, S::UNDEFINED_FUNCTION, S::UNDEFINED_OBJECT, S::INVALID_SCHEMA_NAME];
@@ -409,7 +426,7 @@ pub(super) async fn restart_if_outdated(host: &mut Host<'_>, env: &mut Env, erro
 }
 
 /// The checks before a statement that uses tables. After a wait, the outermost statement restarts.
-async fn admit(txn: &mut Transaction, env: &mut Env, compiled: &Compiled) -> Result<()> {
+async fn admit(txn: &mut Transaction, env: &mut Env, compiled: &CompiledStatement) -> Result<()> {
     if env.facts.read_only {
         compiled.program.refuse_writes()?;
     }
@@ -441,11 +458,17 @@ async fn admit(txn: &mut Transaction, env: &mut Env, compiled: &Compiled) -> Res
     Ok(())
 }
 
-async fn pull(run: &mut Run, txn: &mut Transaction, client: &Client, most: usize, done: &mut Done) -> Result<()> {
+async fn pull(
+    run: &mut PlanRun,
+    txn: &mut Transaction,
+    client: &Client,
+    most: usize,
+    done: &mut StatementResult,
+) -> Result<()> {
     let plan = &run.program().plan;
     let (is_query, keeps) = (matches!(plan.body, PlanBody::Query(_)), if plan.columns.is_some() { most } else { 0 });
     run.env_mut().row_by_row = is_query && (1..usize::MAX).contains(&keeps);
-    while let Outcome::Rows(mut rows) = run.next(txn, client).await? {
+    while let RunOutcome::Rows(mut rows) = run.next(txn, client).await? {
         rows.truncate(keeps - done.rows.len());
         done.memory.charge_rows(&rows)?;
         done.rows.append(&mut rows);
@@ -458,7 +481,13 @@ async fn pull(run: &mut Run, txn: &mut Transaction, client: &Client, most: usize
 }
 
 /// EXPLAIN and LOCK TABLE.
-async fn special(run: &mut Run, txn: &mut Transaction, client: &Client, most: usize, done: &mut Done) -> Result<()> {
+async fn special(
+    run: &mut PlanRun,
+    txn: &mut Transaction,
+    client: &Client,
+    most: usize,
+    done: &mut StatementResult,
+) -> Result<()> {
     let (plan, catalog) = (run.program().plan.clone(), run.env().facts.catalog.clone());
     match &plan.body {
         PlanBody::Explain { options, plan } => {
@@ -480,7 +509,13 @@ async fn special(run: &mut Run, txn: &mut Transaction, client: &Client, most: us
     Ok(())
 }
 
-async fn define(run: &mut Run, txn: &mut Transaction, client: &Client, ddl: &Ddl, done: &mut Done) -> Result<()> {
+async fn define(
+    run: &mut PlanRun,
+    txn: &mut Transaction,
+    client: &Client,
+    ddl: &Ddl,
+    done: &mut StatementResult,
+) -> Result<()> {
     let mut change = run_ddl(&mut DdlContext { context: run.context(txn, client), in_block: true }, ddl).await?;
     let env = run.env_mut();
     env.effects.get_mut().nested.changes_rights |= matches!(ddl, Ddl::Access(_) | Ddl::SetOwner { .. });

@@ -3,30 +3,30 @@
 //! Invariant: an assignment that fails leaves the old value.
 //! Invariant: code outside this file writes only fixed-size values to `Env::params`.
 
-use super::machine::Machine;
+use super::machine::Interpreter;
 use crate::eval::Env;
-use crate::memory::hold::{Hold, LIGHT, Origin, is_shared};
-use quorate_types::budget::Budget;
+use crate::memory::hold::{MIN_HELD_BYTES, MemoryHold, ValueOrigin, is_shared};
+use quorate_types::budget::ValueBudget;
 use quorate_types::error::{Error, Result};
 use quorate_types::{Array, Value};
 use std::sync::Arc;
 
 /// The charges for the variables of a call, whose values are the parameters of its `Env`.
 #[derive(Default)]
-pub(super) struct Variables {
+pub(super) struct VariableCharges {
     /// The holds by slot. Slots past the end have small values that need none.
-    holds: Vec<Option<Hold>>,
+    holds: Vec<Option<MemoryHold>>,
     has_begun: bool,
 }
 
 /// The bytes that a change adds to a value and takes from it.
-pub(super) struct Growth {
+pub(super) struct ValueGrowth {
     pub added: usize,
     pub removed: usize,
 }
 
-impl Variables {
-    fn keep(&mut self, slot: usize, hold: Option<Hold>) {
+impl VariableCharges {
+    fn keep(&mut self, slot: usize, hold: Option<MemoryHold>) {
         if hold.is_some() && slot >= self.holds.len() {
             self.holds.resize_with(slot + 1, || None);
         }
@@ -37,7 +37,7 @@ impl Variables {
 
     /// Replaces the value of a variable.
     pub(super) fn set(&mut self, env: &mut Env, slot: usize, value: Value) -> Result<()> {
-        self.keep(slot, env.facts.memory.hold(&value, Origin::Routine)?);
+        self.keep(slot, env.facts.memory.hold(&value, ValueOrigin::Routine)?);
         env.params[slot] = value;
         Ok(())
     }
@@ -48,7 +48,7 @@ impl Variables {
         &mut self,
         env: &mut Env,
         (slot, path): (usize, &[usize]),
-        growth: Growth,
+        growth: ValueGrowth,
         edit: impl FnOnce(&mut Array),
     ) -> Result<()> {
         if (0..=path.len()).any(|depth| part(&env.params[slot], &path[..depth]).is_some_and(is_shared)) {
@@ -79,7 +79,7 @@ fn array_mut<'v>(value: &'v mut Value, path: &[usize]) -> Option<&'v mut Array> 
 fn unshared(value: &Value, path: &[usize]) -> Result<Value> {
     Ok(match (value, path) {
         (Value::Array(array), []) => {
-            let _copy = Budget::of(size_of_val(array.values()))?;
+            let _copy = ValueBudget::of(size_of_val(array.values()))?;
             Value::Array(Arc::new(Array::clone(array)))
         }
         (Value::Record(fields), [at, rest @ ..]) => {
@@ -91,7 +91,7 @@ fn unshared(value: &Value, path: &[usize]) -> Result<Value> {
     })
 }
 
-impl Machine<'_, '_> {
+impl Interpreter<'_, '_> {
     pub(super) fn set(&mut self, slot: usize, value: Value) -> Result<()> {
         self.frame.variables.set(self.env, slot, value)
     }
@@ -105,10 +105,13 @@ impl Machine<'_, '_> {
             self.type_records();
         }
         let count = self.instance.code.variables.len();
-        self.env.memory.grow(count * LIGHT / 2)?;
+        self.env.memory.grow(count * MIN_HELD_BYTES / 2)?;
         // A procedure that resumes after COMMIT has values of its own.
-        let origin =
-            if self.env.nesting.depth == 1 && self.frame.next == 0 { Origin::Statement } else { Origin::Routine };
+        let origin = if self.env.nesting.depth == 1 && self.frame.next == 0 {
+            ValueOrigin::Statement
+        } else {
+            ValueOrigin::Routine
+        };
         for (slot, value) in self.env.params.iter().enumerate().take(count).filter(|(_, value)| !value.is_null()) {
             self.frame.variables.keep(slot, self.env.facts.memory.hold(value, origin)?);
         }

@@ -7,19 +7,19 @@
 //! ```
 //! Values from the old counter would be given out again after the commit. A node that misses the broadcast goes on with its blocks.
 
-use super::{Sequences, changed, gone};
+use super::{SequenceCache, changed, gone};
 use crate::broadcast::Broadcast;
 use crate::catalog::store;
-use crate::eval::Facts;
+use crate::eval::SessionFacts;
 use quorate_planner::catalog::{Descriptor, Sequence, SequenceId};
 use quorate_storage::Feature;
 use quorate_storage::mutation::planted;
-use quorate_txn::{Client, LockWait, Sharing, Transaction, TxnOptions};
+use quorate_txn::{Client, LockSharing, LockWait, Transaction, TxnOptions};
 use quorate_types::error::Result;
 use std::sync::Arc;
 use std::sync::atomic::Ordering;
 
-impl Sequences {
+impl SequenceCache {
     /// Gives out no values of a counter until the transaction that is replacing it has ended.
     pub fn suspend(&self, counter: SequenceId) {
         let number = self.announced.fetch_add(1, Ordering::Relaxed) + 1;
@@ -36,18 +36,18 @@ fn lock_name(SequenceId(id): SequenceId) -> Vec<u8> {
 }
 
 /// Makes other sessions wait for `txn` before they use a sequence.
-pub(crate) async fn begin_change(txn: &Transaction, facts: &Facts, sequence: &Sequence) -> Result<()> {
+pub(crate) async fn begin_change(txn: &Transaction, facts: &SessionFacts, sequence: &Sequence) -> Result<()> {
     let client = &facts.state.client;
     let is_shared = !facts.catalog.is_temporary(sequence.schema);
     if is_shared && client.version().has(Feature::LockRules) && !planted("restart-unannounced") {
-        txn.lock_name(lock_name(sequence.id), Sharing::Exclusive, LockWait::Wait).await?;
+        txn.lock_name(lock_name(sequence.id), LockSharing::Exclusive, LockWait::Wait).await?;
         Broadcast::SequenceChanging(sequence.counter()).tell(client).await;
     }
     Ok(())
 }
 
 /// Waits for the announced changes of a sequence, and returns it as they have left it. Without any it makes no request.
-pub(crate) async fn await_change(txn: &Transaction, facts: &Facts, id: SequenceId) -> Result<Arc<Sequence>> {
+pub(crate) async fn await_change(txn: &Transaction, facts: &SessionFacts, id: SequenceId) -> Result<Arc<Sequence>> {
     let (mut sequence, supplies) =
         (facts.catalog.sequence(id).ok_or_else(|| gone(id))?.clone(), &facts.sequences.supplies);
     loop {

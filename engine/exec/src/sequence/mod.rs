@@ -18,7 +18,7 @@ pub(crate) use change::{await_change, begin_change};
 
 use crate::catalog::ids::ObjectIds;
 use crate::catalog::store;
-use crate::eval::{Drawn, Facts};
+use crate::eval::{SequenceDraw, SessionFacts};
 use crate::retry::retry;
 use futures::FutureExt;
 use futures::future::Shared;
@@ -35,13 +35,13 @@ use std::time::Duration;
 use tokio::sync::oneshot;
 
 /// Values that a node takes at a time, unless the sequence's CACHE is larger.
-const BLOCK: i64 = 64;
+const BLOCK_VALUES: i64 = 64;
 /// Each block costs a commit, so a statement doubles the block size after this many blocks, a limited number of times.
 /// The values lost when the node stops stay few compared with those that the statement used.
 const DOUBLING_AFTER: u32 = 16;
-const MOST_DOUBLINGS: u32 = 7;
+const MAX_DOUBLINGS: u32 = 7;
 /// The time that a block should last in a cluster, and its greatest size.
-const LASTING: Duration = Duration::from_secs(1);
+const BLOCK_TARGET: Duration = Duration::from_secs(1);
 const LARGEST_BLOCK: i64 = 1 << 20;
 /// The most that a block grows in one step. A burst leaves up to twice that multiple of its values unused, so the growth is fast only
 /// between regions, where each refill takes long.
@@ -52,7 +52,7 @@ const SHARE: i128 = 64;
 
 /// Blocks of values on this node. The lock is held for one look-up, inside no other.
 #[derive(Debug, Default)]
-pub struct Sequences {
+pub struct SequenceCache {
     supplies: Mutex<BTreeMap<SequenceId, Supply>>,
     /// The next id of a row without a primary key. It starts at a random 63-bit number, so that nodes do not collide.
     rowids: OnceLock<AtomicU64>,
@@ -112,11 +112,12 @@ impl Supply {
         Some(value)
     }
 
-    /// The size of a block that would last for [`LASTING`] if the last one was used up by `now`.
+    /// The size of a block that would last for [`BLOCK_TARGET`] if the last one was used up by `now`.
     fn size_at(&self, now: Instant, growth: i64) -> i64 {
-        let Some((began, size)) = self.last else { return BLOCK };
+        let Some((began, size)) = self.last else { return BLOCK_VALUES };
         let lasted = now.saturating_duration_since(began).as_secs_f64();
-        ((size as f64 * LASTING.as_secs_f64() / lasted) as i64).clamp(BLOCK, (size * growth).min(LARGEST_BLOCK))
+        ((size as f64 * BLOCK_TARGET.as_secs_f64() / lasted) as i64)
+            .clamp(BLOCK_VALUES, (size * growth).min(LARGEST_BLOCK))
     }
 }
 
@@ -165,7 +166,7 @@ impl SequenceState {
     }
 }
 
-impl Sequences {
+impl SequenceCache {
     /// An id for a row of a table without primary key.
     pub fn rowid(&self, runtime: &Runtime) -> i64 {
         let next = self.rowids.get_or_init(|| AtomicU64::new(runtime.random_u64()));
@@ -184,7 +185,7 @@ impl Sequences {
         self.discard(id);
     }
 
-    /// Like [`Sequences::forget`], and returns the refill. A suspension stays, for the transactions that still know the counter.
+    /// Like [`SequenceCache::forget`], and returns the refill. A suspension stays, for the transactions that still know the counter.
     fn discard(&self, id: SequenceId) -> Option<Refill> {
         let mut supplies = self.supplies.lock();
         let Supply { refill, suspension, .. } = supplies.remove(&id)?;
@@ -196,12 +197,12 @@ impl Sequences {
 }
 
 /// The counter of a sequence. A sequence that is being created uses its own id.
-fn counter_of(facts: &Facts, id: SequenceId) -> SequenceId {
+fn counter_of(facts: &SessionFacts, id: SequenceId) -> SequenceId {
     facts.catalog.sequence(id).map_or(id, |sequence| sequence.counter())
 }
 
 /// The next value, if the node has one cached. Only a statement that has been through [`refill`] may follow a changed sequence.
-pub(crate) fn take(facts: &Facts, id: SequenceId, has_refilled: bool) -> Option<i64> {
+pub(crate) fn take(facts: &SessionFacts, id: SequenceId, has_refilled: bool) -> Option<i64> {
     let mut supplies = facts.sequences.supplies.lock();
     let mut supply = supplies.get_mut(&counter_of(facts, id))?;
     let mut newer = None;
@@ -214,15 +215,15 @@ pub(crate) fn take(facts: &Facts, id: SequenceId, has_refilled: bool) -> Option<
         && supply.left() < supply.low
         && let Some(sequence) = newer.as_ref().or_else(|| facts.catalog.sequence(id))
     {
-        drop(begin_refill(&facts.state.client, facts, sequence, supply, BLOCK));
+        drop(begin_refill(&facts.state.client, facts, sequence, supply, BLOCK_VALUES));
     }
     Some(value)
 }
 
 /// Takes back the values of a statement that turned out to have an outdated plan, so that its next try leaves no gap. A value
 /// stays taken if a later one is.
-pub(crate) fn give_back(facts: &Facts, drawn: Vec<Drawn>) {
-    for Drawn { sequence, value, before } in drawn.into_iter().rev() {
+pub(crate) fn give_back(facts: &SessionFacts, drawn: Vec<SequenceDraw>) {
+    for SequenceDraw { sequence, value, before } in drawn.into_iter().rev() {
         let mut supplies = facts.sequences.supplies.lock();
         let block = supplies.get_mut(&counter_of(facts, sequence)).and_then(|supply| supply.blocks.front_mut());
         if let Some(block) = block.filter(|block| block.left < block.size && block.after(-1) == value) {
@@ -237,7 +238,13 @@ pub(crate) fn give_back(facts: &Facts, drawn: Vec<Drawn>) {
 }
 
 /// Waits for a block for this node, for a statement that has waited for `earlier` ones. Other sessions may use it up first.
-pub async fn refill(txn: &mut Transaction, client: &Client, facts: &Facts, id: SequenceId, earlier: u32) -> Result<()> {
+pub async fn refill(
+    txn: &mut Transaction,
+    client: &Client,
+    facts: &SessionFacts,
+    id: SequenceId,
+    earlier: u32,
+) -> Result<()> {
     let sequence = &await_change(txn, facts, id).await?;
     if sequence.counter() != counter_of(facts, id) {
         // The change may have emptied a table too, whose old rows would refuse the new values as duplicates.
@@ -249,7 +256,7 @@ pub async fn refill(txn: &mut Transaction, client: &Client, facts: &Facts, id: S
         if supply.left() > 0 {
             return Ok(());
         }
-        begin_refill(client, facts, sequence, supply, BLOCK << (earlier / DOUBLING_AFTER).min(MOST_DOUBLINGS))
+        begin_refill(client, facts, sequence, supply, BLOCK_VALUES << (earlier / DOUBLING_AFTER).min(MAX_DOUBLINGS))
     };
     match refill.await {
         // A change has overtaken the refill. The next call follows it.
@@ -263,13 +270,19 @@ pub async fn refill(txn: &mut Transaction, client: &Client, facts: &Facts, id: S
 }
 
 /// The refill of a supply that is under way; begins one of at least `least` values if there is none.
-fn begin_refill(client: &Client, facts: &Facts, sequence: &Arc<Sequence>, supply: &mut Supply, least: i64) -> Refill {
+fn begin_refill(
+    client: &Client,
+    facts: &SessionFacts,
+    sequence: &Arc<Sequence>,
+    supply: &mut Supply,
+    least: i64,
+) -> Refill {
     if let Some(refill) = &supply.refill {
         return refill.clone();
     }
     let now = facts.runtime.now();
     let growth = if client.is_spread() { FAR_GROWTH } else { NEAR_GROWTH };
-    let paced = if client.other_nodes() > 0 { supply.size_at(now, growth) } else { BLOCK };
+    let paced = if client.other_nodes() > 0 { supply.size_at(now, growth) } else { BLOCK_VALUES };
     let (ended, refill) = oneshot::channel();
     let refill = refill.shared();
     (supply.refill, supply.last, supply.low) = (Some(refill.clone()), Some((now, paced)), 0);
@@ -285,7 +298,7 @@ fn begin_refill(client: &Client, facts: &Facts, sequence: &Arc<Sequence>, supply
             && let Ok(block) = taken
         {
             supply.blocks.push_back(block);
-            supply.low = if paced > BLOCK { block.size / 2 } else { 0 };
+            supply.low = if paced > BLOCK_VALUES { block.size / 2 } else { 0 };
         }
         drop(ended.send(taken.map(drop).map_err(Arc::new)));
     });
@@ -293,7 +306,7 @@ fn begin_refill(client: &Client, facts: &Facts, sequence: &Arc<Sequence>, supply
 }
 
 /// Whether the current role may see the last value of a sequence.
-pub(crate) fn may_see_value(facts: &Facts, id: SequenceId) -> bool {
+pub(crate) fn may_see_value(facts: &SessionFacts, id: SequenceId) -> bool {
     let rights = facts.actor.rights_on(&facts.rights, ObjectClass::Sequence, id.0);
     facts.actor.superuser || rights.has(Rights::SELECT) || rights.has(Rights::USAGE)
 }
@@ -301,7 +314,7 @@ pub(crate) fn may_see_value(facts: &Facts, id: SequenceId) -> bool {
 /// The last values handed out, as far as this node knows. The unused rest of its own blocks does not count.
 pub async fn last_states(
     client: &Client,
-    facts: &Facts,
+    facts: &SessionFacts,
     ids: Vec<SequenceId>,
 ) -> Result<BTreeMap<SequenceId, SequenceState>> {
     let ids: Vec<(SequenceId, SequenceId)> = ids.into_iter().map(|id| (id, counter_of(facts, id))).collect();
@@ -336,7 +349,7 @@ pub async fn last_states(
 }
 
 /// `setval`
-pub async fn set(client: &Client, facts: &Facts, id: SequenceId, value: i64, called: bool) -> Result<()> {
+pub async fn set(client: &Client, facts: &SessionFacts, id: SequenceId, value: i64, called: bool) -> Result<()> {
     let (id, state) = (counter_of(facts, id), SequenceState { last: value, called });
     let refill = facts.sequences.discard(id);
     if let Some(refill) = refill {

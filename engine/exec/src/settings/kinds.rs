@@ -1,45 +1,45 @@
 //! The check of a new value by the kind of its setting, and the kinds with a syntax of their own: encodings, styles and zones.
 
-use super::table::{Definition, ISOLATION_LEVELS, Kind, Preset};
-use super::value::{self, Unit, boolean, choose, invalid};
+use super::table::{ISOLATION_LEVELS, SettingContext, SettingDefinition, SettingKind};
+use super::value::{self, SettingUnit, boolean, choose, invalid};
 use quorate_types::error::{Error, SqlState};
 use quorate_types::{DateOrder, DateStyle, IntervalStyle, Zone};
 
-pub(super) fn changeable(definition: &Definition) -> Result<(), Error> {
+pub(super) fn changeable(definition: &SettingDefinition) -> Result<(), Error> {
     let why = match definition.preset {
-        Some(Preset::Build) => "cannot be changed",
-        Some(Preset::Start) => "cannot be changed without restarting the server",
-        Some(Preset::Reload) => "cannot be changed now",
+        Some(SettingContext::Build) => "cannot be changed",
+        Some(SettingContext::Start) => "cannot be changed without restarting the server",
+        Some(SettingContext::Reload) => "cannot be changed now",
         None => return Ok(()),
     };
     Err(Error::new(SqlState::CANT_CHANGE_RUNTIME_PARAM, format!("parameter \"{}\" {why}", definition.name)))
 }
 
 /// Checks a value, and returns it in its stored form.
-pub(super) fn check(definition: &Definition, value: &str) -> Result<String, Error> {
+pub(super) fn check(definition: &SettingDefinition, value: &str) -> Result<String, Error> {
     match definition.kind {
         // `Settings::check` looks at styles, the session at roles.
-        Kind::Text | Kind::Role | Kind::DateStyle => Ok(value.to_owned()),
-        Kind::Bool => boolean(value).map(|on| if on { "on" } else { "off" }.to_owned()).ok_or_else(|| {
+        SettingKind::Text | SettingKind::Role | SettingKind::DateStyle => Ok(value.to_owned()),
+        SettingKind::Bool => boolean(value).map(|on| if on { "on" } else { "off" }.to_owned()).ok_or_else(|| {
             let message = format!("parameter \"{}\" requires a Boolean value", definition.name);
             Error::new(SqlState::INVALID_PARAMETER_VALUE, message)
         }),
-        Kind::Integer(low, high) => value::integer(definition, value, (low, high), Unit::None),
-        Kind::Size(low, high, unit) => value::integer(definition, value, (low, high), unit),
-        Kind::Duration => value::integer(definition, value, (0, i64::from(i32::MAX)), Unit::Milliseconds),
-        Kind::Real(low, high, unit) => value::real(definition, value, (low, high), unit),
-        Kind::Choice(words) => choose(definition, value, words),
-        Kind::Isolation => choose(definition, value, ISOLATION_LEVELS),
-        Kind::Encoding => encoding(value),
-        Kind::SearchConfiguration => match quorate_types::search::Configuration::named(value) {
+        SettingKind::Integer(low, high) => value::integer(definition, value, (low, high), SettingUnit::None),
+        SettingKind::Size(low, high, unit) => value::integer(definition, value, (low, high), unit),
+        SettingKind::Duration => value::integer(definition, value, (0, i64::from(i32::MAX)), SettingUnit::Milliseconds),
+        SettingKind::Real(low, high, unit) => value::real(definition, value, (low, high), unit),
+        SettingKind::Choice(words) => choose(definition, value, words),
+        SettingKind::Isolation => choose(definition, value, ISOLATION_LEVELS),
+        SettingKind::Encoding => encoding(value),
+        SettingKind::SearchConfiguration => match quorate_types::search::TsConfiguration::named(value) {
             Some(known) => Ok(format!("pg_catalog.{}", known.name())),
             None => {
                 let message = format!("invalid value for parameter \"{}\": \"{value}\"", definition.name);
                 Err(Error::new(SqlState::INVALID_PARAMETER_VALUE, message))
             }
         },
-        Kind::TimeZone => Ok(zone(value)?.name().to_owned()),
-        Kind::Transaction => Err(Error::unsupported(
+        SettingKind::TimeZone => Ok(zone(value)?.name().to_owned()),
+        SettingKind::Transaction => Err(Error::unsupported(
             format!("parameter \"{}\" belongs to the transaction", definition.name),
             "Use SET TRANSACTION.",
         )),

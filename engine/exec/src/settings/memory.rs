@@ -9,16 +9,16 @@ use quorate_types::error::Result;
 use std::sync::Arc;
 
 /// Bytes of an entry in a map, or of a name in a list, beside its text.
-const ENTRY: usize = 64;
+const ENTRY_OVERHEAD: usize = 64;
 
 /// The value of a setting.
 #[derive(Clone, Debug)]
-pub(super) struct Kept(Arc<(String, Option<MemoryCharge>)>);
+pub(super) struct StoredSetting(Arc<(String, Option<MemoryCharge>)>);
 
-impl Kept {
+impl StoredSetting {
     /// A value that the session itself has decided, or that came with its connection.
-    pub(super) fn free(text: String) -> Kept {
-        Kept(Arc::new((text, None)))
+    pub(super) fn free(text: String) -> StoredSetting {
+        StoredSetting(Arc::new((text, None)))
     }
 
     pub(super) fn as_str(&self) -> &str {
@@ -28,14 +28,14 @@ impl Kept {
 
 /// The account of some settings, and the charge for this version of them.
 #[derive(Clone, Debug, Default)]
-pub(super) struct Memory {
+pub(super) struct SettingsMemory {
     session: Option<Arc<SessionMemory>>,
     version: Option<Arc<MemoryCharge>>,
     /// The length of all names of the application.
     names: usize,
 }
 
-impl Memory {
+impl SettingsMemory {
     fn charge(&self, bytes: usize) -> Result<Option<MemoryCharge>> {
         let Some(session) = &self.session else { return Ok(None) };
         let mut charge = session.reserve("the settings of a session");
@@ -49,9 +49,9 @@ impl Settings {
         self.memory.session = Some(session);
     }
 
-    pub(super) fn keep(&self, text: String) -> Result<Kept> {
-        let charge = self.memory.charge(text.len() + 2 * ENTRY)?;
-        Ok(Kept(Arc::new((text, charge))))
+    pub(super) fn keep(&self, text: String) -> Result<StoredSetting> {
+        let charge = self.memory.charge(text.len() + 2 * ENTRY_OVERHEAD)?;
+        Ok(StoredSetting(Arc::new((text, charge))))
     }
 
     /// Begins the version in which `key` changes.
@@ -62,8 +62,9 @@ impl Settings {
         };
         let names = self.memory.names + new.map_or(0, |name| name.len());
         let entries = 2 * self.values.len() + self.local.len() + self.defaults.len() + self.own.len();
-        let path: usize = self.derived.search_path.iter().map(|name| ENTRY + name.len()).sum();
-        self.memory.version = self.memory.charge(size_of::<Settings>() + entries * ENTRY + names + path)?.map(Arc::new);
+        let path: usize = self.derived.search_path.iter().map(|name| ENTRY_OVERHEAD + name.len()).sum();
+        self.memory.version =
+            self.memory.charge(size_of::<Settings>() + entries * ENTRY_OVERHEAD + names + path)?.map(Arc::new);
         self.memory.names = names;
         self.own.extend(new.cloned());
         Ok(())

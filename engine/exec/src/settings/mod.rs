@@ -9,7 +9,7 @@
 //! A name with a period (`app.tenant`) is a custom setting: it takes any text, and has no definition. Once set, it
 //! still exists, as an empty string, after its value is gone, as in PostgreSQL.
 //!
-//! Settings that the code asks for on every statement are kept decoded in [`Derived`].
+//! Settings that the code asks for on every statement are kept decoded in [`DerivedSettings`].
 //!
 //! Invariant: a stored value has passed its kind's check, and SET accepts every value that SHOW prints.
 
@@ -22,8 +22,8 @@ mod value;
 
 use crate::eval::Severity;
 use kinds::{changeable, changed_date_style, check, date_style, interval_style, zone};
-use memory::{Kept, Memory};
-pub use privilege::{Setter, is_of_superusers, may_read, may_set, needs_rights};
+use memory::{SettingsMemory, StoredSetting};
+pub use privilege::{SettingRole, is_of_superusers, may_read, may_set, needs_rights};
 use quorate_planner::catalog::closest;
 use quorate_planner::optimizer;
 use quorate_planner::parser::IsolationLevel;
@@ -32,18 +32,18 @@ use quorate_types::error::{Error, SqlState};
 use quorate_types::{TextStyle, Zone};
 use std::collections::{BTreeMap, BTreeSet};
 use std::sync::Arc;
-use table::{DEFINITIONS, Definition, Kind};
+use table::{DEFINITIONS, SettingDefinition, SettingKind};
 use value::invalid;
-pub use value::{Unit, boolean, joined, plain};
+pub use value::{SettingUnit, boolean, joined, plain};
 
 /// Rows of a batch, unless the setting `column_batch_rows` says otherwise.
 pub const BATCH_ROWS: usize = 1_024;
 /// The greatest value of that setting.
-pub const MOST_BATCH_ROWS: usize = 8_192;
+pub const MAX_BATCH_ROWS: usize = 8_192;
 
 /// Decoded settings that are needed often.
 #[derive(Clone, Debug)]
-pub struct Derived {
+pub struct DerivedSettings {
     /// `TimeZone`
     pub zone: Zone,
     /// `DateStyle`, `IntervalStyle` and `extra_float_digits`
@@ -91,7 +91,7 @@ pub struct Derived {
     /// `default_transaction_read_only`
     pub read_only: bool,
     /// `optimizer`, `optimizer_rules_off`, `optimizer_seed`, `enable_hashjoin`, `enable_indexscan`, `enable_seqscan`
-    pub planning: optimizer::Options,
+    pub planning: optimizer::OptimizerOptions,
     /// `track_counts`
     pub refreshes_statistics: bool,
 }
@@ -108,14 +108,14 @@ enum Key {
 /// The settings of one session.
 #[derive(Clone, Debug)]
 pub struct Settings {
-    values: BTreeMap<Key, Kept>,
-    local: BTreeMap<Key, Kept>,
-    before_transaction: Option<BTreeMap<Key, Kept>>,
-    defaults: BTreeMap<Key, Kept>,
+    values: BTreeMap<Key, StoredSetting>,
+    local: BTreeMap<Key, StoredSetting>,
+    before_transaction: Option<BTreeMap<Key, StoredSetting>>,
+    defaults: BTreeMap<Key, StoredSetting>,
     /// The names of all custom settings that were ever set.
     own: BTreeSet<Arc<str>>,
-    derived: Derived,
-    memory: Memory,
+    derived: DerivedSettings,
+    memory: SettingsMemory,
 }
 
 impl Default for Settings {
@@ -138,8 +138,8 @@ impl Settings {
             before_transaction: None,
             defaults: BTreeMap::new(),
             own: BTreeSet::new(),
-            memory: Memory::default(),
-            derived: Derived {
+            memory: SettingsMemory::default(),
+            derived: DerivedSettings {
                 zone: Zone::utc(),
                 style: TextStyle::default(),
                 escapes_bytea: false,
@@ -163,14 +163,14 @@ impl Settings {
                 search_path: vec!["$user".into(), "public".into()],
                 isolation: IsolationLevel::Serializable,
                 read_only: false,
-                planning: optimizer::Options::default(),
+                planning: optimizer::OptimizerOptions::default(),
                 refreshes_statistics: true,
             },
         }
     }
 
     /// The decoded settings.
-    pub fn derived(&self) -> &Derived {
+    pub fn derived(&self) -> &DerivedSettings {
         &self.derived
     }
 
@@ -183,7 +183,7 @@ impl Settings {
     }
 
     /// Every setting with a definition, and its value.
-    pub fn all(&self) -> impl Iterator<Item = (&'static Definition, &str)> {
+    pub fn all(&self) -> impl Iterator<Item = (&'static SettingDefinition, &str)> {
         DEFINITIONS.iter().enumerate().map(|(index, definition)| (definition, self.value(&Key::Defined(index))))
     }
 
@@ -194,7 +194,7 @@ impl Settings {
     }
 
     /// The value that RESET goes back to, and where the present one comes from, as `pg_settings` says it.
-    pub fn origin(&self, definition: &Definition) -> (&str, &'static str) {
+    pub fn origin(&self, definition: &SettingDefinition) -> (&str, &'static str) {
         let Ok(key) = find(definition.name) else { return (definition.default, "default") };
         let default = self.defaults.get(&key);
         let source = match () {
@@ -203,14 +203,14 @@ impl Settings {
             () if default.is_some() && definition.context() != "internal" => "client",
             () => "default",
         };
-        (default.map_or(definition.default, Kept::as_str), source)
+        (default.map_or(definition.default, StoredSetting::as_str), source)
     }
 
     /// The value that RESET goes back to.
     pub fn default_of(&self, name: &str) -> Result<&str, Error> {
         match find(name)? {
             Key::Defined(index) => Ok(self.origin(&DEFINITIONS[index]).0),
-            key => Ok(self.defaults.get(&key).map_or("", Kept::as_str)),
+            key => Ok(self.defaults.get(&key).map_or("", StoredSetting::as_str)),
         }
     }
 
@@ -218,14 +218,14 @@ impl Settings {
     pub fn set_default(&mut self, name: &str, value: &str) -> Result<(), Error> {
         let (key, value) = self.check(name, value)?;
         self.begin_version(Some(&key))?;
-        self.defaults.insert(key.clone(), Kept::free(value));
+        self.defaults.insert(key.clone(), StoredSetting::free(value));
         self.derive(&key)
     }
 
     /// Sets a value that the server decides, such as `is_superuser`.
     pub fn set_fixed(&mut self, name: &str, value: impl Into<String>) {
         if let Ok(key) = find(name) {
-            self.defaults.insert(key, Kept::free(value.into()));
+            self.defaults.insert(key, StoredSetting::free(value.into()));
         }
     }
 
@@ -264,7 +264,8 @@ impl Settings {
     pub fn reset_all(&mut self, in_transaction: bool) -> Result<(), Error> {
         self.begin_version(None)?;
         self.remember(in_transaction);
-        let stays = |key: &Key| matches!(key, Key::Defined(index) if matches!(DEFINITIONS[*index].kind, Kind::Role));
+        let stays =
+            |key: &Key| matches!(key, Key::Defined(index) if matches!(DEFINITIONS[*index].kind, SettingKind::Role));
         let keys: BTreeSet<Key> = self.values.keys().chain(self.local.keys()).cloned().collect();
         self.values.retain(|key, _| stays(key));
         self.local.retain(|key, _| stays(key));
@@ -315,9 +316,9 @@ impl Settings {
         changeable(definition)?;
         let value = match definition.kind {
             // The parts that the new style does not name stay unchanged.
-            Kind::DateStyle => changed_date_style(value, self.get("DateStyle").unwrap_or_default())
+            SettingKind::DateStyle => changed_date_style(value, self.get("DateStyle").unwrap_or_default())
                 .map_err(|detail| invalid(definition.name, value).with_detail(detail))?,
-            Kind::Text if definition.name == "optimizer_rules_off" => value::rules(value)?.names().join(", "),
+            SettingKind::Text if definition.name == "optimizer_rules_off" => value::rules(value)?.names().join(", "),
             _ => check(definition, value)?,
         };
         if definition.supported.is_empty() || definition.supported.contains(&value.as_str()) {
@@ -384,12 +385,12 @@ fn isolation(name: &str) -> IsolationLevel {
 
 /// A size whose unit is the kilobyte; `None` for -1.
 fn bytes(value: &str) -> Option<usize> {
-    Unit::Kilobytes.read(value).ok().filter(|size| *size >= 0.0).map(|size| (size * 1_024.0) as usize)
+    SettingUnit::Kilobytes.read(value).ok().filter(|size| *size >= 0.0).map(|size| (size * 1_024.0) as usize)
 }
 
 /// The value of a setting that is a duration.
 pub fn milliseconds(value: &str) -> u64 {
-    Unit::Milliseconds.read(value).map_or(0, |value| value as u64)
+    SettingUnit::Milliseconds.read(value).map_or(0, |value| value as u64)
 }
 
 /// `None`: errors only.
@@ -521,7 +522,7 @@ mod tests {
         let settings = Settings::new();
         for definition in DEFINITIONS.iter() {
             assert_eq!(settings.get(definition.name), Some(definition.default));
-            if definition.preset.is_none() && !matches!(definition.kind, Kind::Transaction) {
+            if definition.preset.is_none() && !matches!(definition.kind, SettingKind::Transaction) {
                 assert_eq!(settings.check(definition.name, definition.default).unwrap().1, definition.default);
             }
         }

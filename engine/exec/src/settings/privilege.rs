@@ -2,7 +2,7 @@
 
 use super::Settings;
 use crate::eval::{Authority, Env};
-use quorate_planner::catalog::{Actor, CatalogView, DatabaseId, RoleId};
+use quorate_planner::catalog::{ActingRole, CatalogView, DatabaseId, RoleId};
 use quorate_types::error::{Error, Result, SqlState};
 
 /// The settings that only superusers change, as in PostgreSQL: they lift limits and rules, or decide what is recorded.
@@ -67,7 +67,7 @@ const SECRET: &[&str] = &[
 const READ_ALL_SETTINGS: RoleId = RoleId(3_374);
 
 /// 42501 if the setting is hidden from the role.
-pub fn may_read(actor: &Actor, name: &str) -> Result<()> {
+pub fn may_read(actor: &ActingRole, name: &str) -> Result<()> {
     if !SECRET.iter().any(|known| known.eq_ignore_ascii_case(name)) || actor.holds(READ_ALL_SETTINGS) {
         return Ok(());
     }
@@ -91,7 +91,7 @@ pub fn needs_rights(name: &str) -> bool {
 }
 
 /// 42501 if the setting is for superusers and the role is none.
-pub fn may_set(actor: &Actor, name: &str) -> Result<()> {
+pub fn may_set(actor: &ActingRole, name: &str) -> Result<()> {
     if actor.superuser || !is_of_superusers(name) {
         return Ok(());
     }
@@ -99,8 +99,8 @@ pub fn may_set(actor: &Actor, name: &str) -> Result<()> {
 }
 
 /// A role that changes settings.
-pub struct Setter<'s> {
-    pub actor: &'s Actor,
+pub struct SettingRole<'s> {
+    pub actor: &'s ActingRole,
     pub authority: Authority,
     /// The catalog whose rights count.
     pub rights: &'s CatalogView,
@@ -111,7 +111,7 @@ pub struct Setter<'s> {
     pub in_transaction: bool,
 }
 
-impl Setter<'_> {
+impl SettingRole<'_> {
     /// Fails unless the role may give the setting this value, or reset it.
     pub fn allow(&self, name: &str, value: Option<&str>) -> Result<()> {
         let Some(setting) = role_setting(name) else { return may_set(self.actor, name) };
@@ -147,9 +147,9 @@ impl Setter<'_> {
 
 impl Env {
     /// The current role of a statement, which is always in a transaction.
-    pub(crate) fn setter(&self) -> Setter<'_> {
+    pub(crate) fn setter(&self) -> SettingRole<'_> {
         let facts = &*self.facts;
-        Setter {
+        SettingRole {
             actor: &facts.actor,
             authority: self.nesting.authority,
             rights: &facts.rights,

@@ -4,21 +4,23 @@
 //!
 //! Invariant: each value is true of Quorate. A setting for which no value would be true is refused.
 
-use super::table::Preset::{Build, Reload, Start};
-use super::table::{Definition, Kind, MAX, SERVER_VERSION, define, int, off, on, real, report, size, word};
-use super::value::Unit;
+use super::table::SettingContext::{Build, Reload, Start};
+use super::table::{
+    MAX, SERVER_VERSION, SettingDefinition, SettingKind, define, int, off, on, real, report, size, word,
+};
+use super::value::SettingUnit;
 
 /// PostgreSQL's largest number of processes. It stands for "no limit".
 const UNLIMITED: &str = "262143";
 const COUNT: (i64, i64) = (0, MAX);
 
-const fn text(name: &'static str, value: &'static str, about: &'static str) -> Definition {
-    define(name, value, Kind::Text, about)
+const fn text(name: &'static str, value: &'static str, about: &'static str) -> SettingDefinition {
+    define(name, value, SettingKind::Text, about)
 }
 
 /// The properties of Quorate, of the node and of the listener.
-pub(super) const FACTS: &[Definition] = &[
-    size("authentication_timeout", "1min", COUNT, Unit::Seconds, "Sets the time for a client to log in.")
+pub(super) const FACTS: &[SettingDefinition] = &[
+    size("authentication_timeout", "1min", COUNT, SettingUnit::Seconds, "Sets the time for a client to log in.")
         .set_at(Reload),
     on("autovacuum", "Old versions are collected, and tables are analyzed, in the background.").set_at(Reload),
     real("autovacuum_analyze_scale_factor", "0.1", (0.0, 100.0), "Share of changed rows before an analysis.")
@@ -40,9 +42,9 @@ pub(super) const FACTS: &[Definition] = &[
     int("data_directory_mode", "0700", (0, 511), "Shows the mode for files that clients make of this server's data.")
         .set_at(Build),
     on("fsync", "Commits are synced to the disk, unless the node is in memory.").set_at(Reload),
-    report("in_hot_standby", "off", Kind::Bool, "Shows whether hot standby is currently active.").set_at(Build),
-    report("integer_datetimes", "on", Kind::Bool, "Shows whether datetimes are integer based.").set_at(Build),
-    report("is_superuser", "on", Kind::Bool, "Shows whether the current user is a superuser.").set_at(Build),
+    report("in_hot_standby", "off", SettingKind::Bool, "Shows whether hot standby is currently active.").set_at(Build),
+    report("integer_datetimes", "on", SettingKind::Bool, "Shows whether datetimes are integer based.").set_at(Build),
+    report("is_superuser", "on", SettingKind::Bool, "Shows whether the current user is a superuser.").set_at(Build),
     text("lc_collate", "C.UTF-8", "Shows the collation order locale.").set_at(Build),
     text("lc_ctype", "C.UTF-8", "Shows the character classification and case conversion locale.").set_at(Build),
     text("listen_addresses", "", "Shows the address of the session's listener.").set_at(Start),
@@ -60,10 +62,12 @@ pub(super) const FACTS: &[Definition] = &[
     int("max_wal_senders", "256", COUNT, "Sets the maximum number of streams of replication slots.").set_at(Start),
     int("port", "0", (0, 65_535), "Shows the port of the session's listener; 0 in an embedded session.").set_at(Start),
     on("remove_temp_files_after_crash", "Spilled rows do not outlive their node.").set_at(Reload),
-    report("server_encoding", "UTF8", Kind::Text, "Shows the server (database) character set encoding.").set_at(Build),
-    report("server_version", SERVER_VERSION, Kind::Text, "Shows the server version.").set_at(Build),
+    report("server_encoding", "UTF8", SettingKind::Text, "Shows the server (database) character set encoding.")
+        .set_at(Build),
+    report("server_version", SERVER_VERSION, SettingKind::Text, "Shows the server version.").set_at(Build),
     int("server_version_num", "150013", (150_013, 150_013), "Shows the server version as an integer.").set_at(Build),
-    size("shared_buffers", "0", COUNT, Unit::Blocks, "Shows the size of the node's cache of blocks.").set_at(Start),
+    size("shared_buffers", "0", COUNT, SettingUnit::Blocks, "Shows the size of the node's cache of blocks.")
+        .set_at(Start),
     text("shared_preload_libraries", "pg_stat_statements", "Statements are always counted.").set_at(Start),
     off("ssl", "Enables SSL connections.").set_at(Reload),
     text("ssl_library", "rustls", "Shows the name of the SSL library.").set_at(Build),
@@ -72,7 +76,7 @@ pub(super) const FACTS: &[Definition] = &[
     int("superuser_reserved_connections", "3", COUNT, "Sets the number of connection slots reserved for superusers.")
         .set_at(Start),
     text("timezone_abbreviations", "Default", "Selects the abbreviations of time zones.").only(&["Default"]),
-    size("track_activity_query_size", "1kB", COUNT, Unit::Bytes, "Shows how much of a statement is kept.")
+    size("track_activity_query_size", "1kB", COUNT, SettingUnit::Bytes, "Shows how much of a statement is kept.")
         .set_at(Start),
     int("wal_block_size", "8192", COUNT, "Shows the block size in the write ahead log.").set_at(Build),
     word("wal_level", "logical", &["logical"], "Shows that changes can be read by logical replication.").set_at(Start),
@@ -88,14 +92,14 @@ const NOT_LOGGED: &str = "This is never logged.";
 const NOT_THERE: &str = "Quorate has no such mechanism.";
 
 /// The switches of mechanisms that Quorate lacks, each with the value that means "off".
-pub(super) const ABSENT: &[Definition] = &[
+pub(super) const ABSENT: &[SettingDefinition] = &[
     off("allow_in_place_tablespaces", NOT_THERE).only(&["off"]),
     off("allow_system_table_mods", NOT_THERE).only(&["off"]),
     text("archive_cleanup_command", "", NO_STANDBY).set_at(Reload),
     text("archive_command", "", NO_ARCHIVER).set_at(Reload),
     text("archive_library", "", NO_ARCHIVER).set_at(Reload),
     word("archive_mode", "off", &["off"], NO_ARCHIVER).set_at(Start),
-    size("archive_timeout", "0", COUNT, Unit::Seconds, NO_ARCHIVER).set_at(Reload),
+    size("archive_timeout", "0", COUNT, SettingUnit::Seconds, NO_ARCHIVER).set_at(Reload),
     int("bgwriter_lru_maxpages", "0", COUNT, NO_PAGES).set_at(Reload),
     off("bonjour", NOT_THERE).set_at(Start),
     text("config_file", "", NO_FILE).set_at(Start),
@@ -119,7 +123,7 @@ pub(super) const ABSENT: &[Definition] = &[
     text("krb_server_keyfile", "", NO_FILE).set_at(Reload),
     off("lo_compat_privileges", NOT_THERE).only(&["off"]),
     text("local_preload_libraries", "", NO_LIBRARY).only(&[""]),
-    size("log_autovacuum_min_duration", "-1", (-1, MAX), Unit::Milliseconds, NOT_LOGGED).set_at(Reload),
+    size("log_autovacuum_min_duration", "-1", (-1, MAX), SettingUnit::Milliseconds, NOT_LOGGED).set_at(Reload),
     off("log_checkpoints", NOT_LOGGED).set_at(Reload),
     off("log_connections", NOT_LOGGED).only(&["off"]),
     off("log_disconnections", NOT_LOGGED).only(&["off"]),
@@ -131,12 +135,12 @@ pub(super) const ABSENT: &[Definition] = &[
     off("log_replication_commands", NOT_LOGGED).only(&["off"]),
     off("logging_collector", NOT_THERE).set_at(Start),
     int("max_worker_processes", "0", COUNT, NO_SHARED_MEMORY).set_at(Start),
-    size("min_dynamic_shared_memory", "0", COUNT, Unit::Megabytes, NO_SHARED_MEMORY).set_at(Start),
+    size("min_dynamic_shared_memory", "0", COUNT, SettingUnit::Megabytes, NO_SHARED_MEMORY).set_at(Start),
     text("primary_conninfo", "", NO_STANDBY).set_at(Reload),
     text("primary_slot_name", "", NO_STANDBY).set_at(Reload),
     text("promote_trigger_file", "", NO_STANDBY).set_at(Reload),
     text("recovery_end_command", "", NO_STANDBY).set_at(Reload),
-    size("recovery_min_apply_delay", "0", COUNT, Unit::Milliseconds, NO_STANDBY).set_at(Reload),
+    size("recovery_min_apply_delay", "0", COUNT, SettingUnit::Milliseconds, NO_STANDBY).set_at(Reload),
     word("recovery_prefetch", "off", &["off"], NO_STANDBY).set_at(Reload),
     text("recovery_target", "", NO_STANDBY).set_at(Start),
     text("recovery_target_lsn", "", NO_STANDBY).set_at(Start),
@@ -146,7 +150,7 @@ pub(super) const ABSENT: &[Definition] = &[
     off("restart_after_crash", NOT_THERE).set_at(Reload),
     text("restore_command", "", NO_STANDBY).set_at(Reload),
     text("session_preload_libraries", "", NO_LIBRARY).only(&[""]),
-    size("shared_memory_size", "0", COUNT, Unit::Megabytes, NO_SHARED_MEMORY).set_at(Build),
+    size("shared_memory_size", "0", COUNT, SettingUnit::Megabytes, NO_SHARED_MEMORY).set_at(Build),
     text("synchronous_standby_names", "", NO_STANDBY).set_at(Reload),
     text("temp_tablespaces", "", NOT_THERE).only(&[""]),
     off("trace_notify", NOT_LOGGED).only(&["off"]),
@@ -154,7 +158,7 @@ pub(super) const ABSENT: &[Definition] = &[
     off("track_commit_timestamp", NOT_THERE).set_at(Start),
     text("unix_socket_directories", "", NOT_THERE).set_at(Start),
     int("vacuum_defer_cleanup_age", "0", COUNT, NO_STANDBY).set_at(Reload),
-    size("wal_keep_size", "0", COUNT, Unit::Megabytes, NO_STANDBY).set_at(Reload),
+    size("wal_keep_size", "0", COUNT, SettingUnit::Megabytes, NO_STANDBY).set_at(Reload),
     off("wal_log_hints", NO_PAGES).set_at(Start),
     off("wal_receiver_create_temp_slot", NO_STANDBY).set_at(Reload),
     off("zero_damaged_pages", NO_PAGES).only(&["off"]),

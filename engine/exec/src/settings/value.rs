@@ -4,8 +4,8 @@
 //!  SET work_mem = '1.5MB'  ─► 1536 kB ─► "1536kB"      kept in the form that SHOW prints and a later SET accepts
 //! ```
 
-use super::table::{Definition, Kind};
-use quorate_planner::plan::choices::{Rule, RuleSet};
+use super::table::{SettingDefinition, SettingKind};
+use quorate_planner::plan::choices::{OptimizerRule, RuleSet};
 use quorate_types::error::{Error, SqlState};
 
 /// Settings that take several values.
@@ -29,7 +29,7 @@ pub fn joined(name: &str, values: &[String]) -> Result<String, Error> {
 
 /// The unit of a numeric setting.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
-pub enum Unit {
+pub enum SettingUnit {
     /// No unit.
     None,
     Bytes,
@@ -48,43 +48,43 @@ const MEMORY: &[(f64, &str)] =
 /// Names of units of time, in microseconds.
 const TIME: &[(f64, &str)] = &[(86.4e9, "d"), (3.6e9, "h"), (60e6, "min"), (1e6, "s"), (1e3, "ms"), (1.0, "us")];
 
-impl Unit {
+impl SettingUnit {
     /// As PostgreSQL names it.
     pub fn name(self) -> &'static str {
         match self {
-            Unit::None => "",
-            Unit::Bytes => "B",
-            Unit::Kilobytes => "kB",
-            Unit::Blocks => "8kB",
-            Unit::Megabytes => "MB",
-            Unit::Milliseconds => "ms",
-            Unit::Seconds => "s",
+            SettingUnit::None => "",
+            SettingUnit::Bytes => "B",
+            SettingUnit::Kilobytes => "kB",
+            SettingUnit::Blocks => "8kB",
+            SettingUnit::Megabytes => "MB",
+            SettingUnit::Milliseconds => "ms",
+            SettingUnit::Seconds => "s",
         }
     }
 
     /// The units in which a value may be given, and this one in the smallest of them.
     fn scale(self) -> (&'static [(f64, &'static str)], f64) {
         match self {
-            Unit::None => (&[], 1.0),
-            Unit::Bytes => (MEMORY, 1.0),
-            Unit::Kilobytes => (MEMORY, 1024.0),
-            Unit::Blocks => (MEMORY, 8192.0),
-            Unit::Megabytes => (MEMORY, 1_048_576.0),
-            Unit::Milliseconds => (TIME, 1e3),
-            Unit::Seconds => (TIME, 1e6),
+            SettingUnit::None => (&[], 1.0),
+            SettingUnit::Bytes => (MEMORY, 1.0),
+            SettingUnit::Kilobytes => (MEMORY, 1024.0),
+            SettingUnit::Blocks => (MEMORY, 8192.0),
+            SettingUnit::Megabytes => (MEMORY, 1_048_576.0),
+            SettingUnit::Milliseconds => (TIME, 1e3),
+            SettingUnit::Seconds => (TIME, 1e6),
         }
     }
 
     /// A number with or without a unit, in this one.
-    pub fn read(self, text: &str) -> Result<f64, Misread> {
+    pub fn read(self, text: &str) -> Result<f64, NumberError> {
         let text = text.trim();
         let digits = number_length(text);
-        let number: f64 = text[..digits].parse().map_err(|_| Misread::NoNumber)?;
+        let number: f64 = text[..digits].parse().map_err(|_| NumberError::NoNumber)?;
         let (units, own) = self.scale();
         match text[digits..].trim() {
             "" => Ok(number),
             given => {
-                let place = units.iter().position(|(_, name)| *name == given).ok_or(Misread::NoUnit)?;
+                let place = units.iter().position(|(_, name)| *name == given).ok_or(NumberError::NoUnit)?;
                 // A fraction is rounded to the next smaller unit.
                 let (factor, smaller) = (units[place].0, units.get(place + 1).map_or(1.0, |(factor, _)| *factor));
                 Ok((number * factor / smaller).round_ties_even() * smaller / own)
@@ -114,7 +114,7 @@ impl Unit {
 }
 
 /// Why a text is not a valid number for a setting.
-pub enum Misread {
+pub enum NumberError {
     NoNumber,
     NoUnit,
 }
@@ -155,10 +155,10 @@ pub fn general(value: f64) -> String {
 
 /// A whole number between two bounds, as SHOW prints it.
 pub(super) fn integer(
-    definition: &Definition,
+    definition: &SettingDefinition,
     value: &str,
     (low, high): (i64, i64),
-    unit: Unit,
+    unit: SettingUnit,
 ) -> Result<String, Error> {
     let number = unit.read(value).map_err(|why| misread(definition, value, why, unit))?.round_ties_even();
     if number.abs() > f64::from(i32::MAX) {
@@ -173,7 +173,12 @@ pub(super) fn integer(
 }
 
 /// A number between two bounds, as SHOW prints it.
-pub(super) fn real(definition: &Definition, value: &str, (low, high): (f64, f64), unit: Unit) -> Result<String, Error> {
+pub(super) fn real(
+    definition: &SettingDefinition,
+    value: &str,
+    (low, high): (f64, f64),
+    unit: SettingUnit,
+) -> Result<String, Error> {
     let number = unit.read(value).map_err(|why| misread(definition, value, why, unit))?;
     if number < low || number > high {
         return Err(outside(definition.name, number, (low, high), unit));
@@ -182,10 +187,10 @@ pub(super) fn real(definition: &Definition, value: &str, (low, high): (f64, f64)
 }
 
 /// A value that SHOW prints, in the unit of `pg_settings`.
-pub fn plain(definition: &Definition, value: &str) -> String {
+pub fn plain(definition: &SettingDefinition, value: &str) -> String {
     let unit = match definition.kind {
-        Kind::Size(_, _, unit) | Kind::Real(_, _, unit) => unit,
-        Kind::Duration => Unit::Milliseconds,
+        SettingKind::Size(_, _, unit) | SettingKind::Real(_, _, unit) => unit,
+        SettingKind::Duration => SettingUnit::Milliseconds,
         _ => return value.to_owned(),
     };
     unit.read(value).map_or_else(|_| value.to_owned(), general)
@@ -196,16 +201,16 @@ pub(super) fn invalid(name: &str, value: &str) -> Error {
     Error::new(SqlState::INVALID_PARAMETER_VALUE, format!("invalid value for parameter \"{name}\": \"{value}\""))
 }
 
-fn misread(definition: &Definition, value: &str, why: Misread, unit: Unit) -> Error {
+fn misread(definition: &SettingDefinition, value: &str, why: NumberError, unit: SettingUnit) -> Error {
     let error = invalid(definition.name, value);
     match (why, unit.hint()) {
-        (Misread::NoUnit, Some(hint)) => error.with_hint(hint),
+        (NumberError::NoUnit, Some(hint)) => error.with_hint(hint),
         _ => error,
     }
 }
 
-fn outside(name: &str, number: f64, (low, high): (f64, f64), unit: Unit) -> Error {
-    let space = if unit == Unit::None { "" } else { " " };
+fn outside(name: &str, number: f64, (low, high): (f64, f64), unit: SettingUnit) -> Error {
+    let space = if unit == SettingUnit::None { "" } else { " " };
     let message = format!(
         "{}{space}{} is outside the valid range for parameter \"{name}\" ({} .. {})",
         general(number),
@@ -230,7 +235,7 @@ pub fn boolean(value: &str) -> Option<bool> {
 }
 
 /// One of some words, which may include on and off in their other spellings.
-pub(super) fn choose(definition: &Definition, value: &str, words: &[&str]) -> Result<String, Error> {
+pub(super) fn choose(definition: &SettingDefinition, value: &str, words: &[&str]) -> Result<String, Error> {
     let named = |value: &str| words.iter().find(|word| word.eq_ignore_ascii_case(value)).map(|word| (*word).to_owned());
     let spelt = || match value.to_ascii_lowercase().as_str() {
         "true" | "yes" | "1" => named("on"),
@@ -246,7 +251,7 @@ pub(super) fn choose(definition: &Definition, value: &str, words: &[&str]) -> Re
 /// The rules of the optimizer in a list of their names.
 pub fn rules(list: &str) -> Result<RuleSet, Error> {
     RuleSet::parse(list).map_err(|name| {
-        let names: Vec<&str> = Rule::NAMED.iter().map(|(name, _)| *name).collect();
+        let names: Vec<&str> = OptimizerRule::NAMED.iter().map(|(name, _)| *name).collect();
         invalid("optimizer_rules_off", name).with_hint(format!("Available values: {}.", names.join(", ")))
     })
 }
@@ -257,17 +262,17 @@ mod tests {
 
     #[test]
     fn numbers_are_printed_with_the_largest_unit_that_fits() {
-        let shown = |unit: Unit, text: &str| unit.read(text).map(|value| unit.show(value)).unwrap_or_default();
-        assert_eq!(shown(Unit::Kilobytes, "4096"), "4MB");
-        assert_eq!(shown(Unit::Kilobytes, "1.5MB"), "1536kB");
-        assert_eq!(shown(Unit::Kilobytes, "100000"), "100000kB");
-        assert_eq!(shown(Unit::Blocks, "524288"), "4GB");
-        assert_eq!(shown(Unit::Milliseconds, "1.5s"), "1500ms");
-        assert_eq!(shown(Unit::Milliseconds, "90 min"), "90min");
-        assert_eq!(shown(Unit::Milliseconds, "1.5ms"), "1500us");
-        assert_eq!(shown(Unit::Milliseconds, "-1"), "-1");
-        assert_eq!(shown(Unit::None, "1e3"), "1000");
-        assert_eq!(shown(Unit::Kilobytes, "10 parsecs"), "");
+        let shown = |unit: SettingUnit, text: &str| unit.read(text).map(|value| unit.show(value)).unwrap_or_default();
+        assert_eq!(shown(SettingUnit::Kilobytes, "4096"), "4MB");
+        assert_eq!(shown(SettingUnit::Kilobytes, "1.5MB"), "1536kB");
+        assert_eq!(shown(SettingUnit::Kilobytes, "100000"), "100000kB");
+        assert_eq!(shown(SettingUnit::Blocks, "524288"), "4GB");
+        assert_eq!(shown(SettingUnit::Milliseconds, "1.5s"), "1500ms");
+        assert_eq!(shown(SettingUnit::Milliseconds, "90 min"), "90min");
+        assert_eq!(shown(SettingUnit::Milliseconds, "1.5ms"), "1500us");
+        assert_eq!(shown(SettingUnit::Milliseconds, "-1"), "-1");
+        assert_eq!(shown(SettingUnit::None, "1e3"), "1000");
+        assert_eq!(shown(SettingUnit::Kilobytes, "10 parsecs"), "");
     }
 
     #[test]

@@ -1,12 +1,12 @@
 //! A list of rows that is read any number of times: the first ones stay in memory, the others go to disk.
 
 use super::codec::{put_row, take_row};
-use super::{File, Spill, unreadable};
+use super::{File, SpillBudget, unreadable};
 use crate::Row;
 use crate::eval::Env;
-use crate::memory::{LISTED, MemoryCharge};
+use crate::memory::{LIST_ROW_OVERHEAD, MemoryCharge};
 use parking_lot::Mutex;
-use quorate_storage::spill::Extent;
+use quorate_storage::spill::SpillExtent;
 use quorate_types::Value;
 use quorate_types::error::Result;
 use std::borrow::Cow;
@@ -20,7 +20,7 @@ const CACHED_BLOCKS: usize = 6;
 /// Rows in the order in which they were added.
 #[derive(Debug)]
 pub struct RowBuffer {
-    spill: Spill,
+    spill: SpillBudget,
     memory: MemoryCharge,
     head: Vec<Row>,
     tail: Option<Box<Tail>>,
@@ -32,7 +32,7 @@ pub struct RowBuffer {
 struct Tail {
     file: Arc<File>,
     /// The written blocks, each with the position of its first row.
-    blocks: Vec<(usize, Extent)>,
+    blocks: Vec<(usize, SpillExtent)>,
     /// The block that is being filled, and the position of its first row.
     open: (usize, Vec<u8>),
     /// Decoded blocks by the position of their first row, most recently used first. The lock is held for one look-up.
@@ -42,7 +42,7 @@ struct Tail {
 impl RowBuffer {
     /// An empty list for an operator; `purpose` completes "out of memory for ...".
     pub fn new(env: &Env, purpose: &'static str) -> RowBuffer {
-        let spill = Spill::of(env, purpose);
+        let spill = SpillBudget::of(env, purpose);
         RowBuffer { memory: spill.account.another(), spill, head: Vec::new(), tail: None, count: 0 }
     }
 
@@ -59,7 +59,7 @@ impl RowBuffer {
     /// Appends a row.
     pub async fn push(&mut self, row: Row) -> Result<()> {
         if self.tail.is_none() && !self.memory.must_spill() {
-            self.memory.charge(&row, LISTED)?;
+            self.memory.charge(&row, LIST_ROW_OVERHEAD)?;
             self.head.push(row);
             self.count += 1;
             return Ok(());
@@ -112,7 +112,7 @@ impl RowBuffer {
 
 impl Tail {
     /// The written block that has the row at `place`; `None` for the open one.
-    fn block_of(&self, place: usize) -> Option<(usize, Extent)> {
+    fn block_of(&self, place: usize) -> Option<(usize, SpillExtent)> {
         let behind = self.blocks.partition_point(|(first, _)| *first <= place);
         self.blocks[..behind].last().copied().filter(|_| place < self.open.0)
     }

@@ -3,7 +3,7 @@
 use super::{File, unreadable};
 use crate::memory::MemoryCharge;
 use quorate_sort::IndirectSort;
-use quorate_storage::spill::Extent;
+use quorate_storage::spill::SpillExtent;
 use quorate_types::error::Result;
 use quorate_types::interrupt;
 use std::ops::Range;
@@ -11,9 +11,9 @@ use std::sync::Arc;
 
 /// Blocks of records in the order of their keys.
 #[derive(Debug)]
-pub(super) struct Run {
+pub(super) struct SortedRun {
     pub file: Arc<File>,
-    pub extents: Vec<Extent>,
+    pub extents: Vec<SpillExtent>,
     /// The bytes of its largest block, which ends with a whole record.
     pub largest_block: usize,
 }
@@ -39,7 +39,7 @@ struct Reader {
     /// The index of the run. For equal keys, the earlier run comes first.
     run: usize,
     /// The blocks that are left, the next one last.
-    rest: Option<Run>,
+    rest: Option<SortedRun>,
     block: Vec<u8>,
     key: Range<usize>,
     value: Range<usize>,
@@ -63,29 +63,29 @@ impl Reader {
     }
 }
 
-/// A cursor over the pairs of a [`Sorter`](super::Sorter), in the order of their keys.
+/// A cursor over the pairs of a [`ExternalSorter`](super::ExternalSorter), in the order of their keys.
 #[derive(Debug)]
-pub struct Sorted {
+pub struct SortedCursor {
     /// A binary heap; the first reader has the smallest key.
     readers: Vec<Reader>,
     memory: MemoryCharge,
 }
 
-impl Sorted {
-    pub(super) async fn of_block(block: Vec<u8>, memory: MemoryCharge) -> Result<Sorted> {
-        Sorted::begin(vec![Reader { run: 0, rest: None, block, key: 0..0, value: 0..0 }], memory).await
+impl SortedCursor {
+    pub(super) async fn of_block(block: Vec<u8>, memory: MemoryCharge) -> Result<SortedCursor> {
+        SortedCursor::begin(vec![Reader { run: 0, rest: None, block, key: 0..0, value: 0..0 }], memory).await
     }
 
-    pub(super) async fn of_runs(runs: Vec<Run>, memory: MemoryCharge) -> Result<Sorted> {
+    pub(super) async fn of_runs(runs: Vec<SortedRun>, memory: MemoryCharge) -> Result<SortedCursor> {
         let mut readers = Vec::with_capacity(runs.len());
         for (run, mut rest) in runs.into_iter().enumerate() {
             rest.extents.reverse();
             readers.push(Reader { run, rest: Some(rest), block: Vec::new(), key: 0..0, value: 0..0 });
         }
-        Sorted::begin(readers, memory).await
+        SortedCursor::begin(readers, memory).await
     }
 
-    async fn begin(all: Vec<Reader>, memory: MemoryCharge) -> Result<Sorted> {
+    async fn begin(all: Vec<Reader>, memory: MemoryCharge) -> Result<SortedCursor> {
         let mut readers = Vec::with_capacity(all.len());
         for mut reader in all {
             if reader.advance().await? {
@@ -93,7 +93,7 @@ impl Sorted {
             }
         }
         readers.indirect_sort_by(|one, other| one.order().cmp(&other.order()));
-        Ok(Sorted { readers, memory })
+        Ok(SortedCursor { readers, memory })
     }
 
     /// The key and the value at the cursor; `None` at the end.

@@ -21,25 +21,25 @@ mod sorter;
 
 pub use buffer::RowBuffer;
 pub use codec::put_value;
-pub use merge::Sorted;
+pub use merge::SortedCursor;
 pub use rows::{RowSorter, SortedRows};
-pub use sorter::Sorter;
+pub use sorter::ExternalSorter;
 
 use crate::eval::Env;
-use crate::memory::{Gauges, MemoryCharge, SessionMemory};
+use crate::memory::{MemoryCharge, OperatorGauges, SessionMemory};
 use quorate_net::runtime::Runtime;
-use quorate_storage::spill::{DISK_RESERVE, Extent, SpillError, SpillFile};
+use quorate_storage::spill::{DISK_RESERVE, SpillError, SpillExtent, SpillFile};
 use quorate_types::error::{Error, Result, SqlState};
 use std::sync::Arc;
 use std::sync::atomic::{AtomicUsize, Ordering::Relaxed};
 
 /// Bytes of a block, which is the unit of reading and writing; less where the share is small.
 const BLOCK_BYTES: usize = 64 << 10;
-const LEAST_BLOCK_BYTES: usize = 256;
+const MIN_BLOCK_BYTES: usize = 256;
 
 /// The memory and the disk that one holder of rows may use.
 #[derive(Debug)]
-pub struct Spill {
+pub struct SpillBudget {
     /// An empty charge that serves as the template for the holder's charges.
     account: MemoryCharge,
     runtime: Runtime,
@@ -47,20 +47,20 @@ pub struct Spill {
     session_limit: Option<usize>,
 }
 
-impl Spill {
+impl SpillBudget {
     /// For an operator of a statement; `purpose` completes "out of memory for ...".
-    pub fn of(env: &Env, purpose: &'static str) -> Spill {
+    pub fn of(env: &Env, purpose: &'static str) -> SpillBudget {
         let session_limit = env.settings.derived().temp_file_limit;
-        Spill { account: env.reserve(purpose), runtime: env.facts.runtime.clone(), session_limit }
+        SpillBudget { account: env.reserve(purpose), runtime: env.facts.runtime.clone(), session_limit }
     }
 
     /// For work outside of a statement, with a share of the node's memory for queries.
-    pub fn new(memory: &Arc<SessionMemory>, runtime: Runtime, purpose: &'static str) -> Spill {
-        Spill { account: memory.reserve(purpose), runtime, session_limit: None }
+    pub fn new(memory: &Arc<SessionMemory>, runtime: Runtime, purpose: &'static str) -> SpillBudget {
+        SpillBudget { account: memory.reserve(purpose), runtime, session_limit: None }
     }
 
     fn block_bytes(&self) -> usize {
-        (self.account.share() / 16).clamp(LEAST_BLOCK_BYTES, BLOCK_BYTES)
+        (self.account.share() / 16).clamp(MIN_BLOCK_BYTES, BLOCK_BYTES)
     }
 
     fn file(&self) -> Arc<File> {
@@ -83,23 +83,23 @@ struct File {
     bytes: AtomicUsize,
     session: Arc<SessionMemory>,
     session_limit: Option<usize>,
-    gauges: Option<Arc<Gauges>>,
+    gauges: Option<Arc<OperatorGauges>>,
     runtime: Runtime,
 }
 
 impl File {
-    async fn append(self: &Arc<Self>, block: Vec<u8>) -> Result<Extent> {
+    async fn append(self: &Arc<Self>, block: Vec<u8>) -> Result<SpillExtent> {
         let file = self.clone();
         blocking(&self.runtime, move || file.append_now(&block)).await
     }
 
-    async fn read(self: &Arc<Self>, extent: Extent) -> Result<Vec<u8>> {
+    async fn read(self: &Arc<Self>, extent: SpillExtent) -> Result<Vec<u8>> {
         let file = self.clone();
         blocking(&self.runtime, move || file.read_now(extent)).await
     }
 
     /// Blocks the thread.
-    fn append_now(&self, block: &[u8]) -> Result<Extent> {
+    fn append_now(&self, block: &[u8]) -> Result<SpillExtent> {
         self.bytes.fetch_add(block.len(), Relaxed);
         if let Some(gauges) = &self.gauges {
             gauges.disk.add(block.len());
@@ -113,7 +113,7 @@ impl File {
     }
 
     /// Blocks the thread.
-    fn read_now(&self, extent: Extent) -> Result<Vec<u8>> {
+    fn read_now(&self, extent: SpillExtent) -> Result<Vec<u8>> {
         self.blocks.read(extent).map_err(told)
     }
 }

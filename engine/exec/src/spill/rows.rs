@@ -2,7 +2,7 @@
 //! in the input.
 
 use super::codec::{put_key, put_number, put_row, take_number, take_row};
-use super::{Sorted, Sorter, Spill};
+use super::{ExternalSorter, SortedCursor, SpillBudget};
 use crate::Row;
 use crate::eval::Env;
 use quorate_planner::plan::SortKey;
@@ -16,7 +16,7 @@ const BATCH_BYTES: usize = 256 << 10;
 /// A stable external sorter of rows.
 #[derive(Debug)]
 pub struct RowSorter {
-    sorter: Sorter,
+    sorter: ExternalSorter,
     key: Vec<u8>,
     value: Vec<u8>,
 }
@@ -24,7 +24,7 @@ pub struct RowSorter {
 impl RowSorter {
     /// A sorter for an operator; `purpose` completes "out of memory for ...".
     pub fn new(env: &Env, purpose: &'static str) -> RowSorter {
-        RowSorter { sorter: Sorter::new(Spill::of(env, purpose)), key: Vec::new(), value: Vec::new() }
+        RowSorter { sorter: ExternalSorter::new(SpillBudget::of(env, purpose)), key: Vec::new(), value: Vec::new() }
     }
 
     /// Adds a row under a key; both are given in parts.
@@ -58,7 +58,7 @@ impl RowSorter {
         self.sorter.push(&self.key, &self.value)
     }
 
-    /// See [`Sorter::make_room`].
+    /// See [`ExternalSorter::make_room`].
     pub async fn make_room(&mut self) -> Result<()> {
         self.sorter.make_room().await
     }
@@ -71,7 +71,7 @@ impl RowSorter {
 
 /// A cursor over the rows of a [`RowSorter`].
 #[derive(Debug)]
-pub struct SortedRows(Sorted);
+pub struct SortedRows(SortedCursor);
 
 impl SortedRows {
     /// The encoded key of the next row; `None` at the end.

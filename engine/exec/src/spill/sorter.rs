@@ -8,8 +8,8 @@
 //!   record   length of the key (4, LE), length of the value (4, LE), key, value
 //! ```
 
-use super::merge::{Run, Sorted, put_record, record_at};
-use super::{BLOCK_BYTES, File, Spill, blocking};
+use super::merge::{SortedCursor, SortedRun, put_record, record_at};
+use super::{BLOCK_BYTES, File, SpillBudget, blocking};
 use crate::memory::MemoryCharge;
 use quorate_types::error::{Error, Result, SqlState};
 use std::sync::Arc;
@@ -23,12 +23,12 @@ const MIN_FAN_IN: usize = 4;
 
 /// A stable external sorter of key-value pairs.
 #[derive(Debug)]
-pub struct Sorter {
-    spill: Spill,
+pub struct ExternalSorter {
+    spill: SpillBudget,
     buffer: Buffer,
     memory: MemoryCharge,
     file: Option<Arc<File>>,
-    runs: Vec<Run>,
+    runs: Vec<SortedRun>,
 }
 
 #[derive(Debug, Default)]
@@ -38,13 +38,19 @@ struct Buffer {
     entries: Vec<(u64, usize)>,
 }
 
-impl Sorter {
+impl ExternalSorter {
     /// A sorter without pairs.
-    pub fn new(spill: Spill) -> Sorter {
-        Sorter { memory: spill.account.another(), spill, buffer: Buffer::default(), file: None, runs: Vec::new() }
+    pub fn new(spill: SpillBudget) -> ExternalSorter {
+        ExternalSorter {
+            memory: spill.account.another(),
+            spill,
+            buffer: Buffer::default(),
+            file: None,
+            runs: Vec::new(),
+        }
     }
 
-    /// Adds a pair. Call [`Sorter::make_room`] after each, or after a few.
+    /// Adds a pair. Call [`ExternalSorter::make_room`] after each, or after a few.
     ///
     /// # Errors
     /// 54000 for a key or a value of 4 GiB.
@@ -74,8 +80,8 @@ impl Sorter {
     /// Ends the input, and returns a cursor at the first pair.
     ///
     /// # Errors
-    /// Those of [`Sorter::make_room`]; 53200 if the node has no memory left for two blocks.
-    pub async fn finish(mut self) -> Result<Sorted> {
+    /// Those of [`ExternalSorter::make_room`]; 53200 if the node has no memory left for two blocks.
+    pub async fn finish(mut self) -> Result<SortedCursor> {
         if self.runs.is_empty() {
             let buffer = self.buffer;
             let block = if buffer.records.len() <= BLOCK_BYTES {
@@ -83,12 +89,12 @@ impl Sorter {
             } else {
                 blocking(&self.spill.runtime, move || Ok(buffer.into_block())).await?
             };
-            return Sorted::of_block(block, self.memory).await;
+            return SortedCursor::of_block(block, self.memory).await;
         }
         if !self.buffer.entries.is_empty() {
             self.write_run().await?;
         }
-        let Sorter { spill, mut memory, mut runs, file, .. } = self;
+        let ExternalSorter { spill, mut memory, mut runs, file, .. } = self;
         drop(file);
         let (least, blocks) = (2 * spill.block_bytes(), runs.iter().map(|run| run.largest_block));
         let wanted = (memory.share() / 2).max(MIN_FAN_IN * blocks.clone().max().unwrap_or(0));
@@ -102,7 +108,7 @@ impl Sorter {
         while runs.len() > fan_in(&runs, room) {
             runs = merge_pass(&spill, runs, room).await?;
         }
-        Sorted::of_runs(runs, memory).await
+        SortedCursor::of_runs(runs, memory).await
     }
 
     async fn write_run(&mut self) -> Result<()> {
@@ -133,7 +139,7 @@ impl Buffer {
         block
     }
 
-    fn into_run(mut self, file: Arc<File>, block_bytes: usize) -> Result<Run> {
+    fn into_run(mut self, file: Arc<File>, block_bytes: usize) -> Result<SortedRun> {
         let (mut block, mut extents, mut largest_block) = (Vec::new(), Vec::new(), 0);
         for (key, value) in self.sorted() {
             put_record(key, value, &mut block);
@@ -146,22 +152,22 @@ impl Buffer {
         if !block.is_empty() {
             extents.push(file.append_now(&block)?);
         }
-        Ok(Run { file, extents, largest_block })
+        Ok(SortedRun { file, extents, largest_block })
     }
 }
 
 /// The number of leading runs that are merged together: as many as have a block each in `room` bytes, and at least two.
-fn fan_in(runs: &[Run], room: usize) -> usize {
+fn fan_in(runs: &[SortedRun], room: usize) -> usize {
     let fitting = runs.iter().scan(room, |left, run| left.checked_sub(run.largest_block).map(|rest| *left = rest));
     fitting.take(MAX_FAN_IN).count().max(2)
 }
 
 /// Merges neighbouring runs into a new file, within `room` bytes.
-async fn merge_pass(spill: &Spill, runs: Vec<Run>, room: usize) -> Result<Vec<Run>> {
+async fn merge_pass(spill: &SpillBudget, runs: Vec<SortedRun>, room: usize) -> Result<Vec<SortedRun>> {
     let (file, mut merged, mut runs) = (spill.file(), Vec::new(), runs.into_iter());
     while runs.len() > 0 {
         let count = fan_in(runs.as_slice(), room);
-        let mut sorted = Sorted::of_runs(runs.by_ref().take(count).collect(), spill.account.another()).await?;
+        let mut sorted = SortedCursor::of_runs(runs.by_ref().take(count).collect(), spill.account.another()).await?;
         let (mut block, mut extents, mut largest_block) = (Vec::new(), Vec::new(), 0);
         while let Some((key, value)) = sorted.current() {
             put_record(key, value, &mut block);
@@ -171,7 +177,7 @@ async fn merge_pass(spill: &Spill, runs: Vec<Run>, room: usize) -> Result<Vec<Ru
                 extents.push(file.append(std::mem::take(&mut block)).await?);
             }
         }
-        merged.push(Run { file: file.clone(), extents, largest_block });
+        merged.push(SortedRun { file: file.clone(), extents, largest_block });
     }
     Ok(merged)
 }
@@ -189,9 +195,9 @@ mod tests {
         expected.sort_unstable();
         for share in [600, 20_000, 1 << 30] {
             let session = Arc::new(QueryMemory::default()).session();
-            let mut spill = Spill::new(&session, Runtime::seeded(1), "a sort");
+            let mut spill = SpillBudget::new(&session, Runtime::seeded(1), "a sort");
             spill.account.configure(share, None);
-            let mut sorter = Sorter::new(spill);
+            let mut sorter = ExternalSorter::new(spill);
             for (key, value) in (0..3_000).map(pair) {
                 sorter.push(&key, &value).unwrap();
                 sorter.make_room().await.unwrap();
@@ -210,10 +216,10 @@ mod tests {
     async fn a_merge_of_wide_records_holds_few_of_them() {
         const RECORDS: u8 = 40;
         let session = Arc::new(QueryMemory::default()).session();
-        let mut spill = Spill::new(&session, Runtime::seeded(1), "a sort");
+        let mut spill = SpillBudget::new(&session, Runtime::seeded(1), "a sort");
         // The share has room for a block of the usual size from each run, but for hardly two records.
         spill.account.configure(128 * BLOCK_BYTES, None);
-        let (mut sorter, value) = (Sorter::new(spill), vec![0; 64 * BLOCK_BYTES]);
+        let (mut sorter, value) = (ExternalSorter::new(spill), vec![0; 64 * BLOCK_BYTES]);
         for key in (0..RECORDS).rev() {
             sorter.push(&[key], &value).unwrap();
             sorter.make_room().await.unwrap();

@@ -4,8 +4,8 @@
 //! serves plans but is not stored: the node analyzes the table again once those rows are committed.
 
 use super::{Analysis, sample, summary};
-use crate::eval::{Context, Facts, Notice};
-use crate::monitor::{Command, Phase};
+use crate::eval::{Context, Notice, SessionFacts};
+use crate::monitor::{ProgressCommand, ProgressPhase};
 use quorate_planner::catalog::Table;
 use quorate_planner::catalog::acl::ObjectClass;
 use quorate_types::error::{Result, SqlState};
@@ -30,12 +30,12 @@ pub(crate) async fn analyze(context: &mut Context<'_>, named: &[Arc<Table>]) -> 
     }
     let own = &facts.state.statistics;
     for table in tables.into_values() {
-        let tracker = facts.state.activity.track(Command::Analyze, table.id.0);
+        let tracker = facts.state.activity.track(ProgressCommand::Analyze, table.id.0);
         let seen = own.node.written(table.id);
         let leaves = facts.catalog.leaves_of(&table);
         let sample = sample::of(context.txn, facts.cluster.as_ref(), &table, &leaves, own.node.sample_bytes()).await?;
         facts.job.read(sample.read.0 as usize);
-        tracker.update(|progress| progress.phase = Phase::Finishing);
+        tracker.update(|progress| progress.phase = ProgressPhase::Finishing);
         let statistics = summary::of(&table, sample).await?;
         if context.txn.has_writes() {
             own.keep_private(table.id, statistics, facts.process_id);
@@ -49,7 +49,7 @@ pub(crate) async fn analyze(context: &mut Context<'_>, named: &[Arc<Table>]) -> 
 }
 
 /// The reason why a table is skipped, in PostgreSQL's words.
-fn refusal(facts: &Facts, table: &Table) -> Option<&'static str> {
+fn refusal(facts: &SessionFacts, table: &Table) -> Option<&'static str> {
     let (actor, catalog) = (&facts.actor, &facts.catalog);
     if !actor.maintains(catalog, table.id.0) && !actor.owns(catalog, ObjectClass::Database, facts.database_id.0) {
         return Some("only table or database owner can analyze it");

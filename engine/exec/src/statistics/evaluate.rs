@@ -1,27 +1,27 @@
 //! Lets the optimizer evaluate expressions with the executor's evaluator, for its estimates.
 
 use crate::eval::Env;
-use crate::eval::kept::Kept;
+use crate::eval::kept::ExecutionCache;
 use quorate_planner::plan::Expr;
-use quorate_planner::statistics::{Evaluate, Knowledge};
+use quorate_planner::statistics::{ConstantEvaluator, EstimateInputs};
 use quorate_types::Value;
 use std::cell::RefCell;
 use std::rc::Rc;
 
 /// A condition that fails for so many rows of a sample is not tried further.
-const MOST_ERRORS: usize = 16;
+const MAX_ERRORS: usize = 16;
 
 /// Evaluates with an environment of its own, which no statement runs in.
-pub struct Evaluator(RefCell<Env>);
+pub struct EstimateEvaluator(RefCell<Env>);
 
-impl Evaluator {
-    pub fn new(env: Env) -> Evaluator {
-        Evaluator(RefCell::new(env))
+impl EstimateEvaluator {
+    pub fn new(env: Env) -> EstimateEvaluator {
+        EstimateEvaluator(RefCell::new(env))
     }
 
     /// An evaluator without parameters in the session of a running statement.
-    pub(crate) fn beside(env: &Env) -> Evaluator {
-        Evaluator::new(Env::new(
+    pub(crate) fn beside(env: &Env) -> EstimateEvaluator {
+        EstimateEvaluator::new(Env::new(
             Vec::new(),
             env.types.clone(),
             env.statement_time,
@@ -31,20 +31,20 @@ impl Evaluator {
     }
 
     /// All that the optimizer estimates with, in the session of this evaluator.
-    pub fn into_knowledge(self) -> Knowledge {
+    pub fn into_knowledge(self) -> EstimateInputs {
         let source = self.0.borrow().facts.state.statistics.node.clone();
-        Knowledge { source: Some(source), evaluator: Some(Rc::new(self)) }
+        EstimateInputs { source: Some(source), evaluator: Some(Rc::new(self)) }
     }
 
     /// Lists are cached by address, and the next expression may reuse an address.
     fn with_env<T>(&self, work: impl FnOnce(&Env) -> T) -> T {
         let mut env = self.0.borrow_mut();
-        env.kept = Kept::default();
+        env.kept = ExecutionCache::default();
         work(&env)
     }
 }
 
-impl Evaluate for Evaluator {
+impl ConstantEvaluator for EstimateEvaluator {
     fn value(&self, expr: &Expr) -> Option<Value> {
         self.with_env(|env| env.eval(expr, &[]).ok())
     }
@@ -55,7 +55,7 @@ impl Evaluate for Evaluator {
             for row in rows {
                 match env.holds(condition, row) {
                     Ok(holds) => passed += usize::from(holds),
-                    Err(_) if failed + 1 == MOST_ERRORS.min(rows.len()) => return None,
+                    Err(_) if failed + 1 == MAX_ERRORS.min(rows.len()) => return None,
                     Err(_) => failed += 1,
                 }
             }

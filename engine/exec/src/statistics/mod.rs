@@ -22,16 +22,16 @@ mod summary;
 mod written;
 
 pub(crate) use analyze::analyze;
-pub use evaluate::Evaluator;
-pub use refresh::Refresher;
-pub(crate) use store::Header;
+pub use evaluate::EstimateEvaluator;
+pub use refresh::StatisticsRefresher;
+pub(crate) use store::StatisticsHeader;
 pub use written::SessionStatistics;
 
 use futures::future::BoxFuture;
 use parking_lot::Mutex;
 use quorate_planner::catalog::{IndexId, Table, TableId};
-use quorate_planner::plan::choices::Choices;
-use quorate_planner::statistics::{Known, Source, TableStatistics};
+use quorate_planner::plan::choices::PlanChoices;
+use quorate_planner::statistics::{StatisticsSource, StatisticsState, TableStatistics};
 use quorate_txn::Client;
 use quorate_types::error::Result;
 use std::collections::{BTreeMap, BTreeSet};
@@ -40,13 +40,13 @@ use std::sync::{Arc, OnceLock};
 use tokio::sync::Notify;
 
 /// A table is analyzed again when so many of its rows have changed, and at least a tenth.
-const LEAST_CHANGES: u64 = 500;
+const MIN_CHANGES: u64 = 500;
 /// Maximum memory for the rows of a sample, which has fewer if they are wide.
 const SAMPLE_BYTES: u64 = 16 << 20;
 
 /// The statistics that a node knows. The lock is held for one look-up, and no other inside it.
 #[derive(Debug, Default)]
-pub struct Statistics {
+pub struct StatisticsCache {
     state: Mutex<State>,
     version: AtomicU64,
     /// Whether a plan has used statistics since the stored headers were last polled.
@@ -70,7 +70,7 @@ struct State {
 
 #[derive(Debug, Default)]
 struct Entry {
-    header: Option<Header>,
+    header: Option<StatisticsHeader>,
     statistics: Option<Arc<TableStatistics>>,
     epoch: u64,
     /// The session that has made `statistics` from rows which it has not committed.
@@ -103,8 +103,8 @@ enum Due {
 
 /// The figures of a table for system tables.
 #[derive(Clone, Debug, Default)]
-pub(crate) struct Report {
-    pub header: Option<Header>,
+pub(crate) struct StatisticsReport {
+    pub header: Option<StatisticsHeader>,
     /// The rows and their average bytes at the last analysis.
     pub size: Option<(f64, f64)>,
     pub statistics: Option<Arc<TableStatistics>>,
@@ -113,7 +113,7 @@ pub(crate) struct Report {
     pub growth: i64,
 }
 
-impl Report {
+impl StatisticsReport {
     pub(crate) fn live_rows(&self) -> i64 {
         (self.size.map_or(0, |(rows, _)| rows as i64) + self.growth).max(0)
     }
@@ -124,7 +124,7 @@ impl Entry {
         self.statistics.as_ref().filter(|statistics| statistics.primary == table.primary.id)
     }
 
-    fn header_of(&self, table: &Table) -> Option<&Header> {
+    fn header_of(&self, table: &Table) -> Option<&StatisticsHeader> {
         self.header.as_ref().filter(|header| header.primary == table.primary.id.0)
     }
 
@@ -133,9 +133,9 @@ impl Entry {
     }
 }
 
-impl Source for Statistics {
-    fn known(&self, table: &Table) -> Known {
-        self.state.lock().tables.get(&table.id).map_or_else(Known::default, |entry| Known {
+impl StatisticsSource for StatisticsCache {
+    fn known(&self, table: &Table) -> StatisticsState {
+        self.state.lock().tables.get(&table.id).map_or_else(StatisticsState::default, |entry| StatisticsState {
             statistics: entry.statistics_of(table).cloned(),
             growth: entry.written_of(table).growth as f64,
             epoch: entry.epoch,
@@ -150,7 +150,7 @@ impl Source for Statistics {
     }
 }
 
-impl Statistics {
+impl StatisticsCache {
     /// Keeps the samples of tables below so many bytes. Only the first call has an effect.
     pub fn limit_samples(&self, bytes: u64) {
         self.sample_limit.get_or_init(|| bytes);
@@ -161,7 +161,7 @@ impl Statistics {
     }
 
     /// Notes the tables that a new plan has asked for. If `analyzes`, those without statistics get them soon.
-    pub fn note_plan(&self, choices: &Choices, analyzes: bool) {
+    pub fn note_plan(&self, choices: &PlanChoices, analyzes: bool) {
         if choices.tables.is_empty() {
             return;
         }
@@ -245,7 +245,7 @@ impl Statistics {
         self.load(client).await
     }
 
-    fn take_headers(&self, headers: Vec<(TableId, Header)>, changes: u64) {
+    fn take_headers(&self, headers: Vec<(TableId, StatisticsHeader)>, changes: u64) {
         let State { tables, missing, polled, .. } = &mut *self.state.lock();
         *polled = Some(changes).max(*polled);
         for (id, header) in headers {
@@ -264,7 +264,7 @@ impl Statistics {
     }
 
     /// Makes stored statistics those of the node, unless a session still plans with its own.
-    fn install(&self, entry: &mut Entry, header: Header, statistics: TableStatistics) {
+    fn install(&self, entry: &mut Entry, header: StatisticsHeader, statistics: TableStatistics) {
         if entry.header.as_ref().is_none_or(|known| known.analyses() <= header.analyses()) {
             entry.header = Some(header);
             if entry.private_to.is_none() {
@@ -288,7 +288,7 @@ impl Statistics {
         entry.written.changed += more.changed;
         entry.written.growth += more.growth;
         let header = entry.header.as_ref().filter(|header| header.primary == more.primary.0);
-        let enough = LEAST_CHANGES.max(header.map_or(0, |header| (header.rows / 10.0) as u64));
+        let enough = MIN_CHANGES.max(header.map_or(0, |header| (header.rows / 10.0) as u64));
         if entry.written.changed >= enough && due.insert(id, Due::Changed) != Some(Due::Changed) {
             self.work.notify_one();
         }
@@ -311,7 +311,7 @@ impl Statistics {
                 entry.written.changed = entry.written.changed.saturating_sub(seen.changed);
                 entry.written.growth -= seen.growth;
             }
-            if entry.written.changed < LEAST_CHANGES.max((statistics.rows / 10.0) as u64) {
+            if entry.written.changed < MIN_CHANGES.max((statistics.rows / 10.0) as u64) {
                 due.remove(&table);
             }
             self.install(entry, header, statistics);
@@ -321,14 +321,14 @@ impl Statistics {
     }
 
     /// The figures of a table, as the session with this process id may see them.
-    pub(crate) fn report(&self, table: &Table, process_id: i32) -> Report {
+    pub(crate) fn report(&self, table: &Table, process_id: i32) -> StatisticsReport {
         let state = self.state.lock();
-        let Some(entry) = state.tables.get(&table.id) else { return Report::default() };
+        let Some(entry) = state.tables.get(&table.id) else { return StatisticsReport::default() };
         let statistics = entry.statistics_of(table).filter(|_| entry.private_to.is_none_or(|it| it == process_id));
         let Written { changed, growth, .. } = entry.written_of(table);
         let stored = entry.header_of(table).map(|header| (header.rows, header.width));
         let size = statistics.map(|statistics| (statistics.rows, statistics.width)).or(stored);
-        Report { header: entry.header.clone(), size, statistics: statistics.cloned(), changed, growth }
+        StatisticsReport { header: entry.header.clone(), size, statistics: statistics.cloned(), changed, growth }
     }
 }
 

@@ -3,7 +3,7 @@
 //! An analysis reads at an ID that is some seconds old, so that it pushes no writer. Analyses together take a fiftieth of the
 //! time, once they have used up a credit that lets a new database be analyzed at once.
 
-use super::{Analysis, Due, Entry, Header, LEAST_CHANGES, Statistics, Written, sample, store, summary};
+use super::{Analysis, Due, Entry, MIN_CHANGES, StatisticsCache, StatisticsHeader, Written, sample, store, summary};
 use crate::catalog::CatalogCache;
 use crate::cluster::ClusterInfo;
 use crate::eval::wall_to_pg;
@@ -17,36 +17,36 @@ use std::sync::atomic::Ordering;
 use std::time::Duration;
 
 /// The age of the state that is analyzed.
-const AGE: Duration = Duration::from_secs(3);
+const SNAPSHOT_AGE: Duration = Duration::from_secs(3);
 /// The pause between two polls of the stored headers, and after a failure.
-const POLL: Duration = Duration::from_secs(30);
+const POLL_INTERVAL: Duration = Duration::from_secs(30);
 /// A table that keeps changing is analyzed again after this time, or when it has gained this multiple of its rows.
-const CHANGING: Duration = Duration::from_secs(60);
+const REANALYZE_INTERVAL: Duration = Duration::from_secs(60);
 const CHANGING_GROWTH: f64 = 10.0;
 /// Seconds of pause for a second of work, and the most seconds of work that can be saved up.
 const PAUSE_PER_WORK: f64 = 50.0;
-const MOST_CREDIT: f64 = 20.0;
+const MAX_CREDIT: f64 = 20.0;
 
 /// The state of the background work between its rounds.
-pub struct Refresher {
-    statistics: Arc<Statistics>,
+pub struct StatisticsRefresher {
+    statistics: Arc<StatisticsCache>,
     runtime: Runtime,
     /// Seconds of work that may be done now; below zero, a pause is owed.
     credit: f64,
 }
 
-impl Refresher {
-    pub fn new(statistics: Arc<Statistics>, runtime: Runtime) -> Refresher {
-        Refresher { statistics, runtime, credit: MOST_CREDIT }
+impl StatisticsRefresher {
+    pub fn new(statistics: Arc<StatisticsCache>, runtime: Runtime) -> StatisticsRefresher {
+        StatisticsRefresher { statistics, runtime, credit: MAX_CREDIT }
     }
 
     /// Waits until there is something to load or to analyze.
     pub async fn wait(&mut self) {
         loop {
             let begin = self.runtime.now();
-            let is_woken = self.runtime.timeout(POLL, self.statistics.work.notified()).await.is_some();
+            let is_woken = self.runtime.timeout(POLL_INTERVAL, self.statistics.work.notified()).await.is_some();
             let idle = self.runtime.now().saturating_duration_since(begin).as_secs_f64();
-            self.credit = (self.credit + idle / PAUSE_PER_WORK).min(MOST_CREDIT);
+            self.credit = (self.credit + idle / PAUSE_PER_WORK).min(MAX_CREDIT);
             let mut state = self.statistics.state.lock();
             if !is_woken && self.statistics.is_used.swap(false, Ordering::Relaxed) && state.polled.is_some() {
                 state.changes += 1;
@@ -78,7 +78,7 @@ impl Refresher {
         let due: Vec<(TableId, Due)> = statistics.state.lock().due.iter().map(|(id, due)| (*id, *due)).collect();
         let read_id = client.oracle().read_id().await?.read_id;
         let seen: Vec<Written> = due.iter().map(|(id, _)| statistics.written(*id)).collect();
-        self.runtime.sleep(AGE).await;
+        self.runtime.sleep(SNAPSHOT_AGE).await;
         statistics.load(client).await?;
         let mut txn = client.begin_as_of(read_id).await?;
         let catalog = catalogs.at(&txn).await?;
@@ -114,10 +114,10 @@ impl Refresher {
         let has_busy_partition = partitions.iter().any(|partition| self.statistics.written(partition.id).changed > 0);
         let now = wall_to_pg(self.runtime.wall());
         self.statistics.state.lock().tables.get(&table.id).is_some_and(|Entry { header, written, .. }| {
-            let will_do = |it: &Header| {
+            let will_do = |it: &StatisticsHeader| {
                 let age = Duration::from_micros(now.abs_diff(it.automatic.1.max(it.manual.1)));
                 let has_grown = written.growth as f64 >= CHANGING_GROWTH * it.rows.max(1.0);
-                it.primary == table.primary.id.0 && age < CHANGING && !has_grown
+                it.primary == table.primary.id.0 && age < REANALYZE_INTERVAL && !has_grown
             };
             // The count falls when another node has analyzed the table.
             (written.changed != seen.changed || has_busy_partition) && header.as_ref().is_some_and(will_do)
@@ -137,7 +137,7 @@ impl Refresher {
         if due != Due::Changed && is_known {
             return Ok(());
         }
-        if due == Due::IfLarge && !sample::has_rows(txn, &leaves, LEAST_CHANGES).await? {
+        if due == Due::IfLarge && !sample::has_rows(txn, &leaves, MIN_CHANGES).await? {
             self.statistics.state.lock().tables.entry(table.id).or_default().probed = Some(table.primary.id);
             return Ok(());
         }

@@ -27,7 +27,7 @@ const LONG_VALUE: usize = 4 << 10;
 const READ_WHOLE: u64 = 64 << 20;
 /// Rows in the runs of all ranges together, and in the shortest run.
 const RUN_ROWS: u64 = 10 * SAMPLE_ROWS as u64;
-const SHORTEST_RUN: u64 = 256;
+const MIN_RUN: u64 = 256;
 const PAGE: u64 = 4_096;
 
 pub(super) struct SampledRow {
@@ -40,7 +40,7 @@ pub(super) struct SampledRow {
 }
 
 #[derive(Default)]
-pub(super) struct Sample {
+pub(super) struct RowSample {
     /// The rows of the table.
     pub rows: f64,
     /// The number and the bytes of the rows that were read.
@@ -50,28 +50,28 @@ pub(super) struct Sample {
     /// A row with a higher priority would not stay in the sample.
     threshold: Option<u64>,
     bytes: usize,
-    most_bytes: usize,
+    max_bytes: usize,
 }
 
 /// Reads one table that stores rows into the sample of another: itself, or a partitioned table above it.
 struct Reader<'a> {
     txn: &'a mut Transaction,
-    sample: &'a mut Sample,
+    sample: &'a mut RowSample,
     /// The ids of the columns to decode, with their positions in a sampled row and their types.
     columns: Vec<(u32, usize, Type)>,
     /// A sampled row before it is decoded: the values of the columns that a stored row may lack.
     blank: Row,
 }
 
-/// Samples `table`, whose rows are those of `leaves`. The chosen rows take at most `most_bytes`.
+/// Samples `table`, whose rows are those of `leaves`. The chosen rows take at most `max_bytes`.
 pub(super) async fn of(
     txn: &mut Transaction,
     cluster: &dyn ClusterInfo,
     table: &Table,
     leaves: &[Arc<Table>],
-    most_bytes: usize,
-) -> Result<Sample> {
-    let mut sample = Sample { most_bytes, ..Sample::default() };
+    max_bytes: usize,
+) -> Result<RowSample> {
+    let mut sample = RowSample { max_bytes, ..RowSample::default() };
     for leaf in leaves {
         let places =
             if leaf.id == table.id { (0..leaf.columns.len()).map(Some).collect() } else { leaf.places_in(table) };
@@ -115,7 +115,7 @@ impl Reader<'_> {
         }
         let Some(rest) = rest else { return Ok(()) };
         let ranges = cluster.ranges(&rest).await?;
-        let run = (RUN_ROWS / ranges.len().max(1) as u64).max(SHORTEST_RUN);
+        let run = (RUN_ROWS / ranges.len().max(1) as u64).max(MIN_RUN);
         // The rows and bytes of a range that holds nothing but this index.
         let mut measure: Option<(f64, f64)> = None;
         for range in ranges {
@@ -174,12 +174,12 @@ impl Reader<'_> {
     }
 }
 
-impl Sample {
+impl RowSample {
     fn add(&mut self, priority: u64, values: Row, long: Vec<(usize, usize)>) {
         let size = |values: &Row| values.iter().map(Value::size).sum::<usize>();
         self.bytes += size(&values);
         self.chosen.insert((priority, self.read.0), SampledRow { position: self.read.0, values, long });
-        while (self.chosen.len() > SAMPLE_ROWS || self.bytes > self.most_bytes)
+        while (self.chosen.len() > SAMPLE_ROWS || self.bytes > self.max_bytes)
             && let Some(((priority, _), row)) = self.chosen.pop_last()
         {
             self.bytes -= size(&row.values);

@@ -2,7 +2,7 @@
 //!
 //! ```text
 //!   03 'a' 's' table (4, BE)     a `Record`
-//!   03 'a' 't' table (4, BE)     its `Header`; all headers are read to learn which records are new
+//!   03 'a' 't' table (4, BE)     its `StatisticsHeader`; all headers are read to learn which records are new
 //! ```
 //! They sort before the descriptors, like all keys that change without a catalog change. Each value begins with a
 //! format byte. One that cannot be read counts as missing, and the next analysis replaces it.
@@ -24,13 +24,13 @@ use std::sync::Arc;
 const RECORD: u8 = b's';
 const HEADER: u8 = b't';
 const FORMAT: u8 = 1;
-const MOST_BYTES: usize = 4 << 20;
+const MAX_BYTES: usize = 4 << 20;
 /// Values in the lists of one column.
-const MOST_VALUES: u32 = 1_024;
+const MAX_VALUES: u32 = 1_024;
 
 /// The history and the size of a table's statistics.
 #[derive(Clone, Debug, Default, PartialEq, Encode, Decode)]
-pub(crate) struct Header {
+pub(crate) struct StatisticsHeader {
     /// The primary index that was read.
     pub primary: u32,
     pub rows: f64,
@@ -41,7 +41,7 @@ pub(crate) struct Header {
     pub automatic: (u64, i64),
 }
 
-impl Header {
+impl StatisticsHeader {
     /// The total number of analyses, which rises with each new record.
     pub(super) fn analyses(&self) -> u64 {
         self.manual.0.saturating_add(self.automatic.0)
@@ -80,7 +80,7 @@ fn encode<T: Encode>(value: &T) -> Vec<u8> {
 }
 
 fn decode<T: Decode<()>>(bytes: &[u8]) -> Option<T> {
-    codec::decode(bytes.strip_prefix(&[FORMAT])?, MOST_BYTES).ok()
+    codec::decode(bytes.strip_prefix(&[FORMAT])?, MAX_BYTES).ok()
 }
 
 async fn reading(client: &Client) -> Result<Transaction> {
@@ -88,7 +88,7 @@ async fn reading(client: &Client) -> Result<Transaction> {
 }
 
 /// The headers of all tables that have statistics.
-pub(super) async fn headers(client: &Client) -> Result<Vec<(TableId, Header)>> {
+pub(super) async fn headers(client: &Client) -> Result<Vec<(TableId, StatisticsHeader)>> {
     let mut headers = Vec::new();
     if !client.version().has(Feature::Statistics) {
         return Ok(headers);
@@ -99,7 +99,7 @@ pub(super) async fn headers(client: &Client) -> Result<Vec<(TableId, Header)>> {
         let page = txn.scan(Scan::all(span)).await?;
         for (key, value) in &page.pairs {
             let id = key.last_chunk::<4>().map(|id| TableId(u32::from_be_bytes(*id)));
-            headers.extend(id.zip(decode::<Header>(value)));
+            headers.extend(id.zip(decode::<StatisticsHeader>(value)));
         }
         rest = page.resume;
     }
@@ -107,13 +107,14 @@ pub(super) async fn headers(client: &Client) -> Result<Vec<(TableId, Header)>> {
     Ok(headers)
 }
 
-pub(super) async fn read(client: &Client, table: TableId) -> Result<Option<(Header, TableStatistics)>> {
+pub(super) async fn read(client: &Client, table: TableId) -> Result<Option<(StatisticsHeader, TableStatistics)>> {
     let mut txn = reading(client).await?;
     let header = txn.get(&key(HEADER, table), None).await?;
     let record = txn.get(&key(RECORD, table), None).await?;
     txn.rollback().await;
-    let stored =
-        header.and_then(|bytes| decode::<Header>(&bytes)).zip(record.and_then(|bytes| decode::<Record>(&bytes)));
+    let stored = header
+        .and_then(|bytes| decode::<StatisticsHeader>(&bytes))
+        .zip(record.and_then(|bytes| decode::<Record>(&bytes)));
     Ok(stored.map(|(header, record)| {
         let statistics = TableStatistics {
             primary: IndexId(header.primary),
@@ -133,12 +134,12 @@ pub(super) async fn write(
     client: &Client,
     table: TableId,
     statistics: &TableStatistics,
-    before: Option<Header>,
+    before: Option<StatisticsHeader>,
     (time, is_automatic): (i64, bool),
-) -> Result<Header> {
+) -> Result<StatisticsHeader> {
     let (primary, rows, width) = (statistics.primary.0, statistics.rows, statistics.width);
-    let next = move |before: Option<Header>| {
-        let mut header = Header { primary, rows, width, ..before.unwrap_or_default() };
+    let next = move |before: Option<StatisticsHeader>| {
+        let mut header = StatisticsHeader { primary, rows, width, ..before.unwrap_or_default() };
         let counted = if is_automatic { &mut header.automatic } else { &mut header.manual };
         *counted = (counted.0.saturating_add(1), time);
         header
@@ -154,8 +155,8 @@ pub(super) async fn write(
     retry(client, |txn| {
         let (record, before) = (record.clone(), before.clone());
         Box::pin(async move {
-            let stored = txn.get(&key(HEADER, table), None).await?.and_then(|bytes| decode::<Header>(&bytes));
-            let header = next(stored.into_iter().chain(before).max_by_key(Header::analyses));
+            let stored = txn.get(&key(HEADER, table), None).await?.and_then(|bytes| decode::<StatisticsHeader>(&bytes));
+            let header = next(stored.into_iter().chain(before).max_by_key(StatisticsHeader::analyses));
             txn.put(key(HEADER, table), encode(&header));
             txn.put_any(key(RECORD, table), record);
             Ok(header)
@@ -201,7 +202,7 @@ fn stored(id: ColumnId, column: &ColumnStatistics) -> StoredColumn {
 /// Values of a type that cannot be decoded without the catalog are left out.
 fn loaded(stored: &StoredColumn) -> ColumnStatistics {
     let ty = Type::from_oid(stored.ty.0, stored.ty.1).unwrap_or(Type::Unknown);
-    let count = (stored.shares.len() as u32).saturating_add(stored.bounds).min(MOST_VALUES);
+    let count = (stored.shares.len() as u32).saturating_add(stored.bounds).min(MAX_VALUES);
     let wanted: Vec<(u32, usize, Type)> = (0..count).map(|id| (id, id as usize, ty.clone())).collect();
     let mut values = vec![Value::Null; wanted.len()];
     if decode_row(&stored.values, &wanted, &mut values).is_err() {

@@ -1,6 +1,6 @@
 //! From a sample to the statistics of its table.
 
-use super::sample::{Sample, SampledRow};
+use super::sample::{RowSample, SampledRow};
 use quorate_planner::catalog::{Column, Index, Table};
 use quorate_planner::statistics::{ColumnStatistics, TableStatistics};
 use quorate_sort::IndirectSort;
@@ -19,7 +19,7 @@ const VALUE_BYTES: usize = 2 << 20;
 const KEPT_ROWS: usize = 1_000;
 const KEPT_BYTES: usize = 256 << 10;
 
-pub(super) async fn of(table: &Table, sample: Sample) -> Result<TableStatistics> {
+pub(super) async fn of(table: &Table, sample: RowSample) -> Result<TableStatistics> {
     let rows: Vec<SampledRow> = sample.chosen.into_values().collect();
     let mut statistics = TableStatistics {
         primary: table.primary.id,

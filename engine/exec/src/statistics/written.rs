@@ -1,7 +1,7 @@
 //! A session's row changes, for statistics. They count when it commits, since an earlier analysis would not see them.
 
-use super::{Due, State, Statistics, Written};
-use crate::change::Change;
+use super::{Due, State, StatisticsCache, Written};
+use crate::change::RowChange;
 use parking_lot::Mutex;
 use quorate_planner::catalog::{Table, TableId};
 use quorate_planner::statistics::TableStatistics;
@@ -11,7 +11,7 @@ use std::sync::Arc;
 /// The statistics of the node, and the changes that a session's open transaction has made to tables.
 #[derive(Debug)]
 pub struct SessionStatistics {
-    pub node: Arc<Statistics>,
+    pub node: Arc<StatisticsCache>,
     open: Mutex<Open>,
 }
 
@@ -23,12 +23,12 @@ struct Open {
 }
 
 impl SessionStatistics {
-    pub fn new(node: Arc<Statistics>) -> SessionStatistics {
+    pub fn new(node: Arc<StatisticsCache>) -> SessionStatistics {
         SessionStatistics { node, open: Mutex::default() }
     }
 
-    pub(crate) fn wrote(&self, table: &Table, changes: &[Change]) {
-        let growth = |change: &Change| i64::from(change.after().is_some()) - i64::from(change.before().is_some());
+    pub(crate) fn wrote(&self, table: &Table, changes: &[RowChange]) {
+        let growth = |change: &RowChange| i64::from(change.after().is_some()) - i64::from(change.before().is_some());
         let mut open = self.open.lock();
         let written = open.written.entry(table.id).or_default();
         if written.primary != table.primary.id {

@@ -53,7 +53,7 @@ const BY_NAME: [&str; 8] = [
 
 /// A column that must have one of these values.
 #[derive(Clone, Debug)]
-pub struct Key {
+pub struct ColumnFilter {
     /// The column's position in the table.
     pub column: usize,
     values: Vec<Value>,
@@ -61,15 +61,15 @@ pub struct Key {
     is_sorted: bool,
 }
 
-impl Key {
-    pub fn new(column: usize, mut values: Vec<Value>) -> Key {
+impl ColumnFilter {
+    pub fn new(column: usize, mut values: Vec<Value>) -> ColumnFilter {
         values.retain(|value| !value.is_null());
         let is_sorted = values.iter().all(is_oid) || values.iter().all(is_text);
         if is_sorted {
             values.sort_unstable();
             values.dedup();
         }
-        Key { column, values, is_sorted }
+        ColumnFilter { column, values, is_sorted }
     }
 
     /// Whether a row with this value may be asked for.
@@ -96,18 +96,18 @@ fn is_text(value: &Value) -> bool {
 }
 
 /// A system table with the columns and keys that a query asks of it.
-pub struct Asked<'a> {
+pub struct SystemQuery<'a> {
     /// The table.
     pub table: &'a VirtualTable,
     /// Positions of the wanted columns.
     pub columns: &'a [usize],
     /// All of these must hold; rows for which they do not may be left out.
-    pub keys: Vec<Key>,
+    pub keys: Vec<ColumnFilter>,
 }
 
 /// Relations in the order of their OIDs.
 #[derive(Clone, Debug, Default)]
-pub struct Relations {
+pub struct RelationList {
     /// Tables of the session's database.
     pub tables: Vec<Arc<Table>>,
     /// Sequences of the session's database.
@@ -116,7 +116,7 @@ pub struct Relations {
     pub system: Vec<Arc<VirtualTable>>,
 }
 
-impl Asked<'_> {
+impl SystemQuery<'_> {
     /// Whether the query reads this column.
     pub fn wants(&self, column: &str) -> bool {
         let place = self.table.columns.iter().position(|(name, _)| *name == column);
@@ -135,10 +135,10 @@ impl Asked<'_> {
     }
 
     /// The relations that the rows are about.
-    pub fn relations(&self, env: &Env) -> Relations {
+    pub fn relations(&self, env: &Env) -> RelationList {
         let catalog = &env.facts.catalog;
         let Some(mut found) = self.by_oid(env).or_else(|| self.by_name(env)) else {
-            return Relations {
+            return RelationList {
                 tables: catalog.tables_of(env.facts.database_id).cloned().collect(),
                 sequences: catalog.sequences_of(env.facts.database_id).cloned().collect(),
                 system: system::tables().cloned().collect(),
@@ -147,7 +147,7 @@ impl Asked<'_> {
         if OF_PARENTS.contains(&self.table.name) {
             found.extend(Vec::from_iter(found.iter().flat_map(|parent| users_of(env, parent.oid()))));
         }
-        Relations::of(env, found)
+        RelationList::of(env, found)
     }
 
     /// The OIDs that the query wants in a column, if it names any.
@@ -244,13 +244,13 @@ fn users_of(env: &Env, oid: u32) -> impl Iterator<Item = Relation> {
     catalog.users_of(Object::whole(oid)).filter_map(move |edge| catalog.relation(catalog.holder(edge.user.id)?.id()))
 }
 
-impl Relations {
+impl RelationList {
     /// These relations, as far as they are in the session's database, each once.
-    fn of(env: &Env, found: Vec<Relation>) -> Relations {
+    fn of(env: &Env, found: Vec<Relation>) -> RelationList {
         let is_own = |schema: SchemaId| {
             env.facts.catalog.schema(schema).is_some_and(|schema| schema.database == env.facts.database_id)
         };
-        let mut relations = Relations::default();
+        let mut relations = RelationList::default();
         for relation in found {
             match relation {
                 Relation::Table(table) | Relation::Index(table, _) if is_own(table.schema) => {

@@ -1,17 +1,17 @@
 //! `pg_class`, `pg_attribute` and `pg_attrdef`: relations, their columns, and defaults.
 
-use super::{HEAP_AM, Rows, int2, letter, named_indexes, oid, rights, statistics, text, user_views};
+use super::{HEAP_AM, SystemRows, int2, letter, named_indexes, oid, rights, statistics, text, user_views};
 use crate::function::{acl_value, kept_default, partition};
 use quorate_planner::catalog::acl::ObjectClass;
 use quorate_planner::catalog::row_stamp::{STAMP_COLUMN, XMIN, XMIN_NUMBER};
 use quorate_planner::catalog::{
-    CatalogView, Column, ColumnId, FIRST_USER_OID, Identity, IndexMethod, Persistence, Relation, SchemaId, Table, View,
-    system,
+    CatalogView, Column, ColumnId, FIRST_USER_OID, IdentityColumn, IndexMethod, Persistence, Relation, SchemaId, Table,
+    View, system,
 };
 use quorate_types::{Type, Value};
 
 /// Fills the table if this file provides it. Returns whether it did.
-pub fn fill(rows: &mut Rows<'_>) -> bool {
+pub fn fill(rows: &mut SystemRows<'_>) -> bool {
     match rows.name() {
         "pg_class" => classes(rows),
         "pg_attribute" => attributes(rows),
@@ -62,7 +62,7 @@ fn options(catalog: &CatalogView, id: u32) -> Value {
     options.map_or(Value::Null, |options| user_views::options(options))
 }
 
-fn class(rows: &mut Rows<'_>, class: Class<'_>) {
+fn class(rows: &mut SystemRows<'_>, class: Class<'_>) {
     let composite = rows.env.facts.catalog.composite_of_class(class.id).map(|it| it.id);
     let class = if composite.is_some() { Class { kind: 'c', ..class } } else { class };
     let method = match class.kind {
@@ -139,13 +139,13 @@ fn class(rows: &mut Rows<'_>, class: Class<'_>) {
 }
 
 /// The relations that the query asks for, and the composite types.
-fn with_composites(rows: &Rows<'_>) -> super::asked::Relations {
+fn with_composites(rows: &SystemRows<'_>) -> super::asked::RelationList {
     let (mut relations, facts) = (rows.asked.relations(rows.env), &rows.env.facts);
     relations.tables.extend(facts.catalog.user_types(facts.database_id).filter_map(|it| it.as_table().map(Into::into)));
     relations
 }
 
-fn classes(rows: &mut Rows<'_>) {
+fn classes(rows: &mut SystemRows<'_>) {
     let relations = with_composites(rows);
     let plain = Class {
         id: 0,
@@ -211,11 +211,11 @@ struct Attribute<'a> {
     not_null: bool,
 }
 
-fn attribute(rows: &mut Rows<'_>, it: Attribute<'_>) {
+fn attribute(rows: &mut SystemRows<'_>, it: Attribute<'_>) {
     let identity = match it.column.and_then(|column| column.identity) {
         None => "",
-        Some(Identity::Always) => "a",
-        Some(Identity::ByDefault) => "d",
+        Some(IdentityColumn::Always) => "a",
+        Some(IdentityColumn::ByDefault) => "d",
     };
     let form = system::form(it.ty);
     let view = &rows.env.facts.catalog;
@@ -251,7 +251,7 @@ fn attribute(rows: &mut Rows<'_>, it: Attribute<'_>) {
 }
 
 /// The row for a dropped column.
-fn dropped(rows: &mut Rows<'_>, relation: u32, number: i16) {
+fn dropped(rows: &mut SystemRows<'_>, relation: u32, number: i16) {
     rows.push([
         ("attrelid", oid(relation)),
         ("attname", text(format!("........pg.dropped.{number}........"))),
@@ -278,7 +278,7 @@ fn dropped(rows: &mut Rows<'_>, relation: u32, number: i16) {
     ]);
 }
 
-fn attributes(rows: &mut Rows<'_>) {
+fn attributes(rows: &mut SystemRows<'_>) {
     let relations = with_composites(rows);
     for table in relations.system {
         for ((name, ty), number) in table.columns.iter().zip(1..) {
@@ -320,7 +320,7 @@ fn attributes(rows: &mut Rows<'_>) {
     }
 }
 
-fn defaults(rows: &mut Rows<'_>) {
+fn defaults(rows: &mut SystemRows<'_>) {
     for table in rows.asked.relations(rows.env).tables {
         for (_, column) in table.visible_columns().filter(|(_, column)| column.shown_default().is_some()) {
             let shown = rows.if_wanted("adbin", || kept_default(rows.env, &table, column).map_or(Value::Null, text));

@@ -1,6 +1,6 @@
 //! `pg_collation`, besides the rows that are among the built-in facts.
 
-use super::{OWNER, Rows, letter, oid, rights, text};
+use super::{OWNER, SystemRows, letter, oid, rights, text};
 use quorate_planner::catalog::acl::ObjectClass;
 use quorate_planner::catalog::{UserCollation, system};
 use quorate_types::collation::{HAS_LOCALES, KEY_VERSION};
@@ -9,7 +9,7 @@ use quorate_types::{Collation, Value};
 /// The OID of the table.
 pub const PG_COLLATION: u32 = 3_456;
 
-pub fn fill(rows: &mut Rows<'_>) {
+pub fn fill(rows: &mut SystemRows<'_>) {
     let is_listed = |it: &Collation| system::collations().any(|(known, _)| known == it.oid());
     for collation in Collation::all().filter(|it| if it.is_linguistic() { HAS_LOCALES } else { !is_listed(it) }) {
         let name = collation.name().to_owned();
@@ -26,7 +26,7 @@ pub fn fill(rows: &mut Rows<'_>) {
     }
 }
 
-fn push(rows: &mut Rows<'_>, known: &UserCollation, owner: u32) {
+fn push(rows: &mut SystemRows<'_>, known: &UserCollation, owner: u32) {
     let (collate, ctype) = known.libc.clone().unzip();
     rows.push([
         ("oid", oid(known.id)),

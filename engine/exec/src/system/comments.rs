@@ -1,6 +1,6 @@
 //! `pg_description` and `pg_shdescription`: comments on objects of the database, and on databases and roles.
 
-use super::{Rows, oid, text};
+use super::{SystemRows, oid, text};
 use crate::eval::Env;
 use quorate_planner::catalog::OF_CONSTRAINT;
 use quorate_planner::catalog::acl::ObjectClass;
@@ -14,7 +14,7 @@ const PG_DATABASE: u32 = 1_262;
 const PG_CONSTRAINT: u32 = 2_606;
 
 /// Adds to one of the two tables; schemas are there already.
-pub fn fill(rows: &mut Rows<'_>) {
+pub fn fill(rows: &mut SystemRows<'_>) {
     let env = rows.env;
     let wants_shared = rows.name() == "pg_shdescription";
     for (id, column, comment) in env.facts.catalog.comments() {
@@ -41,7 +41,7 @@ fn place(env: &Env, id: u32, column: u32) -> Option<(u32, u32)> {
         return None;
     }
     match holder.class() {
-        _ if matches!(holder, quorate_planner::catalog::Shared::Extension(_)) => None,
+        _ if matches!(holder, quorate_planner::catalog::SharedDescriptor::Extension(_)) => None,
         Some(ObjectClass::Publication) => {
             (holder.name().parent == env.facts.database_id.0).then_some((super::publications::PG_PUBLICATION, 0))
         }

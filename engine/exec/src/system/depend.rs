@@ -5,10 +5,11 @@
 
 use super::classes::{default_oid, number};
 use super::indexes::referenced_index;
-use super::{Rows, letter, named_indexes, oid};
+use super::{SystemRows, letter, named_indexes, oid};
 use crate::function::check_columns;
 use quorate_planner::catalog::{
-    CatalogView, Dependency, IndexId, NameKind, Object, Part, Shared, Table, TableId, Tie, UserType, system,
+    CatalogView, Dependency, DependencyKind, IndexId, NameKind, Object, ObjectPart, SharedDescriptor, Table, TableId,
+    UserType, system,
 };
 use quorate_types::Value;
 
@@ -25,7 +26,7 @@ const EXTENSION: u32 = 3_079;
 type Address = (u32, u32, i16);
 
 pub(super) fn depends(
-    rows: &mut Rows<'_>,
+    rows: &mut SystemRows<'_>,
     (class, object, part): Address,
     (of_class, of, of_part): Address,
     kind: char,
@@ -42,9 +43,9 @@ pub(super) fn depends(
 }
 
 /// Fills the table.
-pub fn fill(rows: &mut Rows<'_>) {
+pub fn fill(rows: &mut SystemRows<'_>) {
     let relations = rows.asked.relations(rows.env);
-    let extension = (EXTENSION, system::EXTENSION, 0);
+    let extension = (EXTENSION, system::PLPGSQL_OID, 0);
     depends(rows, (NAMESPACE, system::QUORATE_ID.0, 0), extension, 'e');
     for table in relations.system.iter().filter(|table| table.schema == system::QUORATE_ID) {
         depends(rows, (CLASS, table.oid, 0), extension, 'e');
@@ -65,7 +66,7 @@ pub fn fill(rows: &mut Rows<'_>) {
 }
 
 /// Whether the query may ask for objects of this catalog.
-fn wants(rows: &Rows<'_>, class: u32) -> bool {
+fn wants(rows: &SystemRows<'_>, class: u32) -> bool {
     let fits = |value: &Value| !matches!(value, Value::Oid(oid) if *oid != class);
     rows.asked.values_of("classid").is_none_or(|values| values.iter().any(fits))
 }
@@ -73,27 +74,29 @@ fn wants(rows: &Rows<'_>, class: u32) -> bool {
 /// The address of an object in PostgreSQL's catalogs.
 fn address(catalog: &CatalogView, Object { id, part }: Object) -> Option<Address> {
     Some(match (part, catalog.holder(id)) {
-        (Part::Column(column), Some(Shared::Type(composite))) => (CLASS, composite.class_oid()?, number(column)),
-        (Part::Column(column), _) => (CLASS, id, number(column)),
-        (Part::Default(column), _) => (ATTRDEF, default_oid(catalog.table(TableId(id))?, column), 0),
-        (_, Some(Shared::Table(table))) if table.index(IndexId(id)).is_some_and(|it| it.constraint) => {
+        (ObjectPart::Column(column), Some(SharedDescriptor::Type(composite))) => {
+            (CLASS, composite.class_oid()?, number(column))
+        }
+        (ObjectPart::Column(column), _) => (CLASS, id, number(column)),
+        (ObjectPart::Default(column), _) => (ATTRDEF, default_oid(catalog.table(TableId(id))?, column), 0),
+        (_, Some(SharedDescriptor::Table(table))) if table.index(IndexId(id)).is_some_and(|it| it.constraint) => {
             (CONSTRAINT, id, 0)
         }
         _ if catalog.relation(id).is_some() => (CLASS, id, 0),
         _ if super::policies::is_policy(catalog, id) => (super::policies::PG_POLICY, id, 0),
         _ if catalog.trigger(id).is_some() => (super::routines::PG_TRIGGER, id, 0),
-        (_, Some(Shared::Collation(_))) => (super::collations::PG_COLLATION, id, 0),
-        (_, Some(Shared::Statistics(_))) => (super::statistics_objects::PG_STATISTIC_EXT, id, 0),
-        (_, Some(Shared::Publication(it))) => (super::publications::class_of(it, id), id, 0),
-        (_, Some(Shared::Schema(_))) => (NAMESPACE, id, 0),
-        (_, Some(Shared::Database(_))) => return None,
-        (_, Some(Shared::Routine(_))) => (super::routines::PG_PROC, id, 0),
+        (_, Some(SharedDescriptor::Collation(_))) => (super::collations::PG_COLLATION, id, 0),
+        (_, Some(SharedDescriptor::Statistics(_))) => (super::statistics_objects::PG_STATISTIC_EXT, id, 0),
+        (_, Some(SharedDescriptor::Publication(it))) => (super::publications::class_of(it, id), id, 0),
+        (_, Some(SharedDescriptor::Schema(_))) => (NAMESPACE, id, 0),
+        (_, Some(SharedDescriptor::Database(_))) => return None,
+        (_, Some(SharedDescriptor::Routine(_))) => (super::routines::PG_PROC, id, 0),
         (_, Some(holder)) if holder.id() != id => (CONSTRAINT, id, 0),
         _ => (TYPE, id, 0),
     })
 }
 
-fn of_descriptor(rows: &mut Rows<'_>, catalog: &CatalogView, id: u32) {
+fn of_descriptor(rows: &mut SystemRows<'_>, catalog: &CatalogView, id: u32) {
     let Some(descriptor) = catalog.descriptor(id) else { return };
     if let (Some(own), Some(schema)) = (address(catalog, Object::whole(id)), descriptor.schema()) {
         depends(rows, own, (NAMESPACE, schema.0, 0), 'n');
@@ -101,18 +104,19 @@ fn of_descriptor(rows: &mut Rows<'_>, catalog: &CatalogView, id: u32) {
     for Dependency { used, user, tie } in catalog.uses_of(id) {
         let (Some(user), Some(used)) = (address(catalog, *user), address(catalog, *used)) else { continue };
         let kind = match tie {
-            Tie::Normal => 'n',
-            Tie::Auto => 'a',
-            Tie::Internal => 'i',
+            DependencyKind::Normal => 'n',
+            DependencyKind::Auto => 'a',
+            DependencyKind::Internal => 'i',
         };
         // In PostgreSQL the query of a view is a rule.
-        let is_query = user == (CLASS, id, 0) && matches!(descriptor, Shared::Table(table) if table.view.is_some());
+        let is_query =
+            user == (CLASS, id, 0) && matches!(descriptor, SharedDescriptor::Table(table) if table.view.is_some());
         depends(rows, if is_query { (REWRITE, id, 0) } else { user }, used, kind);
     }
     match descriptor {
-        Shared::Table(table) => of_table(rows, table),
-        Shared::Type(known) => of_type(rows, known),
-        Shared::Publication(it) => {
+        SharedDescriptor::Table(table) => of_table(rows, table),
+        SharedDescriptor::Type(known) => of_type(rows, known),
+        SharedDescriptor::Publication(it) => {
             let address = |id| (super::publications::class_of(it, id), id, 0);
             descriptor.entries().into_iter().for_each(|entry| depends(rows, address(entry), address(id), 'a'));
         }
@@ -120,7 +124,7 @@ fn of_descriptor(rows: &mut Rows<'_>, catalog: &CatalogView, id: u32) {
     }
 }
 
-fn of_type(rows: &mut Rows<'_>, known: &UserType) {
+fn of_type(rows: &mut SystemRows<'_>, known: &UserType) {
     let own = (TYPE, known.id, 0);
     depends(rows, (TYPE, known.ty.array_oid(), 0), own, 'i');
     if let Some(class) = known.class_oid() {
@@ -129,7 +133,7 @@ fn of_type(rows: &mut Rows<'_>, known: &UserType) {
     known.checks.iter().for_each(|check| depends(rows, (CONSTRAINT, check.id, 0), own, 'a'));
 }
 
-fn of_table(rows: &mut Rows<'_>, table: &Table) {
+fn of_table(rows: &mut SystemRows<'_>, table: &Table) {
     let (row, array) = (system::row_type(table.id.0), system::row_array_type(table.id.0));
     depends(rows, (TYPE, array, 0), (TYPE, row, 0), 'i');
     depends(rows, (TYPE, row, 0), (CLASS, table.id.0, 0), 'i');

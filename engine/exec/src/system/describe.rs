@@ -3,8 +3,8 @@
 use super::classes::default_oid;
 use crate::eval::Env;
 use quorate_planner::catalog::{
-    CatalogView, ColumnId, IndexId, IndexMethod, Object, OperatorClass, Part, RoleId, SchemaId, Shared, TableId,
-    quote_ident, system,
+    CatalogView, ColumnId, IndexId, IndexMethod, Object, ObjectPart, OperatorClass, RoleId, SchemaId, SharedDescriptor,
+    TableId, quote_ident, system,
 };
 use quorate_types::error::{Error, Result, SqlState};
 use quorate_types::{Collation, ObjectKind, Value};
@@ -13,12 +13,12 @@ use quorate_types::{Collation, ObjectKind, Value};
 const SYSTEM_COLUMNS: [&str; 6] = ["ctid", "xmin", "cmin", "xmax", "cmax", "tableoid"];
 
 /// Describes the objects of a catalog by the names that a session knows them by.
-pub struct Describer<'d> {
+pub struct ObjectDescriber<'d> {
     pub view: &'d CatalogView,
     pub env: &'d Env,
 }
 
-impl Describer<'_> {
+impl ObjectDescriber<'_> {
     /// The kind and name of a relation or of an object with a descriptor, such as `table app.t`.
     pub fn holder(&self, id: u32) -> String {
         if let Some(routine) = self.view.routine(id) {
@@ -44,9 +44,9 @@ impl Describer<'_> {
     /// The kind and name of any object or part.
     pub fn object(&self, Object { id, part }: Object) -> String {
         match part {
-            Part::Column(column) => self.column(id, column),
-            Part::Default(column) => format!("default value for {}", self.column(id, column)),
-            Part::Whole => {
+            ObjectPart::Column(column) => self.column(id, column),
+            ObjectPart::Default(column) => format!("default value for {}", self.column(id, column)),
+            ObjectPart::Whole => {
                 let member = self.policy(id).or_else(|| self.constraint(id)).or_else(|| self.publication_entry(id));
                 member.unwrap_or_else(|| self.holder(id))
             }
@@ -102,7 +102,7 @@ impl Describer<'_> {
             "pg_publication" => own("publication"),
             "pg_publication_rel" | "pg_publication_namespace" => self.publication_entry(id),
             "pg_extension" => {
-                own("extension").or_else(|| (id == system::EXTENSION).then(|| "extension plpgsql".into()))
+                own("extension").or_else(|| (id == system::PLPGSQL_OID).then(|| "extension plpgsql".into()))
             }
             "pg_collation" => own("collation")
                 .or_else(|| named("collation", Collation::from_oid(id).map(|it| quote_ident(it.name())))),
@@ -163,7 +163,7 @@ impl Describer<'_> {
     fn constraint(&self, id: u32) -> Option<String> {
         let holder = self.view.holder(id)?;
         let of_index = match holder {
-            Shared::Table(table) => table.index(IndexId(id)).filter(|index| index.constraint),
+            SharedDescriptor::Table(table) => table.index(IndexId(id)).filter(|index| index.constraint),
             _ => None,
         };
         let of_others = || holder.constraints().into_iter().find(|(own, _)| *own == id).map(|(_, name)| name);

@@ -1,12 +1,12 @@
 //! Extensions, their access methods, the operator classes of inverted and vector indexes and the configurations of text search in `pg_catalog`.
 
-use super::types::{self, Derived, Owner};
-use super::{OWNER, Rows, letter, oid, rights, text};
+use super::types::{self, TypeColumns, TypeOwner};
+use super::{OWNER, SystemRows, letter, oid, rights, text};
 use quorate_function::extension::{self, AVAILABLE};
 use quorate_planner::catalog::acl::ObjectClass;
 use quorate_planner::catalog::{IndexMethod, OperatorClass, SchemaId, system};
 use quorate_types::named::base::OF_EXTENSIONS;
-use quorate_types::search::Configuration;
+use quorate_types::search::TsConfiguration;
 use quorate_types::{Type, Value};
 
 /// OIDs of catalogs.
@@ -30,17 +30,17 @@ struct Installed {
     schema: SchemaId,
 }
 
-fn installed(rows: &Rows<'_>) -> Vec<Installed> {
+fn installed(rows: &SystemRows<'_>) -> Vec<Installed> {
     let facts = &rows.env.facts;
     let own = facts.catalog.extensions(facts.database_id);
     let own =
         own.filter_map(|it| Some(Installed { id: it.id, name: extension::named(&it.name)?.name, schema: it.schema }));
-    let always = Installed { id: system::EXTENSION, name: "plpgsql", schema: system::PG_CATALOG_ID };
+    let always = Installed { id: system::PLPGSQL_OID, name: "plpgsql", schema: system::PG_CATALOG_ID };
     std::iter::once(always).chain(own).collect()
 }
 
 /// Adds the rows that these objects have in the table.
-pub fn fill(rows: &mut Rows<'_>) {
+pub fn fill(rows: &mut SystemRows<'_>) {
     match rows.name() {
         "pg_extension" => extensions(rows),
         "pg_available_extensions" => available(rows),
@@ -57,8 +57,8 @@ pub fn fill(rows: &mut Rows<'_>) {
         }
         "pg_opclass" | "pg_opfamily" => operator_classes(rows),
         "pg_collation" => super::collations::fill(rows),
-        "pg_ts_config" | "pg_ts_dict" => Configuration::all().for_each(|config| configuration(rows, config)),
-        "pg_ts_config_map" => Configuration::all().for_each(|config| {
+        "pg_ts_config" | "pg_ts_dict" => TsConfiguration::all().for_each(|config| configuration(rows, config)),
+        "pg_ts_config_map" => TsConfiguration::all().for_each(|config| {
             for (kind, dictionary) in quorate_function::search::dictionaries(config) {
                 let (kind, first) = (Value::Int4(kind), Value::Int4(1));
                 rows.push([
@@ -86,13 +86,13 @@ pub fn fill(rows: &mut Rows<'_>) {
     }
 }
 
-fn extensions(rows: &mut Rows<'_>) {
+fn extensions(rows: &mut SystemRows<'_>) {
     let owner = rights::owner(rows, ObjectClass::Database, rows.env.facts.database_id.0).0;
     for Installed { id, name, schema } in installed(rows) {
         rows.push([
             ("oid", oid(id)),
             ("extname", text(name)),
-            ("extowner", oid(if id == system::EXTENSION { OWNER } else { owner })),
+            ("extowner", oid(if id == system::PLPGSQL_OID { OWNER } else { owner })),
             ("extnamespace", oid(schema.0)),
             ("extrelocatable", Value::Bool(false)),
             ("extversion", extension::named(name).map(|known| known.version).into()),
@@ -100,7 +100,7 @@ fn extensions(rows: &mut Rows<'_>) {
     }
 }
 
-fn available(rows: &mut Rows<'_>) {
+fn available(rows: &mut SystemRows<'_>) {
     let installed = installed(rows);
     for known in &AVAILABLE {
         rows.push([
@@ -113,7 +113,7 @@ fn available(rows: &mut Rows<'_>) {
 }
 
 /// Each extension has one version, which any role with CREATE on the database may install.
-fn versions(rows: &mut Rows<'_>) {
+fn versions(rows: &mut SystemRows<'_>) {
     let installed = installed(rows);
     for known in &AVAILABLE {
         rows.push([
@@ -129,10 +129,10 @@ fn versions(rows: &mut Rows<'_>) {
     }
 }
 
-fn comments(rows: &mut Rows<'_>) {
-    for config in Configuration::all() {
+fn comments(rows: &mut SystemRows<'_>) {
+    for config in TsConfiguration::all() {
         let about = match config {
-            Configuration::SIMPLE => "simple configuration".to_owned(),
+            TsConfiguration::SIMPLE => "simple configuration".to_owned(),
             language => format!("configuration for {} language", language.name()),
         };
         let (id, class) = (oid(config.oid()), oid(CONFIGURATION));
@@ -151,7 +151,7 @@ fn comments(rows: &mut Rows<'_>) {
 }
 
 /// pg_dump leaves out the members of an extension.
-fn members(rows: &mut Rows<'_>) {
+fn members(rows: &mut SystemRows<'_>) {
     for Installed { id, name, schema } in installed(rows) {
         let classes = OperatorClass::all().iter().filter(|class| class.extension == Some(name));
         let classes = classes.flat_map(|class| [(OPERATOR_CLASS, class.oid), (OPERATOR_FAMILY, class.oid)]);
@@ -173,7 +173,7 @@ fn members(rows: &mut Rows<'_>) {
 }
 
 /// The array over a type of an extension, and the casts from and to that type.
-fn users_of_type(rows: &mut Rows<'_>, extension: &str, ty: &Type) {
+fn users_of_type(rows: &mut SystemRows<'_>, extension: &str, ty: &Type) {
     let used = (TYPE, ty.oid(), 0);
     super::depend::depends(rows, (TYPE, ty.array_oid(), 0), used, 'i');
     for row in system::member_rows(extension, "pg_cast") {
@@ -186,7 +186,7 @@ fn users_of_type(rows: &mut Rows<'_>, extension: &str, ty: &Type) {
 }
 
 /// Functions, aggregates, operators and casts.
-fn declared_members(rows: &mut Rows<'_>) {
+fn declared_members(rows: &mut SystemRows<'_>) {
     let place = rows.asked.table.columns.iter().position(|(column, _)| column.ends_with("namespace"));
     for Installed { name, schema, .. } in installed(rows) {
         for mut row in system::member_rows(name, rows.name()).iter().cloned() {
@@ -206,16 +206,16 @@ fn types_of(extension: &str) -> impl Iterator<Item = Type> {
     OF_EXTENSIONS.iter().filter(move |(name, _)| *name == extension).map(|(_, base)| base.ty())
 }
 
-fn base_types(rows: &mut Rows<'_>) {
+fn base_types(rows: &mut SystemRows<'_>) {
     for Installed { name, schema, .. } in installed(rows) {
         for ty in types_of(name) {
             let (id, array, name, form) = (ty.oid(), ty.array_oid(), ty.internal_name(), system::form(&ty));
-            let owner = Owner { id, class: ObjectClass::Type, name: &name, schema };
-            let base = || Derived { kind: 'b', form, ..Derived::default() };
+            let owner = TypeOwner { id, class: ObjectClass::Type, name: &name, schema };
+            let base = || TypeColumns { kind: 'b', form, ..TypeColumns::default() };
             types::push(
                 rows,
                 &owner,
-                Derived {
+                TypeColumns {
                     id,
                     name: name.clone(),
                     category: ty.category_letter(),
@@ -228,14 +228,14 @@ fn base_types(rows: &mut Rows<'_>) {
             types::push(
                 rows,
                 &owner,
-                Derived { id: array, name, category: 'A', element: id, functions: "array", ..base() },
+                TypeColumns { id: array, name, category: 'A', element: id, functions: "array", ..base() },
             );
         }
     }
 }
 
 /// Each class has a family of its own, with the same OID.
-fn operator_classes(rows: &mut Rows<'_>) {
+fn operator_classes(rows: &mut SystemRows<'_>) {
     let installed = installed(rows);
     for class in OperatorClass::all() {
         let Some(home) = installed.iter().find(|it| it.name == class.extension.unwrap_or("plpgsql")) else { continue };
@@ -265,7 +265,7 @@ fn operator_classes(rows: &mut Rows<'_>) {
     }
 }
 
-fn configuration(rows: &mut Rows<'_>, config: Configuration) {
+fn configuration(rows: &mut SystemRows<'_>, config: TsConfiguration) {
     let schema = oid(system::PG_CATALOG_ID.0);
     if rows.name() == "pg_ts_config" {
         return rows.push([
@@ -276,7 +276,7 @@ fn configuration(rows: &mut Rows<'_>, config: Configuration) {
             ("cfgparser", oid(DEFAULT_PARSER)),
         ]);
     }
-    let is_simple = config == Configuration::SIMPLE;
+    let is_simple = config == TsConfiguration::SIMPLE;
     rows.push([
         ("oid", oid(config.dictionary_oid())),
         ("dictname", text(config.dictionary_name())),

@@ -1,17 +1,17 @@
 //! `pg_index` and `pg_constraint`.
 
 use super::classes::number;
-use super::{Rows, int2, letter, named_indexes, oid, text};
+use super::{SystemRows, int2, letter, named_indexes, oid, text};
 use crate::function::{check_columns, key_types, shown_stored};
 use quorate_planner::binder::ShownExpression;
 use quorate_planner::catalog::{
-    ColumnId, Deferral, ForeignKey, ForeignKeyRule, Index, IndexColumn, ReplicaIdentity, Stored, Table, system,
+    ColumnId, Deferrability, ForeignKey, ForeignKeyRule, Index, IndexColumn, ReplicaIdentity, StoredSql, Table, system,
 };
 use quorate_types::{Array, Type, Value};
 use std::sync::Arc;
 
 /// Fills the table if this file provides it. Returns whether it did.
-pub fn fill(rows: &mut Rows<'_>) -> bool {
+pub fn fill(rows: &mut SystemRows<'_>) -> bool {
     match rows.name() {
         "pg_index" => rows.asked.relations(rows.env).tables.iter().for_each(|table| indexes(rows, table)),
         "pg_constraint" => rows.asked.relations(rows.env).tables.iter().for_each(|table| constraints(rows, table)),
@@ -25,7 +25,7 @@ pub fn vector(ty: Type, values: impl Iterator<Item = Value>) -> Value {
     Value::Array(Arc::new(Array::with_lower(ty, values.collect(), 0)))
 }
 
-fn indexes(rows: &mut Rows<'_>, table: &Table) {
+fn indexes(rows: &mut SystemRows<'_>, table: &Table) {
     let catalog = &rows.env.facts.catalog;
     let is_by_index = table.identity == ReplicaIdentity::Index
         && catalog.table(table.id).is_some_and(|table| catalog.replica_identity(table) == ReplicaIdentity::Index);
@@ -40,11 +40,11 @@ fn indexes(rows: &mut Rows<'_>, table: &Table) {
             oid(if key.collate { key.collation } else { system::form(ty).collation })
         };
         let numbers = index.columns.iter().map(|key| key.column).chain(index.include.iter().copied());
-        let shown = |stored: &Stored| match stored.sql(&rows.env.facts.catalog, rows.env.facts.database_id, Some(table))
-        {
-            kept if ShownExpression::can_be_shown_twice(&kept) => shown_stored(rows.env, table, stored, false),
-            kept => kept.to_string(),
-        };
+        let shown =
+            |stored: &StoredSql| match stored.sql(&rows.env.facts.catalog, rows.env.facts.database_id, Some(table)) {
+                kept if ShownExpression::can_be_shown_twice(&kept) => shown_stored(rows.env, table, stored, false),
+                kept => kept.to_string(),
+            };
         // `pg_get_expr` shows a single expression again, and a list as it is.
         let expressions: Vec<String> = match &index.expressions[..] {
             [key] => vec![shown(&key.sql)],
@@ -86,14 +86,14 @@ struct Constraint<'a> {
     name: &'a str,
     kind: char,
     validated: bool,
-    deferral: Deferral,
+    deferral: Deferrability,
     index: u32,
     columns: Value,
     expression: Value,
     key: Option<&'a ForeignKey>,
 }
 
-fn constraint(rows: &mut Rows<'_>, table: &Table, it: Constraint<'_>) {
+fn constraint(rows: &mut SystemRows<'_>, table: &Table, it: Constraint<'_>) {
     let [update, delete, matching] = it
         .key
         .map_or([' '; 3], |key| [rule(key.on_update), rule(key.on_delete), if key.match_full { 'f' } else { 's' }]);
@@ -118,7 +118,7 @@ fn constraint(rows: &mut Rows<'_>, table: &Table, it: Constraint<'_>) {
         ("connamespace", oid(table.schema.0)),
         ("contype", letter(it.kind)),
         ("condeferrable", Value::Bool(it.deferral.is_deferrable())),
-        ("condeferred", Value::Bool(it.deferral == Deferral::Deferred)),
+        ("condeferred", Value::Bool(it.deferral == Deferrability::Deferred)),
         ("convalidated", Value::Bool(it.validated)),
         ("conrelid", oid(table.id.0)),
         ("contypid", oid(0)),
@@ -157,13 +157,13 @@ fn rule(rule: ForeignKeyRule) -> char {
     }
 }
 
-fn constraints(rows: &mut Rows<'_>, table: &Table) {
+fn constraints(rows: &mut SystemRows<'_>, table: &Table) {
     let plain = |id, name, kind, columns| Constraint {
         id,
         name,
         kind,
         validated: true,
-        deferral: Deferral::Never,
+        deferral: Deferrability::Never,
         index: 0,
         columns,
         expression: Value::Null,
@@ -213,6 +213,6 @@ fn constraints(rows: &mut Rows<'_>, table: &Table) {
 }
 
 /// The unique index of the parent that a foreign key relies on.
-pub fn referenced_index<'a>(rows: &Rows<'a>, key: &ForeignKey) -> Option<&'a Index> {
+pub fn referenced_index<'a>(rows: &SystemRows<'a>, key: &ForeignKey) -> Option<&'a Index> {
     rows.env.facts.catalog.table(key.parent)?.unique_over(&key.parent_columns)
 }

@@ -59,14 +59,14 @@ use quorate_types::error::Result;
 use quorate_types::{Text, Type, Value};
 use std::collections::BTreeMap;
 
-pub use asked::{Asked, Key};
-pub use describe::Describer;
+pub use asked::{ColumnFilter, SystemQuery};
+pub use describe::ObjectDescriber;
 pub use information::type_fact;
 pub use user_types::domain_constraint;
 
 /// A builder of rows. Columns are set by name, and are NULL otherwise.
-pub struct Rows<'a> {
-    asked: &'a Asked<'a>,
+pub struct SystemRows<'a> {
+    asked: &'a SystemQuery<'a>,
     env: &'a Env,
     /// For each column of the table, its position in the query's rows.
     places: Vec<Option<usize>>,
@@ -74,13 +74,13 @@ pub struct Rows<'a> {
     guesses: Vec<usize>,
     /// States of sequences, where the query wants them.
     sequences: BTreeMap<SequenceId, SequenceState>,
-    /// The ID at which the query reads, for [`Rows::frozen_id`].
+    /// The ID at which the query reads, for [`SystemRows::frozen_id`].
     read_id: u64,
     rows: Vec<Row>,
 }
 
 /// The wanted columns of the rows of a system table. Rows that no key asks for may be missing.
-pub async fn rows(asked: &Asked<'_>, context: &mut Context<'_>) -> Result<Vec<Row>> {
+pub async fn rows(asked: &SystemQuery<'_>, context: &mut Context<'_>) -> Result<Vec<Row>> {
     statistics::load(asked, context).await?;
     if let Some(rows) = monitor::rows(asked, context).await? {
         return Ok(rows);
@@ -111,16 +111,24 @@ pub async fn rows(asked: &Asked<'_>, context: &mut Context<'_>) -> Result<Vec<Ro
         slots.into_iter().map(named).collect()
     } else if table.name == "pg_stat_progress_basebackup" {
         let jobs = Box::pin(crate::backup::records::jobs(context.client)).await?;
-        let mut rows = Rows::new(asked, context.env, BTreeMap::new());
-        for (job, pulse) in jobs.iter().filter(|(job, _)| matches!(job.work, crate::backup::records::Work::Backup(_))) {
-            monitor::progress::backup(&mut rows, &job.user, pulse.session, pulse.stage.as_ref().map(|it| (it.0, it.1)));
+        let mut rows = SystemRows::new(asked, context.env, BTreeMap::new());
+        for (job, heartbeat) in
+            jobs.iter().filter(|(job, _)| matches!(job.work, crate::backup::records::JobState::Backup(_)))
+        {
+            monitor::progress::backup(
+                &mut rows,
+                &job.user,
+                heartbeat.session,
+                heartbeat.stage.as_ref().map(|it| (it.0, it.1)),
+            );
         }
         return Ok(rows.rows);
     } else if table.name == "pg_prepared_xacts" {
         cluster::prepared_rows(facts.cluster.as_ref()).await?
     } else {
         let sequences = sequence_states(asked, context).await?;
-        let mut rows = Rows { read_id: context.txn.read_id().0, ..Rows::new(asked, context.env, sequences) };
+        let mut rows =
+            SystemRows { read_id: context.txn.read_id().0, ..SystemRows::new(asked, context.env, sequences) };
         rows.fill();
         return Ok(rows.rows);
     };
@@ -129,7 +137,10 @@ pub async fn rows(asked: &Asked<'_>, context: &mut Context<'_>) -> Result<Vec<Ro
 }
 
 /// The states of the sequences that the query asks for, if it reads their values.
-async fn sequence_states(asked: &Asked<'_>, context: &mut Context<'_>) -> Result<BTreeMap<SequenceId, SequenceState>> {
+async fn sequence_states(
+    asked: &SystemQuery<'_>,
+    context: &mut Context<'_>,
+) -> Result<BTreeMap<SequenceId, SequenceState>> {
     if !asked.wants("last_value") && !asked.wants("is_called") {
         return Ok(BTreeMap::new());
     }
@@ -141,11 +152,11 @@ async fn sequence_states(asked: &Asked<'_>, context: &mut Context<'_>) -> Result
     Box::pin(sequence::last_states(context.client, &context.env.facts, ids)).await
 }
 
-impl<'a> Rows<'a> {
-    fn new(asked: &'a Asked<'a>, env: &'a Env, sequences: BTreeMap<SequenceId, SequenceState>) -> Rows<'a> {
+impl<'a> SystemRows<'a> {
+    fn new(asked: &'a SystemQuery<'a>, env: &'a Env, sequences: BTreeMap<SequenceId, SequenceState>) -> SystemRows<'a> {
         let place = |column| asked.columns.iter().position(|wanted| *wanted == column);
         let places = (0..asked.table.columns.len()).map(place).collect();
-        Rows { asked, env, places, guesses: Vec::new(), sequences, read_id: 0, rows: Vec::new() }
+        SystemRows { asked, env, places, guesses: Vec::new(), sequences, read_id: 0, rows: Vec::new() }
     }
 
     fn fill(&mut self) {
@@ -228,7 +239,7 @@ impl<'a> Rows<'a> {
         self.push_named(&mut values);
     }
 
-    /// The body of [`Rows::push`], which is compiled once for rows of all widths.
+    /// The body of [`SystemRows::push`], which is compiled once for rows of all widths.
     fn push_named(&mut self, values: &mut [(&str, Value)]) {
         self.guesses.resize(self.guesses.len().max(values.len()), 0);
         let columns = &self.asked.table.columns;

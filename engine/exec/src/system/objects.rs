@@ -1,6 +1,6 @@
 //! Schemas, databases, settings and the like as `pg_catalog` shows them.
 
-use super::{FIRST_MULTIXACT, OWNER, Rows, letter, oid, rights, text};
+use super::{FIRST_MULTIXACT, OWNER, SystemRows, letter, oid, rights, text};
 use crate::eval::Env;
 use crate::function::description;
 use crate::settings::{may_read, plain};
@@ -11,7 +11,7 @@ use std::collections::BTreeSet;
 use std::sync::Arc;
 
 /// Fills the table if this file provides it. Others stay empty.
-pub fn fill(rows: &mut Rows<'_>) {
+pub fn fill(rows: &mut SystemRows<'_>) {
     match rows.name() {
         "pg_namespace" => namespaces(rows),
         "pg_database" => databases(rows),
@@ -50,7 +50,7 @@ pub fn fill(rows: &mut Rows<'_>) {
     }
 }
 
-fn namespaces(rows: &mut Rows<'_>) {
+fn namespaces(rows: &mut SystemRows<'_>) {
     let (catalog, database) = (&rows.env.facts.catalog, rows.env.facts.database_id);
     let asked = ["oid", "nspname"].iter().find_map(|column| rows.asked.schemas_in(column, rows.env));
     let ids: BTreeSet<SchemaId> =
@@ -66,7 +66,7 @@ fn namespaces(rows: &mut Rows<'_>) {
     }
 }
 
-fn databases(rows: &mut Rows<'_>) {
+fn databases(rows: &mut SystemRows<'_>) {
     for database in rows.env.facts.catalog.databases() {
         let locale = &database.locale;
         let access = rights::written(rows, ObjectClass::Database, database.id.0);
@@ -90,7 +90,7 @@ fn databases(rows: &mut Rows<'_>) {
     }
 }
 
-fn settings(rows: &mut Rows<'_>, env: &Env) {
+fn settings(rows: &mut SystemRows<'_>, env: &Env) {
     for (definition, value) in env.settings.all().filter(|(it, _)| may_read(&env.facts.actor, it.name).is_ok()) {
         let value = env.transaction_setting(definition.name).unwrap_or(value);
         let (reset, source) = env.settings.origin(definition);

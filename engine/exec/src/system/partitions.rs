@@ -2,13 +2,13 @@
 
 use super::classes::number;
 use super::indexes::vector;
-use super::{Rows, int2, named_indexes, oid, text};
+use super::{SystemRows, int2, named_indexes, oid, text};
 use crate::function::shown_stored;
 use quorate_planner::catalog::{Table, system};
 use quorate_types::{Type, Value};
 
 /// Fills the table if this file provides it. Returns whether it did.
-pub fn fill(rows: &mut Rows<'_>) -> bool {
+pub fn fill(rows: &mut SystemRows<'_>) -> bool {
     let push = match rows.name() {
         "pg_partitioned_table" => partitioned,
         "pg_inherits" => inherits,
@@ -18,7 +18,7 @@ pub fn fill(rows: &mut Rows<'_>) -> bool {
     true
 }
 
-fn partitioned(rows: &mut Rows<'_>, table: &Table) {
+fn partitioned(rows: &mut SystemRows<'_>, table: &Table) {
     let Some(partitioning) = &table.partitioning else { return };
     let keys = || partitioning.keys.iter();
     let expressions = keys().filter_map(|key| Some(shown_stored(rows.env, table, key.expression.as_ref()?, false)));
@@ -35,7 +35,7 @@ fn partitioned(rows: &mut Rows<'_>, table: &Table) {
     ]);
 }
 
-fn inherits(rows: &mut Rows<'_>, table: &Table) {
+fn inherits(rows: &mut SystemRows<'_>, table: &Table) {
     let indexes = named_indexes(table).filter_map(|index| Some((index.id.0, index.parent?.0)));
     for (own, parent) in table.partition_of.map(|parent| (table.id.0, parent.0)).into_iter().chain(indexes) {
         rows.push([

@@ -1,9 +1,9 @@
 //! `pg_policy` and `pg_policies`.
 
-use super::{Rows, letter, oid, schema_name, text};
+use super::{SystemRows, letter, oid, schema_name, text};
 use crate::function::shown_expression;
 use quorate_planner::binder::{ShownExpression, condition_text};
-use quorate_planner::catalog::{CatalogView, Policy, Stored, Table};
+use quorate_planner::catalog::{CatalogView, Policy, StoredSql, Table};
 use quorate_types::{Array, Type, Value};
 use std::sync::Arc;
 
@@ -16,7 +16,7 @@ pub fn is_policy(catalog: &CatalogView, id: u32) -> bool {
 }
 
 /// Fills the table if this file provides it. Returns whether it did.
-pub fn fill(rows: &mut Rows<'_>) -> bool {
+pub fn fill(rows: &mut SystemRows<'_>) -> bool {
     let push = match rows.name() {
         "pg_policy" => policy_row,
         "pg_policies" => view_row,
@@ -28,7 +28,7 @@ pub fn fill(rows: &mut Rows<'_>) -> bool {
     true
 }
 
-fn condition(rows: &Rows<'_>, table: &Table, kept: Option<&Stored>) -> Value {
+fn condition(rows: &SystemRows<'_>, table: &Table, kept: Option<&StoredSql>) -> Value {
     let facts = &rows.env.facts;
     kept.and_then(|kept| condition_text(&facts.catalog, &facts.search_path, table, kept)).map_or(Value::Null, |sql| {
         if rows.name() == "pg_policy" && !ShownExpression::can_be_shown_twice(&sql) {
@@ -39,7 +39,7 @@ fn condition(rows: &Rows<'_>, table: &Table, kept: Option<&Stored>) -> Value {
     })
 }
 
-fn policy_row(rows: &mut Rows<'_>, table: &Table, policy: &Policy) {
+fn policy_row(rows: &mut SystemRows<'_>, table: &Table, policy: &Policy) {
     let roles = policy.roles.iter().map(|role| oid(role.0)).collect();
     rows.push([
         ("oid", oid(policy.id)),
@@ -53,7 +53,7 @@ fn policy_row(rows: &mut Rows<'_>, table: &Table, policy: &Policy) {
     ]);
 }
 
-fn view_row(rows: &mut Rows<'_>, table: &Table, policy: &Policy) {
+fn view_row(rows: &mut SystemRows<'_>, table: &Table, policy: &Policy) {
     let catalog = &rows.env.facts.catalog;
     let mut names: Vec<&str> =
         policy.roles.iter().map(|role| catalog.role(*role).map_or("public", |role| role.name.as_str())).collect();

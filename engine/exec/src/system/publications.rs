@@ -1,10 +1,10 @@
 //! `pg_publication`, `pg_publication_rel`, `pg_publication_namespace` and `pg_publication_tables`.
 
-use super::{Rows, oid, rights, schema_name, text};
+use super::{SystemRows, oid, rights, schema_name, text};
 use crate::function::publication::{column_numbers, kept_filter};
 use crate::function::shown_stored;
 use quorate_planner::catalog::acl::ObjectClass;
-use quorate_planner::catalog::publication::{Operation, Publication, Source};
+use quorate_planner::catalog::publication::{Publication, PublishedAs, PublishedOperation};
 use quorate_sort::IndirectSort;
 use quorate_types::{Array, Type, Value};
 use std::sync::Arc;
@@ -26,7 +26,7 @@ pub fn class_of(publication: &Publication, id: u32) -> u32 {
 }
 
 /// Fills the table if this file provides it. Returns whether it did.
-pub fn fill(rows: &mut Rows<'_>) -> bool {
+pub fn fill(rows: &mut SystemRows<'_>) -> bool {
     let push = match rows.name() {
         "pg_publication" => publication_row,
         "pg_publication_rel" => table_entries,
@@ -41,7 +41,7 @@ pub fn fill(rows: &mut Rows<'_>) -> bool {
     true
 }
 
-fn publication_row(rows: &mut Rows<'_>, publication: &Publication) {
+fn publication_row(rows: &mut SystemRows<'_>, publication: &Publication) {
     let sends = |operation| Value::Bool(publication.operations.contains(&operation));
     let owner = rights::owner(rows, ObjectClass::Publication, publication.id);
     rows.push([
@@ -49,15 +49,15 @@ fn publication_row(rows: &mut Rows<'_>, publication: &Publication) {
         ("pubname", text(&publication.name)),
         ("pubowner", oid(owner.0)),
         ("puballtables", Value::Bool(publication.all_tables)),
-        ("pubinsert", sends(Operation::Insert)),
-        ("pubupdate", sends(Operation::Update)),
-        ("pubdelete", sends(Operation::Delete)),
-        ("pubtruncate", sends(Operation::Truncate)),
+        ("pubinsert", sends(PublishedOperation::Insert)),
+        ("pubupdate", sends(PublishedOperation::Update)),
+        ("pubdelete", sends(PublishedOperation::Delete)),
+        ("pubtruncate", sends(PublishedOperation::Truncate)),
         ("pubviaroot", Value::Bool(publication.via_root)),
     ]);
 }
 
-fn table_entries(rows: &mut Rows<'_>, publication: &Publication) {
+fn table_entries(rows: &mut SystemRows<'_>, publication: &Publication) {
     let env = rows.env;
     for entry in &publication.tables {
         let Some(table) = env.facts.catalog.table(entry.table) else { continue };
@@ -72,15 +72,15 @@ fn table_entries(rows: &mut Rows<'_>, publication: &Publication) {
     }
 }
 
-fn schema_entries(rows: &mut Rows<'_>, publication: &Publication) {
+fn schema_entries(rows: &mut SystemRows<'_>, publication: &Publication) {
     for entry in &publication.schemas {
         rows.push([("oid", oid(entry.id)), ("pnpubid", oid(publication.id)), ("pnnspid", oid(entry.schema.0))]);
     }
 }
 
-fn tables_sent(rows: &mut Rows<'_>, publication: &Publication) {
+fn tables_sent(rows: &mut SystemRows<'_>, publication: &Publication) {
     let env = rows.env;
-    for Source { table, entry } in env.facts.catalog.tables_sent(publication) {
+    for PublishedAs { table, entry } in env.facts.catalog.tables_sent(publication) {
         // PostgreSQL 15 shows generated columns here, although it does not send them.
         let listed = entry.map(|entry| &entry.columns).filter(|columns| !columns.is_empty());
         let columns = table.visible_columns().filter(|(_, it)| listed.is_none_or(|listed| listed.contains(&it.id)));

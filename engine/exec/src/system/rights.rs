@@ -1,14 +1,14 @@
 //! Roles, memberships, settings of roles and databases, and default rights as `pg_catalog` shows them.
 
-use super::{Rows, letter, oid, text};
+use super::{SystemRows, letter, oid, text};
 use crate::function::acl_value;
 use quorate_planner::catalog::acl::{Acl, AclItem, ObjectClass, PUBLIC, Rights};
-use quorate_planner::catalog::{DatabaseId, Role, RoleId, Settings, system};
+use quorate_planner::catalog::{DatabaseId, Role, RoleId, RoleSettings, system};
 use quorate_types::{Array, Type, Value};
 use std::sync::Arc;
 
 /// Fills the table if this file provides it. Returns whether it did.
-pub fn fill(rows: &mut Rows<'_>) -> bool {
+pub fn fill(rows: &mut SystemRows<'_>) -> bool {
     let roles: Vec<Arc<Role>> = rows.env.facts.catalog.roles().cloned().collect();
     match rows.name() {
         "pg_roles" | "pg_authid" => roles.iter().for_each(|it| role(rows, it)),
@@ -24,28 +24,28 @@ pub fn fill(rows: &mut Rows<'_>) -> bool {
 }
 
 /// The stored access list of an object.
-pub fn written(rows: &Rows<'_>, class: ObjectClass, id: u32) -> Value {
+pub fn written(rows: &SystemRows<'_>, class: ObjectClass, id: u32) -> Value {
     let view = &rows.env.facts.catalog;
     view.written_acl(class, id).map_or(Value::Null, |acl| acl_value(view, &acl))
 }
 
 /// The owner of an object; the OID 0 if it does not exist.
-pub fn owner(rows: &Rows<'_>, class: ObjectClass, id: u32) -> RoleId {
+pub fn owner(rows: &SystemRows<'_>, class: ObjectClass, id: u32) -> RoleId {
     rows.env.facts.catalog.owner(class, id).unwrap_or_default()
 }
 
 /// The name of the owner of an object.
-pub fn owner_name(rows: &Rows<'_>, class: ObjectClass, id: u32) -> Value {
+pub fn owner_name(rows: &SystemRows<'_>, class: ObjectClass, id: u32) -> Value {
     role_name(rows, owner(rows, class, id))
 }
 
 /// The name of a role.
-pub fn role_name(rows: &Rows<'_>, role: RoleId) -> Value {
+pub fn role_name(rows: &SystemRows<'_>, role: RoleId) -> Value {
     rows.env.facts.catalog.role(role).map_or(Value::Null, |role| text(&role.name))
 }
 
 /// The password column: stars in the views that all roles may read, and the verifier elsewhere.
-fn password(rows: &Rows<'_>, role: &Role) -> Value {
+fn password(rows: &SystemRows<'_>, role: &Role) -> Value {
     match &role.verifier {
         _ if matches!(rows.name(), "pg_roles" | "pg_user") => text("********"),
         Some(verifier) => text(verifier),
@@ -58,7 +58,7 @@ fn valid_until(role: &Role) -> Value {
 }
 
 /// `name=value` of each; NULL if there is none.
-fn config(settings: Option<&Settings>) -> Value {
+fn config(settings: Option<&RoleSettings>) -> Value {
     let Some(settings) = settings.filter(|settings| !settings.is_empty()) else { return Value::Null };
     let texts = settings.iter().map(|(name, value)| text(format!("{name}={value}"))).collect();
     Value::Array(Arc::new(Array::new(Type::Text, texts)))
@@ -68,7 +68,7 @@ fn own_config(role: &Role) -> Value {
     config(role.record.settings.iter().find(|(database, _)| database.is_none()).map(|(_, settings)| settings))
 }
 
-fn role(rows: &mut Rows<'_>, role: &Role) {
+fn role(rows: &mut SystemRows<'_>, role: &Role) {
     let record = &role.record;
     let mut columns = vec![
         ("oid", oid(role.id.0)),
@@ -90,7 +90,7 @@ fn role(rows: &mut Rows<'_>, role: &Role) {
     rows.push_all(&columns);
 }
 
-fn user(rows: &mut Rows<'_>, role: &Role) {
+fn user(rows: &mut SystemRows<'_>, role: &Role) {
     rows.push([
         ("usename", text(&role.name)),
         ("usesysid", oid(role.id.0)),
@@ -104,14 +104,14 @@ fn user(rows: &mut Rows<'_>, role: &Role) {
     ]);
 }
 
-fn group(rows: &mut Rows<'_>, role: &Role, roles: &[Arc<Role>]) {
+fn group(rows: &mut SystemRows<'_>, role: &Role, roles: &[Arc<Role>]) {
     let is_member = |it: &&Arc<Role>| it.record.member_of.iter().any(|membership| membership.role == role.id);
     let members = roles.iter().filter(is_member).map(|member| oid(member.id.0)).collect();
     let members = Value::Array(Arc::new(Array::new(Type::Oid, members)));
     rows.push([("groname", text(&role.name)), ("grosysid", oid(role.id.0)), ("grolist", members)]);
 }
 
-fn memberships(rows: &mut Rows<'_>, role: &Role) {
+fn memberships(rows: &mut SystemRows<'_>, role: &Role) {
     for membership in &role.record.member_of {
         rows.push([
             ("roleid", oid(membership.role.0)),
@@ -122,8 +122,8 @@ fn memberships(rows: &mut Rows<'_>, role: &Role) {
     }
 }
 
-fn settings(rows: &mut Rows<'_>, roles: &[Arc<Role>]) {
-    let setting = |rows: &mut Rows<'_>, database: Option<DatabaseId>, role: u32, settings: &Settings| {
+fn settings(rows: &mut SystemRows<'_>, roles: &[Arc<Role>]) {
+    let setting = |rows: &mut SystemRows<'_>, database: Option<DatabaseId>, role: u32, settings: &RoleSettings| {
         if !settings.is_empty() {
             let database = oid(database.map_or(0, |database| database.0));
             rows.push([("setdatabase", database), ("setrole", oid(role)), ("setconfig", config(Some(settings)))]);
@@ -145,7 +145,7 @@ fn settings(rows: &mut Rows<'_>, roles: &[Arc<Role>]) {
     }
 }
 
-fn defaults(rows: &mut Rows<'_>, role: &Role) {
+fn defaults(rows: &mut SystemRows<'_>, role: &Role) {
     let database = rows.env.facts.database_id;
     for default in role.record.defaults.iter().filter(|default| default.database == database) {
         let acl = acl_value(&rows.env.facts.catalog, &default.acl);
@@ -160,7 +160,7 @@ fn defaults(rows: &mut Rows<'_>, role: &Role) {
 }
 
 /// The rights that system schemas begin with: dumps leave them out.
-fn initial(rows: &mut Rows<'_>) {
+fn initial(rows: &mut SystemRows<'_>) {
     for (id, _) in system::schemas() {
         let view = &rows.env.facts.catalog;
         let owner = owner(rows, ObjectClass::Schema, id.0);

@@ -2,14 +2,14 @@
 
 use super::classes::number;
 use super::indexes::vector;
-use super::{OWNER, Rows, int2, letter, oid, rights, text};
+use super::{OWNER, SystemRows, int2, letter, oid, rights, text};
 use crate::eval::Env;
 use crate::function::{parameter_default, trigger_condition};
 use quorate_planner::binder::body_text;
 use quorate_planner::catalog::acl::ObjectClass;
 use quorate_planner::catalog::routine::{Language, Mode, Parameter, Routine};
-use quorate_planner::catalog::trigger::{Firing, Switch, Timing, Trigger};
-use quorate_planner::catalog::{ColumnId, Deferral, Table, system};
+use quorate_planner::catalog::trigger::{FiringMode, Timing, Trigger, TriggerSwitch};
+use quorate_planner::catalog::{ColumnId, Deferrability, Table, system};
 use quorate_planner::plan::Volatility;
 use quorate_types::{Array, Type, Value};
 use std::sync::Arc;
@@ -26,7 +26,7 @@ const SQL: u32 = 14;
 const PLPGSQL: u32 = 13_800;
 
 /// Adds the rows that these objects have in the table.
-pub fn fill(rows: &mut Rows<'_>) {
+pub fn fill(rows: &mut SystemRows<'_>) {
     let facts = &rows.env.facts;
     match rows.name() {
         "pg_proc" => facts.catalog.routines(facts.database_id).for_each(|routine| routine_row(rows, routine)),
@@ -35,7 +35,7 @@ pub fn fill(rows: &mut Rows<'_>) {
             for table in rows.asked.relations(rows.env).tables {
                 table.triggers.iter().for_each(|trigger| trigger_row(rows, &table, trigger, (&table, 0)));
                 for inherited in facts.catalog.inherited_triggers(&table) {
-                    let Some(Switch { id, firing, .. }) = inherited.switch else { continue };
+                    let Some(TriggerSwitch { id, firing, .. }) = inherited.switch else { continue };
                     let own = Trigger { id, firing, ..inherited.trigger.clone() };
                     trigger_row(rows, &table, &own, (inherited.owner, inherited.above.0));
                 }
@@ -52,7 +52,7 @@ pub fn fill(rows: &mut Rows<'_>) {
             ("lanvalidator", oid(0)),
         ]),
         "pg_depend" => {
-            super::depend::depends(rows, (PG_LANGUAGE, PLPGSQL, 0), (PG_EXTENSION, system::EXTENSION, 0), 'e')
+            super::depend::depends(rows, (PG_LANGUAGE, PLPGSQL, 0), (PG_EXTENSION, system::PLPGSQL_OID, 0), 'e')
         }
         _ => {}
     }
@@ -74,7 +74,7 @@ fn mode(parameter: &Parameter) -> Value {
 }
 
 /// The type of the arguments that a VARIADIC parameter gathers, or 0.
-fn gathered(rows: &Rows<'_>, routine: &Routine) -> u32 {
+fn gathered(rows: &SystemRows<'_>, routine: &Routine) -> u32 {
     let element = |parameter: &Parameter| match rows.env.facts.catalog.declared_type(parameter.ty) {
         Some(ty) => ty.element().map_or(0, Type::oid),
         // `anyarray` has `anyelement`, and `anycompatiblearray` has `anycompatible`.
@@ -84,7 +84,7 @@ fn gathered(rows: &Rows<'_>, routine: &Routine) -> u32 {
     routine.inputs().find(|input| input.mode == Mode::Variadic).map_or(0, element)
 }
 
-fn routine_row(rows: &mut Rows<'_>, routine: &Routine) {
+fn routine_row(rows: &mut SystemRows<'_>, routine: &Routine) {
     if !rows.asked.admits(0, &oid(routine.id)) || !rows.asked.admits(1, &text(&routine.name)) {
         return;
     }
@@ -146,7 +146,7 @@ fn routine_row(rows: &mut Rows<'_>, routine: &Routine) {
     ]);
 }
 
-fn aggregate_row(rows: &mut Rows<'_>, routine: &Routine) {
+fn aggregate_row(rows: &mut SystemRows<'_>, routine: &Routine) {
     let Some(aggregate) = &routine.aggregate else { return };
     rows.push([
         ("aggfnoid", oid(routine.id)),
@@ -180,7 +180,7 @@ pub(super) fn has_triggers(env: &Env, table: &Table) -> bool {
 }
 
 /// `owner` is the table that defines the trigger. If that is above `table`, `parent` is the OID of the trigger's next row there.
-fn trigger_row(rows: &mut Rows<'_>, table: &Table, trigger: &Trigger, (owner, parent): (&Table, u32)) {
+fn trigger_row(rows: &mut SystemRows<'_>, table: &Table, trigger: &Trigger, (owner, parent): (&Table, u32)) {
     let own_column = |id: &ColumnId| {
         let name = &owner.column(*id)?.name;
         table.columns.iter().find(|own| own.name == *name).map(|own| Value::Int2(number(own.id)))
@@ -191,10 +191,10 @@ fn trigger_row(rows: &mut Rows<'_>, table: &Table, trigger: &Trigger, (owner, pa
         Timing::Instead => 64,
     };
     let firing = match trigger.firing {
-        Firing::Origin => 'O',
-        Firing::Disabled => 'D',
-        Firing::Replica => 'R',
-        Firing::Always => 'A',
+        FiringMode::Origin => 'O',
+        FiringMode::Disabled => 'D',
+        FiringMode::Replica => 'R',
+        FiringMode::Always => 'A',
     };
     let arguments: Vec<u8> = trigger.arguments.iter().flat_map(|argument| argument.bytes().chain([0])).collect();
     rows.push([
@@ -209,8 +209,8 @@ fn trigger_row(rows: &mut Rows<'_>, table: &Table, trigger: &Trigger, (owner, pa
         ("tgconstrrelid", oid(0)),
         ("tgconstrindid", oid(0)),
         ("tgconstraint", oid(trigger.deferral.filter(|_| parent == 0).map_or(0, |_| trigger.id))),
-        ("tgdeferrable", Value::Bool(trigger.deferral.is_some_and(Deferral::is_deferrable))),
-        ("tginitdeferred", Value::Bool(trigger.deferral == Some(Deferral::Deferred))),
+        ("tgdeferrable", Value::Bool(trigger.deferral.is_some_and(Deferrability::is_deferrable))),
+        ("tginitdeferred", Value::Bool(trigger.deferral == Some(Deferrability::Deferred))),
         ("tgnargs", int2(trigger.arguments.len())),
         ("tgattr", vector(Type::Int2, trigger.columns.iter().filter_map(own_column))),
         ("tgargs", Value::bytea(&arguments)),

@@ -1,11 +1,11 @@
 //! The cursors and prepared statements of the current session: `pg_cursors`, `pg_prepared_statements`, WHERE CURRENT
 //! OF.
 
-use super::{Rows, text};
+use super::{SystemRows, text};
 use crate::Row;
 use crate::eval::Env;
 use quorate_planner::catalog::{TableId, system};
-use quorate_planner::plan::{Need, Plan};
+use quorate_planner::plan::{Plan, RequiredPrivilege};
 use quorate_types::error::{Error, Result, SqlState};
 use quorate_types::{Array, Type, Value};
 use std::sync::Arc;
@@ -47,12 +47,12 @@ impl SessionLists {
         let is_list = |id: u32| {
             system::by_oid(id).is_some_and(|table| matches!(table.name, "pg_cursors" | "pg_prepared_statements"))
         };
-        plan.needs.iter().any(|need| matches!(need, Need::Rows { relation, .. } if is_list(*relation)))
+        plan.needs.iter().any(|need| matches!(need, RequiredPrivilege::Rows { relation, .. } if is_list(*relation)))
     }
 }
 
 /// Fills the table if this file provides it. Returns whether it did.
-pub fn fill(rows: &mut Rows<'_>) -> bool {
+pub fn fill(rows: &mut SystemRows<'_>) -> bool {
     let Some(lists) = rows.env.facts.lists.as_deref() else { return false };
     match rows.name() {
         "pg_cursors" => lists.cursors.iter().for_each(|cursor| cursor_row(rows, cursor)),
@@ -62,7 +62,7 @@ pub fn fill(rows: &mut Rows<'_>) -> bool {
     true
 }
 
-fn cursor_row(rows: &mut Rows<'_>, cursor: &ListedCursor) {
+fn cursor_row(rows: &mut SystemRows<'_>, cursor: &ListedCursor) {
     rows.push([
         ("name", text(&cursor.name)),
         ("statement", text(&cursor.statement)),
@@ -73,7 +73,7 @@ fn cursor_row(rows: &mut Rows<'_>, cursor: &ListedCursor) {
     ]);
 }
 
-fn statement_row(rows: &mut Rows<'_>, statement: &ListedStatement) {
+fn statement_row(rows: &mut SystemRows<'_>, statement: &ListedStatement) {
     let types = statement.parameters.iter().map(|ty| Value::Oid(ty.oid())).collect();
     rows.push([
         ("name", text(&statement.name)),

@@ -2,9 +2,9 @@
 //!
 //! Invariant: `pg_stats` shows a role only the columns that it may read, of tables whose rows it may all see.
 
-use super::{Asked, Rows, schema_name, text};
+use super::{SystemQuery, SystemRows, schema_name, text};
 use crate::eval::{Context, Env};
-use crate::statistics::Report;
+use crate::statistics::StatisticsReport;
 use quorate_planner::catalog::acl::{ObjectClass, Rights};
 use quorate_planner::catalog::{Column, Relation, Table};
 use quorate_planner::statistics::ColumnStatistics;
@@ -16,7 +16,7 @@ use std::sync::Arc;
 const PAGE_BYTES: f64 = 8_192.0;
 
 /// Brings the node's statistics up to date, if the query reads any.
-pub async fn load(asked: &Asked<'_>, context: &mut Context<'_>) -> Result<()> {
+pub async fn load(asked: &SystemQuery<'_>, context: &mut Context<'_>) -> Result<()> {
     let tables = match asked.table.name {
         "pg_stats" => asked.relations(context.env).tables,
         "pg_class" if asked.wants("reltuples") || asked.wants("relpages") => Vec::new(),
@@ -27,7 +27,7 @@ pub async fn load(asked: &Asked<'_>, context: &mut Context<'_>) -> Result<()> {
     Box::pin(statistics.load_now(context.client, &tables)).await
 }
 
-pub fn report(env: &Env, table: &Table) -> Report {
+pub fn report(env: &Env, table: &Table) -> StatisticsReport {
     env.facts.state.statistics.node.report(table, env.facts.process_id)
 }
 
@@ -44,7 +44,7 @@ pub fn size(env: &Env, relation: u32) -> Option<(i32, f32)> {
     Some((if is_index { 1 } else { (rows * width / PAGE_BYTES).ceil() as i32 }, rows as f32))
 }
 
-pub fn fill(rows: &mut Rows<'_>) -> bool {
+pub fn fill(rows: &mut SystemRows<'_>) -> bool {
     if rows.name() != "pg_stats" {
         return false;
     }
@@ -66,7 +66,7 @@ pub fn fill(rows: &mut Rows<'_>) -> bool {
     true
 }
 
-fn push(rows: &mut Rows<'_>, table: &Table, column: &Column, summary: &ColumnStatistics, table_rows: f64) {
+fn push(rows: &mut SystemRows<'_>, table: &Table, column: &Column, summary: &ColumnStatistics, table_rows: f64) {
     let env = rows.env;
     let array =
         |ty: Type, values: Vec<Value>| (!values.is_empty()).then(|| Value::Array(Arc::new(Array::new(ty, values))));

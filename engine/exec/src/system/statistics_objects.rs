@@ -1,7 +1,7 @@
 //! `pg_statistic_ext`: the objects of CREATE STATISTICS.
 
 use super::classes::number;
-use super::{Rows, letter, oid, rights, text};
+use super::{SystemRows, letter, oid, rights, text};
 use crate::function::statistics_definition::expressions;
 use quorate_planner::catalog::acl::ObjectClass;
 use quorate_types::{Array, Type, Value};
@@ -11,7 +11,7 @@ use std::sync::Arc;
 pub const PG_STATISTIC_EXT: u32 = 3_381;
 
 /// Fills the table, if it is the one that is asked for.
-pub fn fill(rows: &mut Rows<'_>) -> bool {
+pub fn fill(rows: &mut SystemRows<'_>) -> bool {
     if rows.name() != "pg_statistic_ext" {
         return false;
     }

@@ -2,10 +2,10 @@
 //!
 //! Invariant: no row shows a password. Only superusers see connection strings, and errors that may quote rows.
 
-use super::{Asked, Rows, letter, oid, schema_name, text};
+use super::{SystemQuery, SystemRows, letter, oid, schema_name, text};
 use crate::Row;
 use crate::eval::{Context, Env, pg_to_wall, wall_to_pg};
-use crate::subscription::{Member, Status};
+use crate::subscription::{SubscribedTable, SubscriptionStatus};
 use quorate_planner::catalog::system;
 use quorate_types::error::Result;
 use quorate_types::identifier::quote_ident;
@@ -16,15 +16,15 @@ use std::sync::Arc;
 
 /// All that is stored about one subscription.
 struct Known {
-    status: Status,
+    status: SubscriptionStatus,
     applied: u64,
     /// The members whose tables still exist.
-    members: Vec<Member>,
+    members: Vec<SubscribedTable>,
 }
 
-type Fill = fn(&mut Rows<'_>, &Known);
+type Fill = fn(&mut SystemRows<'_>, &Known);
 
-fn filler(asked: &Asked<'_>) -> Option<Fill> {
+fn filler(asked: &SystemQuery<'_>) -> Option<Fill> {
     Some(match (asked.table.schema, asked.table.name) {
         (system::PG_CATALOG_ID, "pg_subscription") => definition,
         (system::PG_CATALOG_ID, "pg_subscription_rel") => relations,
@@ -38,16 +38,16 @@ fn filler(asked: &Asked<'_>) -> Option<Fill> {
 }
 
 /// Whether the table is one of these.
-pub fn has(asked: &Asked<'_>) -> bool {
+pub fn has(asked: &SystemQuery<'_>) -> bool {
     filler(asked).is_some()
 }
 
 /// The rows of the table.
-pub async fn rows(asked: &Asked<'_>, context: &mut Context<'_>) -> Result<Vec<Row>> {
+pub async fn rows(asked: &SystemQuery<'_>, context: &mut Context<'_>) -> Result<Vec<Row>> {
     let (catalog, mut all) = (context.env.facts.catalog.clone(), Vec::new());
     // The age of a report is taken at the time of the transaction, whose snapshot may be old.
     let now = pg_to_wall(context.env.types.now);
-    for status in Status::all(context.txn, now).await? {
+    for status in SubscriptionStatus::all(context.txn, now).await? {
         // The position changes all the time, so a transaction that has read it could hardly commit a write.
         let applied =
             match ["applied_lsn", "source_lsn", "latest_end_lsn", "remote_lsn"].iter().any(|it| asked.wants(it)) {
@@ -58,14 +58,14 @@ pub async fn rows(asked: &Asked<'_>, context: &mut Context<'_>) -> Result<Vec<Ro
         members.retain(|member| catalog.table(member.table).is_some());
         all.push(Known { status, applied, members });
     }
-    let mut rows = Rows::new(asked, context.env, BTreeMap::new());
+    let mut rows = SystemRows::new(asked, context.env, BTreeMap::new());
     if let Some(fill) = filler(asked) {
         all.iter().for_each(|known| fill(&mut rows, known));
     }
     Ok(rows.rows)
 }
 
-fn definition(rows: &mut Rows<'_>, known: &Known) {
+fn definition(rows: &mut SystemRows<'_>, known: &Known) {
     let it = &known.status.subscription;
     let connection = if rows.env.facts.actor.superuser { text(&it.shown_connection) } else { Value::Null };
     let publications = Array::new(Type::Text, it.publications.iter().map(text).collect());
@@ -87,7 +87,7 @@ fn definition(rows: &mut Rows<'_>, known: &Known) {
     ]);
 }
 
-fn relations(rows: &mut Rows<'_>, known: &Known) {
+fn relations(rows: &mut SystemRows<'_>, known: &Known) {
     if known.status.subscription.database != rows.env.facts.database_id {
         return;
     }
@@ -101,8 +101,8 @@ fn relations(rows: &mut Rows<'_>, known: &Known) {
     }
 }
 
-fn worker(rows: &mut Rows<'_>, known: &Known) {
-    let Status { subscription, activity } = &known.status;
+fn worker(rows: &mut SystemRows<'_>, known: &Known) {
+    let SubscriptionStatus { subscription, activity } = &known.status;
     let named = [("subid", oid(subscription.id)), ("subname", text(&subscription.name))];
     let Some(activity) = activity.as_ref().filter(|it| it.session.is_some()) else { return rows.push(named) };
     let time = |wall: Option<u64>| wall.map_or(Value::Null, |wall| Value::Timestamptz(wall_to_pg(wall)));
@@ -120,13 +120,13 @@ fn worker(rows: &mut Rows<'_>, known: &Known) {
 }
 
 /// Errors are not counted; `quorate.subscriptions` has the last one.
-fn error_counters(rows: &mut Rows<'_>, known: &Known) {
+fn error_counters(rows: &mut SystemRows<'_>, known: &Known) {
     let subscription = &known.status.subscription;
     rows.push([("subid", oid(subscription.id)), ("subname", text(&subscription.name))]);
 }
 
 /// The record of how far a subscription has applied its source, under the name that PostgreSQL gives it.
-fn origin(rows: &mut Rows<'_>, known: &Known) {
+fn origin(rows: &mut SystemRows<'_>, known: &Known) {
     let id = known.status.subscription.id;
     let name = text(format!("pg_{id}"));
     if rows.name() == "pg_replication_origin" {
@@ -136,8 +136,8 @@ fn origin(rows: &mut Rows<'_>, known: &Known) {
     }
 }
 
-fn progress(rows: &mut Rows<'_>, known: &Known) {
-    let (Status { subscription, activity }, failure) = (&known.status, known.status.failure());
+fn progress(rows: &mut SystemRows<'_>, known: &Known) {
+    let (SubscriptionStatus { subscription, activity }, failure) = (&known.status, known.status.failure());
     let copied = known.members.iter().filter(|member| member.copied_at.is_some()).count();
     let is_copied = copied == known.members.len();
     let state = match (subscription.job, failure) {
@@ -167,7 +167,7 @@ fn progress(rows: &mut Rows<'_>, known: &Known) {
     ]);
 }
 
-fn tables(rows: &mut Rows<'_>, known: &Known) {
+fn tables(rows: &mut SystemRows<'_>, known: &Known) {
     let env = rows.env;
     for member in &known.members {
         let Some(table) = env.facts.catalog.table(member.table) else { continue };
@@ -188,7 +188,7 @@ fn tables(rows: &mut Rows<'_>, known: &Known) {
 
 impl Known {
     /// The state of a table, as PostgreSQL's letter and as a word, and its copied rows.
-    fn state_of(&self, member: &Member) -> (char, &'static str, u64) {
+    fn state_of(&self, member: &SubscribedTable) -> (char, &'static str, u64) {
         match self.status.activity.as_ref().and_then(|activity| activity.copying) {
             _ if member.copied_at.is_some() => ('r', "ready", member.rows),
             Some((table, rows)) if table == member.table => ('d', "copying", rows),

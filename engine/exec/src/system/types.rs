@@ -1,13 +1,13 @@
 //! `pg_type`: the row types of tables, and arrays over them. Built-in types are facts.
 
-use super::{Rows, letter, oid, rights, text};
+use super::{SystemRows, letter, oid, rights, text};
 use quorate_planner::catalog::acl::ObjectClass;
 use quorate_planner::catalog::{Relation, SchemaId, system};
 use quorate_types::{Type, Value};
 use std::collections::BTreeSet;
 
 /// A relation with a row type, or a type that a user made.
-pub struct Owner<'a> {
+pub struct TypeOwner<'a> {
     pub id: u32,
     pub class: ObjectClass,
     pub name: &'a str,
@@ -15,7 +15,7 @@ pub struct Owner<'a> {
 }
 
 /// Adds the rows of types that tables bring with them.
-pub fn fill(rows: &mut Rows<'_>) {
+pub fn fill(rows: &mut SystemRows<'_>) {
     // By name, `_seat` is the array over the rows of the table `seat`.
     if let Some(oids) = rows.asked.values_of("oid") {
         let catalog = &rows.env.facts.catalog;
@@ -27,41 +27,44 @@ pub fn fill(rows: &mut Rows<'_>) {
             let is_table = matches!(relation, Relation::Table(_) | Relation::Virtual(_));
             if is_table {
                 let (id, schema) = (relation.oid(), relation.schema());
-                types_of(rows, &Owner { class: ObjectClass::Table, id, name: relation.name(), schema });
+                types_of(rows, &TypeOwner { class: ObjectClass::Table, id, name: relation.name(), schema });
             }
         }
         return;
     }
     let relations = rows.asked.relations(rows.env);
     for table in relations.system {
-        types_of(rows, &Owner { class: ObjectClass::Table, id: table.oid, name: table.name, schema: table.schema });
+        types_of(rows, &TypeOwner { class: ObjectClass::Table, id: table.oid, name: table.name, schema: table.schema });
     }
     for table in relations.tables {
-        types_of(rows, &Owner { class: ObjectClass::Table, id: table.id.0, name: &table.name, schema: table.schema });
+        types_of(
+            rows,
+            &TypeOwner { class: ObjectClass::Table, id: table.id.0, name: &table.name, schema: table.schema },
+        );
     }
 }
 
-fn types_of(rows: &mut Rows<'_>, owner: &Owner<'_>) {
+fn types_of(rows: &mut SystemRows<'_>, owner: &TypeOwner<'_>) {
     let asked = |name: &str| name == owner.name || name.strip_prefix('_') == Some(owner.name);
     if rows.asked.values_of("typname").is_some_and(|names| !names.iter().filter_map(Value::as_str).any(asked)) {
         return;
     }
     let (row, array) = (system::row_type(owner.id), system::row_array_type(owner.id));
     let name = owner.name.to_owned();
-    let plain = Derived { kind: 'c', category: 'C', functions: "record", ..Derived::default() };
-    push(rows, owner, Derived { id: row, name, relation: owner.id, array, ..plain });
+    let plain = TypeColumns { kind: 'c', category: 'C', functions: "record", ..TypeColumns::default() };
+    push(rows, owner, TypeColumns { id: row, name, relation: owner.id, array, ..plain });
     push_array(rows, owner, row, 0);
 }
 
 /// Adds the array over a type of this owner.
-pub fn push_array(rows: &mut Rows<'_>, owner: &Owner<'_>, element: u32, collation: u32) {
-    let (id, name, plain) = (system::row_array_type(owner.id), format!("_{}", owner.name), Derived::default());
-    let form = system::Form { collation, ..plain.form };
-    push(rows, owner, Derived { id, name, kind: 'b', category: 'A', element, functions: "array", form, ..plain });
+pub fn push_array(rows: &mut SystemRows<'_>, owner: &TypeOwner<'_>, element: u32, collation: u32) {
+    let (id, name, plain) = (system::row_array_type(owner.id), format!("_{}", owner.name), TypeColumns::default());
+    let form = system::StorageForm { collation, ..plain.form };
+    push(rows, owner, TypeColumns { id, name, kind: 'b', category: 'A', element, functions: "array", form, ..plain });
 }
 
 /// The columns of `pg_type` in which the types that are not built in differ. An OID of 0 means none.
-pub struct Derived<'a> {
+pub struct TypeColumns<'a> {
     pub id: u32,
     pub name: String,
     pub kind: char,
@@ -73,7 +76,7 @@ pub struct Derived<'a> {
     pub functions: &'static str,
     /// Set for the type of an extension, which has such functions of its own.
     pub of_extension: Option<&'a Type>,
-    pub form: system::Form,
+    pub form: system::StorageForm,
     /// The type right below a domain.
     pub base: Option<&'a Type>,
     pub not_null: bool,
@@ -81,9 +84,9 @@ pub struct Derived<'a> {
     pub acl: Value,
 }
 
-impl Default for Derived<'_> {
+impl Default for TypeColumns<'_> {
     fn default() -> Self {
-        Derived {
+        TypeColumns {
             id: 0,
             name: String::new(),
             kind: ' ',
@@ -103,8 +106,8 @@ impl Default for Derived<'_> {
 }
 
 /// Adds one row.
-pub fn push(rows: &mut Rows<'_>, owner: &Owner<'_>, derived: Derived<'_>) {
-    let Derived {
+pub fn push(rows: &mut SystemRows<'_>, owner: &TypeOwner<'_>, derived: TypeColumns<'_>) {
+    let TypeColumns {
         id,
         name,
         kind,

@@ -1,17 +1,17 @@
 //! Enums, domains and composite types in `pg_type`, `pg_enum` and `pg_constraint`.
 
-use super::types::{Derived, Owner, push, push_array};
-use super::{Rows, letter, oid, text};
+use super::types::{TypeColumns, TypeOwner, push, push_array};
+use super::{SystemRows, letter, oid, text};
 use crate::eval::Env;
 use crate::function::{acl_value, shown_expression};
 use quorate_planner::binder::ShownExpression;
 use quorate_planner::catalog::acl::ObjectClass;
 use quorate_planner::catalog::{DomainCheck, UserType, system};
-use quorate_types::named::Form;
+use quorate_types::named::NamedKind;
 use quorate_types::{Type, Value};
 
 /// Adds the rows that types of users have in the table.
-pub fn fill(rows: &mut Rows<'_>) {
+pub fn fill(rows: &mut SystemRows<'_>) {
     let add = match rows.name() {
         "pg_type" => type_rows,
         "pg_enum" => label_rows,
@@ -22,16 +22,16 @@ pub fn fill(rows: &mut Rows<'_>) {
     facts.catalog.user_types(facts.database_id).for_each(|known| add(rows, known));
 }
 
-fn type_rows(rows: &mut Rows<'_>, known: &UserType) {
+fn type_rows(rows: &mut SystemRows<'_>, known: &UserType) {
     let (kind, functions) = match known.ty.form() {
-        Some(Form::Domain(_)) => ('d', "domain"),
+        Some(NamedKind::Domain(_)) => ('d', "domain"),
         Some(_) => ('e', "enum"),
         None => ('c', "record"),
     };
     let view = &rows.env.facts.catalog;
     let acl = view.ownership(ObjectClass::Type, known.id).and_then(|ownership| ownership.acl.as_ref());
-    let owner = Owner { id: known.id, class: ObjectClass::Type, name: &known.name, schema: known.schema };
-    let derived = Derived {
+    let owner = TypeOwner { id: known.id, class: ObjectClass::Type, name: &known.name, schema: known.schema };
+    let derived = TypeColumns {
         id: known.id,
         name: known.name.clone(),
         kind,
@@ -44,14 +44,14 @@ fn type_rows(rows: &mut Rows<'_>, known: &UserType) {
         not_null: known.not_null,
         default: domain_default(rows.env, known).map_or(Value::Null, text),
         acl: acl.map_or(Value::Null, |acl| acl_value(view, acl)),
-        ..Derived::default()
+        ..TypeColumns::default()
     };
     push(rows, &owner, derived);
     push_array(rows, &owner, known.id, system::form(&known.ty).collation);
 }
 
-fn label_rows(rows: &mut Rows<'_>, known: &UserType) {
-    let Some(Form::Enum(labels)) = known.ty.form() else { return };
+fn label_rows(rows: &mut SystemRows<'_>, known: &UserType) {
+    let Some(NamedKind::Enum(labels)) = known.ty.form() else { return };
     for label in labels.all() {
         rows.push([
             ("enumtypid", oid(known.id)),
@@ -62,7 +62,7 @@ fn label_rows(rows: &mut Rows<'_>, known: &UserType) {
     }
 }
 
-fn constraint_rows(rows: &mut Rows<'_>, known: &UserType) {
+fn constraint_rows(rows: &mut SystemRows<'_>, known: &UserType) {
     for check in &known.checks {
         let condition = rows.if_wanted("conbin", || text(domain_condition(rows.env, known, check, false)));
         rows.push([

@@ -3,11 +3,11 @@
 //! The rule that PostgreSQL keeps for the query of a view has the view's own OID here.
 
 use super::information::visible_tables;
-use super::{Rows, letter, oid, rights, schema_name, text, yes_no};
+use super::{SystemRows, letter, oid, rights, schema_name, text, yes_no};
 use crate::eval::Env;
 use quorate_planner::binder::{updatable_columns, view_origins, view_text};
 use quorate_planner::catalog::acl::ObjectClass;
-use quorate_planner::catalog::stored::Source;
+use quorate_planner::catalog::stored::FromRelation;
 use quorate_planner::catalog::trigger::Events;
 use quorate_planner::catalog::{CheckOption, Relation, Table, View, VirtualTable, quote_ident, system};
 use quorate_types::{Array, Type, Value};
@@ -18,8 +18,8 @@ use std::sync::Arc;
 pub const RULE: &str = "_RETURN";
 
 /// Fills the table if this file provides it. Returns whether it did.
-pub fn fill(rows: &mut Rows<'_>) -> bool {
-    let (row, tables): (fn(&mut Rows<'_>, &Arc<Table>, &View), _) = match rows.name() {
+pub fn fill(rows: &mut SystemRows<'_>) -> bool {
+    let (row, tables): (fn(&mut SystemRows<'_>, &Arc<Table>, &View), _) = match rows.name() {
         "pg_views" => (plain, rows.asked.relations(rows.env).tables),
         "pg_matviews" => (materialized, rows.asked.relations(rows.env).tables),
         "pg_rewrite" => (rule, rows.asked.relations(rows.env).tables),
@@ -48,7 +48,7 @@ pub fn system_query(view: &VirtualTable) -> String {
     format!(" /* Quorate computes these rows without a query. */\n SELECT {columns}\n   FROM {schema}.{name};")
 }
 
-fn of_system(rows: &mut Rows<'_>, view: &VirtualTable) {
+fn of_system(rows: &mut SystemRows<'_>, view: &VirtualTable) {
     if rows.name() == "pg_rewrite" {
         return rule_row(rows, view.oid, Value::Null);
     }
@@ -87,14 +87,14 @@ pub fn is_insertable(env: &Env, table: &Arc<Table>) -> bool {
     updatable(env, table).is_some_and(|columns| columns.contains(&true))
 }
 
-fn definition(rows: &Rows<'_>, column: &str, table: &Table) -> Value {
+fn definition(rows: &SystemRows<'_>, column: &str, table: &Table) -> Value {
     let facts = &rows.env.facts;
     rows.if_wanted(column, || {
         view_text(&facts.catalog, &facts.search_path, &rows.env.types, table, false).map_or(Value::Null, text)
     })
 }
 
-fn plain(rows: &mut Rows<'_>, table: &Arc<Table>, view: &View) {
+fn plain(rows: &mut SystemRows<'_>, table: &Arc<Table>, view: &View) {
     if !view.materialized {
         rows.push([
             ("schemaname", text(schema_name(rows.env, table.schema))),
@@ -105,7 +105,7 @@ fn plain(rows: &mut Rows<'_>, table: &Arc<Table>, view: &View) {
     }
 }
 
-fn materialized(rows: &mut Rows<'_>, table: &Arc<Table>, view: &View) {
+fn materialized(rows: &mut SystemRows<'_>, table: &Arc<Table>, view: &View) {
     if view.materialized {
         rows.push([
             ("schemaname", text(schema_name(rows.env, table.schema))),
@@ -118,12 +118,12 @@ fn materialized(rows: &mut Rows<'_>, table: &Arc<Table>, view: &View) {
     }
 }
 
-fn rule(rows: &mut Rows<'_>, table: &Arc<Table>, view: &View) {
+fn rule(rows: &mut SystemRows<'_>, table: &Arc<Table>, view: &View) {
     let action = rows.if_wanted("ev_action", || query_tree(rows.env, view));
     rule_row(rows, table.id.0, action);
 }
 
-fn rule_row(rows: &mut Rows<'_>, view: u32, action: Value) {
+fn rule_row(rows: &mut SystemRows<'_>, view: u32, action: Value) {
     rows.push([
         ("oid", oid(view)),
         ("rulename", text(RULE)),
@@ -146,11 +146,11 @@ fn query_tree(env: &Env, view: &View) -> Value {
     text(format!("({{QUERY :commandType 1 :targetList ({})}})", entries.collect::<Vec<_>>().join(" ")))
 }
 
-fn owns(rows: &Rows<'_>, relation: u32) -> bool {
+fn owns(rows: &SystemRows<'_>, relation: u32) -> bool {
     rows.env.facts.actor.owns(&rows.env.facts.catalog, ObjectClass::Table, relation)
 }
 
-fn standard(rows: &mut Rows<'_>, table: &Arc<Table>, view: &View) {
+fn standard(rows: &mut SystemRows<'_>, table: &Arc<Table>, view: &View) {
     if view.materialized {
         return;
     }
@@ -177,9 +177,9 @@ fn standard(rows: &mut Rows<'_>, table: &Arc<Table>, view: &View) {
 }
 
 /// The relations that a view reads, or their columns, as far as the current role owns them.
-fn usage(rows: &mut Rows<'_>, table: &Arc<Table>, view: &View) {
+fn usage(rows: &mut SystemRows<'_>, table: &Arc<Table>, view: &View) {
     let by_column = rows.name() == "view_column_usage";
-    let parts = |source: &Source| -> Vec<_> {
+    let parts = |source: &FromRelation| -> Vec<_> {
         if by_column {
             source.read.iter().map(|id| (source.relation, Some(*id))).collect()
         } else {

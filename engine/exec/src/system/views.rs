@@ -1,13 +1,13 @@
 //! Sequences, and the views of `pg_catalog` that show tables, indexes and sequences in readable form.
 
-use super::{Rows, depend, named_indexes, oid, rights, schema_name, text, types};
+use super::{SystemRows, depend, named_indexes, oid, rights, schema_name, text, types};
 use crate::function::index_definition;
 use quorate_planner::catalog::acl::ObjectClass;
 use quorate_planner::catalog::{Sequence, SequenceId, system};
 use quorate_types::Value;
 
 /// Fills the table if this file provides it. Returns whether it did.
-pub fn fill(rows: &mut Rows<'_>) -> bool {
+pub fn fill(rows: &mut SystemRows<'_>) -> bool {
     match rows.name() {
         "pg_type" => types::fill(rows),
         "pg_depend" => depend::fill(rows),
@@ -29,7 +29,7 @@ pub fn fill(rows: &mut Rows<'_>) -> bool {
 }
 
 /// `SELECT last_value, is_called FROM a_sequence`.
-pub fn sequence_itself(rows: &mut Rows<'_>) {
+pub fn sequence_itself(rows: &mut SystemRows<'_>) {
     for state in std::mem::take(&mut rows.sequences).into_values() {
         rows.push([
             ("last_value", Value::Int8(state.last)),
@@ -39,7 +39,7 @@ pub fn sequence_itself(rows: &mut Rows<'_>) {
     }
 }
 
-fn sequence(rows: &mut Rows<'_>, sequence: &Sequence) {
+fn sequence(rows: &mut SystemRows<'_>, sequence: &Sequence) {
     let options = &sequence.options;
     rows.push([
         ("seqrelid", oid(sequence.id.0)),
@@ -53,13 +53,13 @@ fn sequence(rows: &mut Rows<'_>, sequence: &Sequence) {
     ]);
 }
 
-fn last_value(rows: &Rows<'_>, id: SequenceId) -> Value {
+fn last_value(rows: &SystemRows<'_>, id: SequenceId) -> Value {
     let state =
         rows.sequences.get(&id).filter(|state| state.called && crate::sequence::may_see_value(&rows.env.facts, id));
     state.map_or(Value::Null, |state| Value::Int8(state.last))
 }
 
-fn sequence_view(rows: &mut Rows<'_>, sequence: &Sequence) {
+fn sequence_view(rows: &mut SystemRows<'_>, sequence: &Sequence) {
     let options = &sequence.options;
     rows.push([
         ("schemaname", text(schema_name(rows.env, sequence.schema))),
@@ -76,7 +76,7 @@ fn sequence_view(rows: &mut Rows<'_>, sequence: &Sequence) {
     ]);
 }
 
-fn tables(rows: &mut Rows<'_>) {
+fn tables(rows: &mut SystemRows<'_>) {
     let relations = rows.asked.relations(rows.env);
     for table in relations.system.iter().filter(|table| !table.is_view) {
         let schema = system::schema_name(table.schema).unwrap_or_default();
@@ -90,7 +90,7 @@ fn tables(rows: &mut Rows<'_>) {
     }
 }
 
-fn table_view(rows: &mut Rows<'_>, id: u32, [schema, name]: [&str; 2], has_indexes: bool, has_triggers: bool) {
+fn table_view(rows: &mut SystemRows<'_>, id: u32, [schema, name]: [&str; 2], has_indexes: bool, has_triggers: bool) {
     let table = rows.env.facts.catalog.table(quorate_planner::catalog::TableId(id));
     rows.push([
         ("schemaname", text(schema)),
@@ -103,7 +103,7 @@ fn table_view(rows: &mut Rows<'_>, id: u32, [schema, name]: [&str; 2], has_index
     ]);
 }
 
-fn indexes(rows: &mut Rows<'_>) {
+fn indexes(rows: &mut SystemRows<'_>) {
     for table in rows.asked.relations(rows.env).tables {
         for index in named_indexes(&table) {
             let definition = rows.if_wanted("indexdef", || text(index_definition(rows.env, &table, index, false)));
@@ -118,7 +118,7 @@ fn indexes(rows: &mut Rows<'_>) {
 }
 
 /// Tables by name; blocks are not counted.
-fn table_counters(rows: &mut Rows<'_>) {
+fn table_counters(rows: &mut SystemRows<'_>) {
     for table in rows.asked.relations(rows.env).tables.iter().filter(|table| table.plain_view().is_none()) {
         rows.push([
             ("relid", oid(table.id.0)),
@@ -129,14 +129,14 @@ fn table_counters(rows: &mut Rows<'_>) {
 }
 
 /// The system tables by name; their reads are not counted.
-pub fn system_counters(rows: &mut Rows<'_>) {
+pub fn system_counters(rows: &mut SystemRows<'_>) {
     for table in rows.asked.relations(rows.env).system.iter().filter(|table| !table.is_view) {
         let schema = text(schema_name(rows.env, table.schema));
         rows.push([("relid", oid(table.oid)), ("schemaname", schema), ("relname", text(table.name))]);
     }
 }
 
-fn index_counters(rows: &mut Rows<'_>) {
+fn index_counters(rows: &mut SystemRows<'_>) {
     for table in rows.asked.relations(rows.env).tables {
         for index in named_indexes(&table) {
             rows.push([
@@ -150,7 +150,7 @@ fn index_counters(rows: &mut Rows<'_>) {
     }
 }
 
-fn sequence_counters(rows: &mut Rows<'_>) {
+fn sequence_counters(rows: &mut SystemRows<'_>) {
     for sequence in rows.asked.relations(rows.env).sequences {
         let schema = text(schema_name(rows.env, sequence.schema));
         rows.push([("relid", oid(sequence.id.0)), ("schemaname", schema), ("relname", text(&sequence.name))]);

@@ -1,10 +1,10 @@
 //! `pg_timezone_names` and `pg_timezone_abbrevs`.
 
-use super::{Rows, text};
+use super::{SystemRows, text};
 use quorate_types::{Interval, Value, Zone};
 
 /// Fills one of the two tables.
-pub fn fill(rows: &mut Rows<'_>) {
+pub fn fill(rows: &mut SystemRows<'_>) {
     let offset = |seconds: i32| Value::Interval(Interval::new(0, 0, i64::from(seconds) * 1_000_000));
     if rows.name() == "pg_timezone_abbrevs" {
         for (name, seconds, is_dst) in Zone::abbreviations() {

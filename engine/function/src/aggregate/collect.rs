@@ -1,6 +1,6 @@
 //! Aggregates that collect their values. A state whose result is a plain copy counts its bytes twice.
 
-use super::{Fold, Shape, State};
+use super::{AggregateState, CallTypes, Fold};
 use crate::json_write;
 use crate::value::as_array;
 use quorate_types::budget::{ListBuilder, TextBuilder, check_size, weight};
@@ -10,26 +10,26 @@ use std::sync::Arc;
 
 /// Values with the sum of their weights.
 #[derive(Clone, Default)]
-pub(super) struct Kept {
+pub(super) struct CollectedValues {
     pub(super) values: Vec<Value>,
     pub(super) bytes: usize,
 }
 
-impl Kept {
+impl CollectedValues {
     pub(super) fn push(&mut self, value: &Value) -> Result<()> {
         self.bytes += size_of::<Value>() + weight(value)?;
         self.values.push(value.clone());
         Ok(())
     }
 
-    fn append(&mut self, later: &Kept) -> Result<()> {
+    fn append(&mut self, later: &CollectedValues) -> Result<()> {
         later.values.iter().try_for_each(|value| self.push(value))
     }
 }
 
 /// `string_agg`
 #[derive(Clone)]
-pub(super) struct Joined {
+pub(super) struct StringAggState {
     /// Each value, preceded by its separator.
     bytes: Vec<u8>,
     /// The length of the first separator, which the result leaves out.
@@ -37,9 +37,9 @@ pub(super) struct Joined {
     is_text: bool,
 }
 
-impl Joined {
-    pub(super) fn start(shape: &Shape<'_>) -> State {
-        State::of(Joined { bytes: Vec::new(), skipped: None, is_text: *shape.result == Type::Text })
+impl StringAggState {
+    pub(super) fn start(shape: &CallTypes<'_>) -> AggregateState {
+        AggregateState::of(StringAggState { bytes: Vec::new(), skipped: None, is_text: *shape.result == Type::Text })
     }
 
     fn push(&mut self, bytes: &[u8]) -> Result<()> {
@@ -49,7 +49,7 @@ impl Joined {
     }
 }
 
-impl Fold for Joined {
+impl Fold for StringAggState {
     fn step(&mut self, args: &[Value], _: &TypeContext) -> Result<()> {
         let [value, separator] = [0, 1].map(|at| crate::value::bytes(&args[at]));
         self.skipped.get_or_insert(separator.len());
@@ -57,7 +57,7 @@ impl Fold for Joined {
         self.push(value)
     }
 
-    fn merge(&mut self, later: &Joined) -> Result<()> {
+    fn merge(&mut self, later: &StringAggState) -> Result<()> {
         self.skipped = self.skipped.or(later.skipped);
         self.push(&later.bytes)
     }
@@ -77,25 +77,25 @@ impl Fold for Joined {
 
 /// `array_agg`
 #[derive(Clone)]
-pub(super) struct Elements {
-    kept: Kept,
+pub(super) struct ArrayAggState {
+    kept: CollectedValues,
     /// The type of the argument.
     ty: Type,
 }
 
-impl Elements {
-    pub(super) fn start(shape: &Shape<'_>) -> State {
-        State::of(Elements { kept: Kept::default(), ty: shape.args[0].without_modifiers() })
+impl ArrayAggState {
+    pub(super) fn start(shape: &CallTypes<'_>) -> AggregateState {
+        AggregateState::of(ArrayAggState { kept: CollectedValues::default(), ty: shape.args[0].without_modifiers() })
     }
 }
 
-impl Fold for Elements {
+impl Fold for ArrayAggState {
     fn step(&mut self, args: &[Value], _: &TypeContext) -> Result<()> {
         self.kept.push(&args[0])?;
         check_size(self.kept.bytes)
     }
 
-    fn merge(&mut self, later: &Elements) -> Result<()> {
+    fn merge(&mut self, later: &ArrayAggState) -> Result<()> {
         self.kept.append(&later.kept)
     }
 
@@ -131,17 +131,17 @@ pub fn array_of_rows(ty: &Type, values: Vec<Value>) -> Result<Value> {
 /// The arguments of the rows of `json_agg` and its relatives, in turn.
 #[derive(Clone)]
 struct Members {
-    kept: Kept,
+    kept: CollectedValues,
     /// The type of the keys, if the result is an object.
     key: Option<Type>,
     value: Type,
 }
 
 impl Members {
-    fn new(shape: &Shape<'_>) -> Members {
+    fn new(shape: &CallTypes<'_>) -> Members {
         match shape.args {
-            [value, Type::Unknown] => Members { kept: Kept::default(), key: None, value: value.clone() },
-            [key, value] => Members { kept: Kept::default(), key: Some(key.clone()), value: value.clone() },
+            [value, Type::Unknown] => Members { kept: CollectedValues::default(), key: None, value: value.clone() },
+            [key, value] => Members { kept: CollectedValues::default(), key: Some(key.clone()), value: value.clone() },
         }
     }
 
@@ -158,8 +158,8 @@ impl Members {
 pub(super) struct JsonText(Members);
 
 impl JsonText {
-    pub(super) fn start(shape: &Shape<'_>) -> State {
-        State::of(JsonText(Members::new(shape)))
+    pub(super) fn start(shape: &CallTypes<'_>) -> AggregateState {
+        AggregateState::of(JsonText(Members::new(shape)))
     }
 }
 
@@ -205,8 +205,8 @@ impl Fold for JsonText {
 pub(super) struct JsonTree(Members);
 
 impl JsonTree {
-    pub(super) fn start(shape: &Shape<'_>) -> State {
-        State::of(JsonTree(Members::new(shape)))
+    pub(super) fn start(shape: &CallTypes<'_>) -> AggregateState {
+        AggregateState::of(JsonTree(Members::new(shape)))
     }
 }
 
@@ -221,7 +221,7 @@ impl Fold for JsonTree {
 
     fn finish(&self, types: &TypeContext) -> Result<Value> {
         let Members { kept, key, value: ty } = &self.0;
-        let mut trees = json_write::Trees::new(types);
+        let mut trees = json_write::JsonBuilder::new(types);
         let json = match key {
             _ if kept.values.is_empty() => return Ok(Value::Null),
             None => Json::Array(kept.values.iter().map(|value| trees.of(value, ty)).collect::<Result<_>>()?),

@@ -17,20 +17,20 @@ pub use collect::array_of_rows;
 pub use plain::keep_best;
 
 use crate::base::{money, range};
-use collect::{Elements, Joined, JsonText, JsonTree};
+use collect::{ArrayAggState, JsonText, JsonTree, StringAggState};
 use numbers::{spread, sum};
-use ordered::{Pick, Sorted};
-use plain::{Best, Combined, Count, Latest};
+use ordered::{OrderedSetKind, OrderedSetState};
+use plain::{CountState, FoldState, MinMaxState, UserAggregateState};
 use quorate_types::error::{Error, Result};
 use quorate_types::{Type, TypeContext, Value, arith};
-use statistics::{Pairs, Statistic};
+use statistics::{RegressionState, Statistic};
 use std::any::Any;
 
 /// The types that the arguments are cast to, and the type of the result.
-pub type Typing = Option<(Vec<Type>, Type)>;
+pub type AggregateTyping = Option<(Vec<Type>, Type)>;
 
 /// The types of a call.
-pub struct Shape<'a> {
+pub struct CallTypes<'a> {
     /// Types of the first two arguments; `unknown` for those that are absent.
     pub args: [&'a Type; 2],
     pub result: &'a Type,
@@ -76,8 +76,8 @@ macro_rules! aggregates {
             }
 
             /// The types of a call with these arguments; `None` if the aggregate does not take them.
-            pub fn typing(self, args: &[Type]) -> Typing {
-                let typing: fn(&[Type]) -> Typing = match self {
+            pub fn typing(self, args: &[Type]) -> AggregateTyping {
+                let typing: fn(&[Type]) -> AggregateTyping = match self {
                     $(AggregateFunction::$variant => $typing,)+
                     AggregateFunction::Defined => |_| None,
                 };
@@ -85,10 +85,10 @@ macro_rules! aggregates {
             }
 
             /// The initial state, before any row.
-            pub fn start(self, shape: &Shape<'_>) -> State {
-                let start: fn(&Shape<'_>) -> State = match self {
+            pub fn start(self, shape: &CallTypes<'_>) -> AggregateState {
+                let start: fn(&CallTypes<'_>) -> AggregateState = match self {
                     $(AggregateFunction::$variant => $start,)+
-                    AggregateFunction::Defined => |_| State::of(Latest(None)),
+                    AggregateFunction::Defined => |_| AggregateState::of(UserAggregateState(None)),
                 };
                 start(shape)
             }
@@ -97,26 +97,26 @@ macro_rules! aggregates {
 }
 
 aggregates! {
-    Count ["count"] Skipped, typing::count, |_| State::of(Count(0));
+    Count ["count"] Skipped, typing::count, |_| AggregateState::of(CountState(0));
     /// `count(*)`
-    CountRows ["count"] Kept, typing::count_rows, |_| State::of(Count(0));
+    CountRows ["count"] Kept, typing::count_rows, |_| AggregateState::of(CountState(0));
     Sum ["sum"] Skipped, typing::sum, |shape| match shape.result.base_type() {
         _ if let Some(precision) = shape.result.vector_precision() => vectors::sum(precision),
-        Some(_) => Combined::by(money::add),
+        Some(_) => FoldState::by(money::add),
         None => sum(shape, false),
     };
     Avg ["avg"] Skipped, typing::avg, |shape| shape.result.vector_precision().map_or_else(|| sum(shape, true), vectors::mean);
-    Min ["min"] Skipped, typing::best, |_| State::of(Best { value: None, smallest: true });
-    Max ["max"] Skipped, typing::best, |_| State::of(Best { value: None, smallest: false });
-    BoolAnd ["bool_and", "every"] Skipped, typing::truth, |_| Combined::by(|a, b| Ok((a.is_true() && b.is_true()).into()));
-    BoolOr ["bool_or"] Skipped, typing::truth, |_| Combined::by(|a, b| Ok((a.is_true() || b.is_true()).into()));
-    BitAnd ["bit_and"] Skipped, typing::bits, |_| Combined::by(arith::bit_and);
-    BitOr ["bit_or"] Skipped, typing::bits, |_| Combined::by(arith::bit_or);
-    BitXor ["bit_xor"] Skipped, typing::bits, |_| Combined::by(arith::bit_xor);
-    RangeAgg ["range_agg"] Skipped, typing::united, |_| State::of(ranges::Union::default());
-    RangeIntersectAgg ["range_intersect_agg"] Skipped, typing::intersected, |_| Combined::by(range::intersection);
-    StringAgg ["string_agg"] Skipped, typing::joined, Joined::start;
-    ArrayAgg ["array_agg"] Kept, typing::array, Elements::start;
+    Min ["min"] Skipped, typing::best, |_| AggregateState::of(MinMaxState { value: None, smallest: true });
+    Max ["max"] Skipped, typing::best, |_| AggregateState::of(MinMaxState { value: None, smallest: false });
+    BoolAnd ["bool_and", "every"] Skipped, typing::truth, |_| FoldState::by(|a, b| Ok((a.is_true() && b.is_true()).into()));
+    BoolOr ["bool_or"] Skipped, typing::truth, |_| FoldState::by(|a, b| Ok((a.is_true() || b.is_true()).into()));
+    BitAnd ["bit_and"] Skipped, typing::bits, |_| FoldState::by(arith::bit_and);
+    BitOr ["bit_or"] Skipped, typing::bits, |_| FoldState::by(arith::bit_or);
+    BitXor ["bit_xor"] Skipped, typing::bits, |_| FoldState::by(arith::bit_xor);
+    RangeAgg ["range_agg"] Skipped, typing::united, |_| AggregateState::of(ranges::RangeUnion::default());
+    RangeIntersectAgg ["range_intersect_agg"] Skipped, typing::intersected, |_| FoldState::by(range::intersection);
+    StringAgg ["string_agg"] Skipped, typing::joined, StringAggState::start;
+    ArrayAgg ["array_agg"] Kept, typing::array, ArrayAggState::start;
     JsonAgg ["json_agg"] Kept, |args| typing::json(args, 1, Type::Json), JsonText::start;
     JsonbAgg ["jsonb_agg"] Kept, |args| typing::json(args, 1, Type::Jsonb), JsonTree::start;
     JsonObjectAgg ["json_object_agg"] Kept, |args| typing::json(args, 2, Type::Json), JsonText::start;
@@ -125,26 +125,26 @@ aggregates! {
     StddevPop ["stddev_pop"] Skipped, typing::spread, |shape| spread(shape, numbers::STDDEV_POP);
     VarSamp ["variance", "var_samp"] Skipped, typing::spread, |shape| spread(shape, numbers::VAR_SAMP);
     VarPop ["var_pop"] Skipped, typing::spread, |shape| spread(shape, numbers::VAR_POP);
-    Corr ["corr"] Skipped, typing::pairs, |_| Pairs::start(Statistic::Correlation);
-    CovarPop ["covar_pop"] Skipped, typing::pairs, |_| Pairs::start(Statistic::CovariancePop);
-    CovarSamp ["covar_samp"] Skipped, typing::pairs, |_| Pairs::start(Statistic::CovarianceSamp);
-    RegrAvgx ["regr_avgx"] Skipped, typing::pairs, |_| Pairs::start(Statistic::MeanX);
-    RegrAvgy ["regr_avgy"] Skipped, typing::pairs, |_| Pairs::start(Statistic::MeanY);
-    RegrCount ["regr_count"] Skipped, typing::pair_count, |_| Pairs::start(Statistic::Count);
-    RegrIntercept ["regr_intercept"] Skipped, typing::pairs, |_| Pairs::start(Statistic::Intercept);
-    RegrR2 ["regr_r2"] Skipped, typing::pairs, |_| Pairs::start(Statistic::Determination);
-    RegrSlope ["regr_slope"] Skipped, typing::pairs, |_| Pairs::start(Statistic::Slope);
-    RegrSxx ["regr_sxx"] Skipped, typing::pairs, |_| Pairs::start(Statistic::SquaresX);
-    RegrSxy ["regr_sxy"] Skipped, typing::pairs, |_| Pairs::start(Statistic::Products);
-    RegrSyy ["regr_syy"] Skipped, typing::pairs, |_| Pairs::start(Statistic::SquaresY);
+    Corr ["corr"] Skipped, typing::pairs, |_| RegressionState::start(Statistic::Correlation);
+    CovarPop ["covar_pop"] Skipped, typing::pairs, |_| RegressionState::start(Statistic::CovariancePop);
+    CovarSamp ["covar_samp"] Skipped, typing::pairs, |_| RegressionState::start(Statistic::CovarianceSamp);
+    RegrAvgx ["regr_avgx"] Skipped, typing::pairs, |_| RegressionState::start(Statistic::MeanX);
+    RegrAvgy ["regr_avgy"] Skipped, typing::pairs, |_| RegressionState::start(Statistic::MeanY);
+    RegrCount ["regr_count"] Skipped, typing::pair_count, |_| RegressionState::start(Statistic::Count);
+    RegrIntercept ["regr_intercept"] Skipped, typing::pairs, |_| RegressionState::start(Statistic::Intercept);
+    RegrR2 ["regr_r2"] Skipped, typing::pairs, |_| RegressionState::start(Statistic::Determination);
+    RegrSlope ["regr_slope"] Skipped, typing::pairs, |_| RegressionState::start(Statistic::Slope);
+    RegrSxx ["regr_sxx"] Skipped, typing::pairs, |_| RegressionState::start(Statistic::SquaresX);
+    RegrSxy ["regr_sxy"] Skipped, typing::pairs, |_| RegressionState::start(Statistic::Products);
+    RegrSyy ["regr_syy"] Skipped, typing::pairs, |_| RegressionState::start(Statistic::SquaresY);
     /// Takes the key of WITHIN GROUP and the fraction, in the order of the key.
-    PercentileCont ["percentile_cont"] Skipped, typing::continuous, |shape| Sorted::start(shape, Pick::Continuous);
+    PercentileCont ["percentile_cont"] Skipped, typing::continuous, |shape| OrderedSetState::start(shape, OrderedSetKind::Continuous);
     /// Takes the same as `percentile_cont`.
-    PercentileDisc ["percentile_disc"] Skipped, typing::discrete, |shape| Sorted::start(shape, Pick::Discrete);
+    PercentileDisc ["percentile_disc"] Skipped, typing::discrete, |shape| OrderedSetState::start(shape, OrderedSetKind::Discrete);
     /// Takes the key of WITHIN GROUP, in its order.
-    Mode ["mode"] Skipped, typing::mode, |shape| Sorted::start(shape, Pick::Mode);
+    Mode ["mode"] Skipped, typing::mode, |shape| OrderedSetState::start(shape, OrderedSetKind::Mode);
     /// The value depends on the grouping set and not on rows, so the executor computes it.
-    Grouping ["grouping"] Skipped, typing::grouping, |_| State::of(Count(0));
+    Grouping ["grouping"] Skipped, typing::grouping, |_| AggregateState::of(CountState(0));
 }
 
 impl AggregateFunction {
@@ -174,7 +174,7 @@ trait Fold: Clone + Send + Sync + 'static {
         0
     }
 
-    /// See [`State::add_partial`].
+    /// See [`AggregateState::add_partial`].
     fn add_partial(&mut self, _rows: i64, _value: &Value) -> Result<()> {
         Err(misfit())
     }
@@ -187,7 +187,7 @@ trait AnyFold: Any + Send + Sync {
     fn any_finish(&self, types: &TypeContext) -> Result<Value>;
     fn any_partial(&mut self, rows: i64, value: &Value) -> Result<()>;
     fn any_size(&self) -> usize;
-    fn any_clone(&self) -> State;
+    fn any_clone(&self) -> AggregateState;
 }
 
 impl<F: Fold> AnyFold for F {
@@ -213,8 +213,8 @@ impl<F: Fold> AnyFold for F {
         size_of::<F>() + self.size()
     }
 
-    fn any_clone(&self) -> State {
-        State::of(self.clone())
+    fn any_clone(&self) -> AggregateState {
+        AggregateState::of(self.clone())
     }
 }
 
@@ -223,11 +223,11 @@ fn misfit() -> Error {
 }
 
 /// An aggregate over the rows so far.
-pub struct State(Box<dyn AnyFold>);
+pub struct AggregateState(Box<dyn AnyFold>);
 
-impl State {
-    fn of(fold: impl Fold) -> State {
-        State(Box::new(fold))
+impl AggregateState {
+    fn of(fold: impl Fold) -> AggregateState {
+        AggregateState(Box::new(fold))
     }
 
     /// Takes the arguments of a row, and returns the bytes by which the state has grown. The caller leaves out the rows that
@@ -238,7 +238,7 @@ impl State {
     }
 
     /// Takes the rows of another state of the same call, as if they came after its own.
-    pub fn merge(&mut self, later: &State) -> Result<()> {
+    pub fn merge(&mut self, later: &AggregateState) -> Result<()> {
         self.0.any_merge(&*later.0)
     }
 
@@ -255,7 +255,7 @@ impl State {
     /// The last value that a state of [`AggregateFunction::Defined`] has taken.
     pub fn latest(&self) -> Option<&Value> {
         let fold: &dyn Any = &*self.0;
-        fold.downcast_ref::<Latest>()?.0.as_ref()
+        fold.downcast_ref::<UserAggregateState>()?.0.as_ref()
     }
 
     /// Bytes in memory.
@@ -264,8 +264,8 @@ impl State {
     }
 }
 
-impl Clone for State {
-    fn clone(&self) -> State {
+impl Clone for AggregateState {
+    fn clone(&self) -> AggregateState {
         self.0.any_clone()
     }
 }

@@ -1,20 +1,20 @@
 //! Sums, averages, variances and standard deviations.
 
 use super::statistics::Moments;
-use super::{Fold, Shape, State, misfit};
+use super::{AggregateState, CallTypes, Fold, misfit};
 use quorate_types::error::{Error, Result, SqlState};
 use quorate_types::numeric::View;
 use quorate_types::{Interval, Numeric, Type, TypeContext, Value};
 
 /// The state of `sum`, or of `avg`.
-pub(super) fn sum(shape: &Shape<'_>, average: bool) -> State {
+pub(super) fn sum(shape: &CallTypes<'_>, average: bool) -> AggregateState {
     let total = match shape.args[0] {
         Type::Int2 | Type::Int4 | Type::Int8 => Total::Integers(0),
         Type::Float4 | Type::Float8 => Total::Floats(0.0),
         Type::Interval(_) => Total::Intervals(Interval::default()),
         _ => Total::Numerics(Numeric::ZERO),
     };
-    State::of(Sum { total, count: 0, average, narrow: matches!(shape.result, Type::Int8 | Type::Float4) })
+    AggregateState::of(Sum { total, count: 0, average, narrow: matches!(shape.result, Type::Int8 | Type::Float4) })
 }
 
 #[derive(Clone)]
@@ -99,21 +99,21 @@ impl Fold for Sum {
 
 /// A measure of how far values lie from their mean.
 #[derive(Clone, Copy)]
-pub(super) struct Measure {
+pub(super) struct Dispersion {
     /// The values are a sample: the divisor is one less than their number.
     sample: bool,
     root: bool,
 }
 
-pub(super) const STDDEV_SAMP: Measure = Measure { sample: true, root: true };
-pub(super) const STDDEV_POP: Measure = Measure { sample: false, root: true };
-pub(super) const VAR_SAMP: Measure = Measure { sample: true, root: false };
-pub(super) const VAR_POP: Measure = Measure { sample: false, root: false };
+pub(super) const STDDEV_SAMP: Dispersion = Dispersion { sample: true, root: true };
+pub(super) const STDDEV_POP: Dispersion = Dispersion { sample: false, root: true };
+pub(super) const VAR_SAMP: Dispersion = Dispersion { sample: true, root: false };
+pub(super) const VAR_POP: Dispersion = Dispersion { sample: false, root: false };
 
-pub(super) fn spread(shape: &Shape<'_>, measure: Measure) -> State {
+pub(super) fn spread(shape: &CallTypes<'_>, measure: Dispersion) -> AggregateState {
     match shape.result {
-        Type::Float8 => State::of(FloatSpread { moments: Moments::default(), measure }),
-        _ => State::of(ExactSpread { count: 0, sum: Numeric::ZERO, squares: Numeric::ZERO, measure }),
+        Type::Float8 => AggregateState::of(FloatSpread { moments: Moments::default(), measure }),
+        _ => AggregateState::of(ExactSpread { count: 0, sum: Numeric::ZERO, squares: Numeric::ZERO, measure }),
     }
 }
 
@@ -122,7 +122,7 @@ struct ExactSpread {
     count: i64,
     sum: Numeric,
     squares: Numeric,
-    measure: Measure,
+    measure: Dispersion,
 }
 
 impl Fold for ExactSpread {
@@ -157,7 +157,7 @@ impl Fold for ExactSpread {
 #[derive(Clone)]
 struct FloatSpread {
     moments: Moments,
-    measure: Measure,
+    measure: Dispersion,
 }
 
 impl Fold for FloatSpread {

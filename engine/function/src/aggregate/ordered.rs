@@ -1,14 +1,14 @@
 //! Aggregates of WITHIN GROUP, which get their values in order.
 
-use super::collect::Kept;
-use super::{Fold, Shape, State};
+use super::collect::CollectedValues;
+use super::{AggregateState, CallTypes, Fold};
 use quorate_types::arith::{self, ArithOp};
 use quorate_types::error::{Error, Result, SqlState};
 use quorate_types::{Type, TypeContext, Value};
 use std::sync::Arc;
 
 #[derive(Clone, Copy, PartialEq, Eq)]
-pub(super) enum Pick {
+pub(super) enum OrderedSetKind {
     /// A value between two neighbours.
     Continuous,
     Discrete,
@@ -17,18 +17,18 @@ pub(super) enum Pick {
 }
 
 #[derive(Clone)]
-pub(super) struct Sorted {
-    kept: Kept,
+pub(super) struct OrderedSetState {
+    kept: CollectedValues,
     /// A fraction or an array of them, the same in every row.
     fraction: Value,
     ty: Type,
-    pick: Pick,
+    pick: OrderedSetKind,
 }
 
-impl Sorted {
-    pub(super) fn start(shape: &Shape<'_>, pick: Pick) -> State {
+impl OrderedSetState {
+    pub(super) fn start(shape: &CallTypes<'_>, pick: OrderedSetKind) -> AggregateState {
         let ty = shape.args[0].without_modifiers();
-        State::of(Sorted { kept: Kept::default(), fraction: Value::Null, ty, pick })
+        AggregateState::of(OrderedSetState { kept: CollectedValues::default(), fraction: Value::Null, ty, pick })
     }
 
     fn percentile(&self, fraction: &Value, types: &TypeContext) -> Result<Value> {
@@ -37,7 +37,7 @@ impl Sorted {
             let message = format!("percentile value {fraction} is not between 0 and 1");
             return Err(Error::new(SqlState::NUMERIC_VALUE_OUT_OF_RANGE, message));
         }
-        if self.pick == Pick::Discrete {
+        if self.pick == OrderedSetKind::Discrete {
             return Ok(values[((fraction * values.len() as f64).ceil() as usize).saturating_sub(1)].clone());
         }
         let place = fraction * (values.len() - 1) as f64;
@@ -50,7 +50,7 @@ impl Sorted {
     }
 }
 
-impl Fold for Sorted {
+impl Fold for OrderedSetState {
     fn step(&mut self, args: &[Value], _: &TypeContext) -> Result<()> {
         if self.kept.values.is_empty() {
             self.fraction = args.get(1).cloned().unwrap_or_default();
@@ -58,7 +58,7 @@ impl Fold for Sorted {
         self.kept.push(&args[0])
     }
 
-    fn merge(&mut self, later: &Sorted) -> Result<()> {
+    fn merge(&mut self, later: &OrderedSetState) -> Result<()> {
         if self.kept.values.is_empty() {
             self.fraction = later.fraction.clone();
         }
@@ -67,7 +67,7 @@ impl Fold for Sorted {
 
     fn finish(&self, types: &TypeContext) -> Result<Value> {
         match (self.pick, &self.fraction) {
-            (Pick::Mode, _) => {
+            (OrderedSetKind::Mode, _) => {
                 let runs = self.kept.values.chunk_by(|a, b| a.compare(b).is_eq());
                 Ok(runs.rev().max_by_key(|run| run.len()).map_or(Value::Null, |run| run[0].clone()))
             }

@@ -1,18 +1,18 @@
 //! Aggregates whose state is one value: counts, extremes, and operators applied in turn.
 
-use super::{Fold, State, misfit};
+use super::{AggregateState, Fold, misfit};
 use quorate_types::error::Result;
 use quorate_types::{TypeContext, Value};
 
 #[derive(Clone)]
-pub(super) struct Count(pub(super) i64);
+pub(super) struct CountState(pub(super) i64);
 
-impl Fold for Count {
+impl Fold for CountState {
     fn step(&mut self, _: &[Value], _: &TypeContext) -> Result<()> {
         self.add_partial(1, &Value::Null)
     }
 
-    fn merge(&mut self, later: &Count) -> Result<()> {
+    fn merge(&mut self, later: &CountState) -> Result<()> {
         self.add_partial(later.0, &Value::Null)
     }
 
@@ -28,7 +28,7 @@ impl Fold for Count {
 
 /// `min` and `max`
 #[derive(Clone)]
-pub(super) struct Best {
+pub(super) struct MinMaxState {
     pub(super) value: Option<Value>,
     pub(super) smallest: bool,
 }
@@ -45,12 +45,12 @@ pub fn keep_best(best: &mut Option<Value>, value: &Value, smallest: bool) {
     }
 }
 
-impl Fold for Best {
+impl Fold for MinMaxState {
     fn step(&mut self, args: &[Value], _: &TypeContext) -> Result<()> {
         self.add_partial(1, &args[0])
     }
 
-    fn merge(&mut self, later: &Best) -> Result<()> {
+    fn merge(&mut self, later: &MinMaxState) -> Result<()> {
         later.value.iter().try_for_each(|value| self.add_partial(1, value))
     }
 
@@ -71,14 +71,14 @@ impl Fold for Best {
 
 /// An associative operator over all values.
 #[derive(Clone)]
-pub(super) struct Combined {
+pub(super) struct FoldState {
     value: Option<Value>,
     operator: fn(&Value, &Value) -> Result<Value>,
 }
 
-impl Combined {
-    pub(super) fn by(operator: fn(&Value, &Value) -> Result<Value>) -> State {
-        State::of(Combined { value: None, operator })
+impl FoldState {
+    pub(super) fn by(operator: fn(&Value, &Value) -> Result<Value>) -> AggregateState {
+        AggregateState::of(FoldState { value: None, operator })
     }
 
     fn add(&mut self, value: &Value) -> Result<()> {
@@ -90,12 +90,12 @@ impl Combined {
     }
 }
 
-impl Fold for Combined {
+impl Fold for FoldState {
     fn step(&mut self, args: &[Value], _: &TypeContext) -> Result<()> {
         self.add(&args[0])
     }
 
-    fn merge(&mut self, later: &Combined) -> Result<()> {
+    fn merge(&mut self, later: &FoldState) -> Result<()> {
         later.value.iter().try_for_each(|value| self.add(value))
     }
 
@@ -110,15 +110,15 @@ impl Fold for Combined {
 
 /// The state of a user's aggregate. Nothing says how two of these would merge.
 #[derive(Clone)]
-pub(super) struct Latest(pub(super) Option<Value>);
+pub(super) struct UserAggregateState(pub(super) Option<Value>);
 
-impl Fold for Latest {
+impl Fold for UserAggregateState {
     fn step(&mut self, args: &[Value], _: &TypeContext) -> Result<()> {
         self.0 = args.first().cloned();
         Ok(())
     }
 
-    fn merge(&mut self, _: &Latest) -> Result<()> {
+    fn merge(&mut self, _: &UserAggregateState) -> Result<()> {
         Err(misfit())
     }
 
@@ -131,7 +131,7 @@ impl Fold for Latest {
     }
 }
 
-/// Rounded up like the size of [`Best`].
+/// Rounded up like the size of [`MinMaxState`].
 fn rounded_size(value: Option<&Value>) -> usize {
     value.map(Value::heap_size).filter(|bytes| *bytes > 0).map_or(0, usize::next_power_of_two)
 }

@@ -7,13 +7,13 @@ use quorate_types::{TypeContext, Value, interrupt};
 use std::collections::BTreeSet;
 
 #[derive(Clone, Default)]
-pub(super) struct Union {
+pub(super) struct RangeUnion {
     /// Stored ranges that neither overlap nor touch; `None` before the first row.
     members: Option<BTreeSet<Value>>,
     bytes: usize,
 }
 
-impl Union {
+impl RangeUnion {
     fn add<'a>(&mut self, added: impl Iterator<Item = Range<'a>>) -> Result<()> {
         let members = self.members.get_or_insert_default();
         for range in added {
@@ -42,12 +42,12 @@ fn joined(members: &BTreeSet<Value>, stored: &Value) -> Option<(Value, Value)> {
     })
 }
 
-impl Fold for Union {
+impl Fold for RangeUnion {
     fn step(&mut self, args: &[Value], _: &TypeContext) -> Result<()> {
         self.add(ranges(&args[0]))
     }
 
-    fn merge(&mut self, later: &Union) -> Result<()> {
+    fn merge(&mut self, later: &RangeUnion) -> Result<()> {
         later.members.iter().try_for_each(|members| self.add(members.iter().filter_map(Range::of)))
     }
 

@@ -1,7 +1,7 @@
 //! Correlation, covariance and linear regression. By the recurrence of Youngs and Cramer, a large mean costs no digits.
 
 use super::numbers::out_of_range;
-use super::{Fold, State};
+use super::{AggregateState, Fold};
 use quorate_types::error::Result;
 use quorate_types::{TypeContext, Value};
 
@@ -69,7 +69,7 @@ pub(super) enum Statistic {
 
 /// Pairs `(y, x)` of which neither is NULL.
 #[derive(Clone)]
-pub(super) struct Pairs {
+pub(super) struct RegressionState {
     x: Moments,
     y: Moments,
     /// The sum of the products of the distances from the means.
@@ -77,13 +77,13 @@ pub(super) struct Pairs {
     statistic: Statistic,
 }
 
-impl Pairs {
-    pub(super) fn start(statistic: Statistic) -> State {
-        State::of(Pairs { x: Moments::default(), y: Moments::default(), products: 0.0, statistic })
+impl RegressionState {
+    pub(super) fn start(statistic: Statistic) -> AggregateState {
+        AggregateState::of(RegressionState { x: Moments::default(), y: Moments::default(), products: 0.0, statistic })
     }
 }
 
-impl Fold for Pairs {
+impl Fold for RegressionState {
     fn step(&mut self, args: &[Value], _: &TypeContext) -> Result<()> {
         if let [Value::Float8(y), Value::Float8(x)] = args {
             self.products += self.x.add(*x)? * self.y.add(*y)? / self.x.pairs();
@@ -91,7 +91,7 @@ impl Fold for Pairs {
         Ok(())
     }
 
-    fn merge(&mut self, later: &Pairs) -> Result<()> {
+    fn merge(&mut self, later: &RegressionState) -> Result<()> {
         self.products += later.products + self.x.gap(&later.x) * self.y.gap(&later.y);
         self.x.merge(&later.x);
         self.y.merge(&later.y);

@@ -1,11 +1,11 @@
 //! The types that aggregates take and give.
 
-use super::Typing;
+use super::AggregateTyping;
 use quorate_types::named::base::inet::{CIDR, INET};
 use quorate_types::named::base::money::MONEY;
 use quorate_types::{CastKind, Type, can_cast};
 
-fn one(takes: Type, gives: Type) -> Typing {
+fn one(takes: Type, gives: Type) -> AggregateTyping {
     Some((vec![takes], gives))
 }
 
@@ -22,15 +22,15 @@ fn is_double(ty: &Type) -> bool {
     can_cast(ty, &Type::Float8, CastKind::Implicit)
 }
 
-pub(super) fn count_rows(args: &[Type]) -> Typing {
+pub(super) fn count_rows(args: &[Type]) -> AggregateTyping {
     args.is_empty().then_some((Vec::new(), Type::Int8))
 }
 
-pub(super) fn count(args: &[Type]) -> Typing {
+pub(super) fn count(args: &[Type]) -> AggregateTyping {
     one(only(args)?, Type::Int8)
 }
 
-pub(super) fn sum(args: &[Type]) -> Typing {
+pub(super) fn sum(args: &[Type]) -> AggregateTyping {
     match only(args)? {
         arg @ (Type::Int2 | Type::Int4) => one(arg, Type::Int8),
         Type::Float4 => one(Type::Float4, Type::Float4),
@@ -39,7 +39,7 @@ pub(super) fn sum(args: &[Type]) -> Typing {
     }
 }
 
-pub(super) fn avg(args: &[Type]) -> Typing {
+pub(super) fn avg(args: &[Type]) -> AggregateTyping {
     match only(args)? {
         arg @ (Type::Int2 | Type::Int4 | Type::Int8 | Type::Numeric(_)) => one(arg, Type::NUMERIC),
         arg @ (Type::Float4 | Type::Float8) => one(arg, Type::Float8),
@@ -49,7 +49,7 @@ pub(super) fn avg(args: &[Type]) -> Typing {
     }
 }
 
-pub(super) fn best(args: &[Type]) -> Typing {
+pub(super) fn best(args: &[Type]) -> AggregateTyping {
     match only(args)? {
         Type::Bool | Type::Uuid | Type::Jsonb | Type::Record | Type::Row(_) => None,
         arg @ (Type::Name | Type::Varchar(_)) => one(arg, Type::Text),
@@ -59,27 +59,27 @@ pub(super) fn best(args: &[Type]) -> Typing {
     }
 }
 
-pub(super) fn truth(args: &[Type]) -> Typing {
+pub(super) fn truth(args: &[Type]) -> AggregateTyping {
     matches!(args, [Type::Bool | Type::Unknown]).then(|| (vec![Type::Bool], Type::Bool))
 }
 
-pub(super) fn bits(args: &[Type]) -> Typing {
+pub(super) fn bits(args: &[Type]) -> AggregateTyping {
     let arg = only(args).filter(Type::is_integer)?;
     one(arg.clone(), arg)
 }
 
-pub(super) fn united(args: &[Type]) -> Typing {
+pub(super) fn united(args: &[Type]) -> AggregateTyping {
     let arg = only(args)?;
     let result = arg.range_type()?.multirange.ty();
     one(arg, result)
 }
 
-pub(super) fn intersected(args: &[Type]) -> Typing {
+pub(super) fn intersected(args: &[Type]) -> AggregateTyping {
     let arg = only(args).filter(|arg| arg.range_type().is_some())?;
     one(arg.clone(), arg)
 }
 
-pub(super) fn joined(args: &[Type]) -> Typing {
+pub(super) fn joined(args: &[Type]) -> AggregateTyping {
     let ty = match args {
         [text, separator] if text.is_string() && separator.is_string() => Type::Text,
         [Type::Bytea | Type::Unknown, Type::Bytea | Type::Unknown] => Type::Bytea,
@@ -88,37 +88,37 @@ pub(super) fn joined(args: &[Type]) -> Typing {
     Some((vec![ty.clone(); 2], ty))
 }
 
-pub(super) fn array(args: &[Type]) -> Typing {
+pub(super) fn array(args: &[Type]) -> AggregateTyping {
     let arg = only(args)?;
     one(arg.clone(), Type::array_of(arg.without_modifiers()))
 }
 
-pub(super) fn json(args: &[Type], count: usize, result: Type) -> Typing {
+pub(super) fn json(args: &[Type], count: usize, result: Type) -> AggregateTyping {
     (args.len() == count).then(|| (args.iter().map(decided).collect(), result))
 }
 
-pub(super) fn spread(args: &[Type]) -> Typing {
+pub(super) fn spread(args: &[Type]) -> AggregateTyping {
     match only(args).filter(Type::is_number)? {
         Type::Float4 | Type::Float8 => one(Type::Float8, Type::Float8),
         _ => one(Type::NUMERIC, Type::NUMERIC),
     }
 }
 
-pub(super) fn pairs(args: &[Type]) -> Typing {
+pub(super) fn pairs(args: &[Type]) -> AggregateTyping {
     (args.len() == 2 && args.iter().all(is_double)).then(|| (vec![Type::Float8; 2], Type::Float8))
 }
 
-pub(super) fn pair_count(args: &[Type]) -> Typing {
+pub(super) fn pair_count(args: &[Type]) -> AggregateTyping {
     Some((pairs(args)?.0, Type::Int8))
 }
 
-pub(super) fn continuous(args: &[Type]) -> Typing {
+pub(super) fn continuous(args: &[Type]) -> AggregateTyping {
     let [key, fraction] = args else { return None };
     let key = if matches!(key, Type::Interval(_)) { Type::INTERVAL } else { is_double(key).then_some(Type::Float8)? };
     discrete(&[key, fraction.clone()])
 }
 
-pub(super) fn discrete(args: &[Type]) -> Typing {
+pub(super) fn discrete(args: &[Type]) -> AggregateTyping {
     let [key, fraction] = args else { return None };
     let (key, result) = (decided(key), decided(key).without_modifiers());
     match fraction.element() {
@@ -127,11 +127,11 @@ pub(super) fn discrete(args: &[Type]) -> Typing {
     }
 }
 
-pub(super) fn mode(args: &[Type]) -> Typing {
+pub(super) fn mode(args: &[Type]) -> AggregateTyping {
     let key = only(args)?;
     one(key.clone(), key.without_modifiers())
 }
 
-pub(super) fn grouping(args: &[Type]) -> Typing {
+pub(super) fn grouping(args: &[Type]) -> AggregateTyping {
     (!args.is_empty()).then(|| (args.iter().map(decided).collect(), Type::Int4))
 }

@@ -1,26 +1,26 @@
 //! `sum` and `avg` of vectors.
 
-use super::plain::Combined;
-use super::{Fold, State};
-use crate::extension::vector::{Sums, add};
+use super::plain::FoldState;
+use super::{AggregateState, Fold};
+use crate::extension::vector::{VectorSums, add};
 use quorate_types::error::Result;
 use quorate_types::{TypeContext, Value};
 use quorate_vector::Precision;
 
 /// Each step rounds to the precision of the vectors, as `+` does.
-pub(super) fn sum(precision: Precision) -> State {
+pub(super) fn sum(precision: Precision) -> AggregateState {
     match precision {
-        Precision::Single => Combined::by(|one, other| add(Precision::Single, one, other)),
-        Precision::Half => Combined::by(|one, other| add(Precision::Half, one, other)),
+        Precision::Single => FoldState::by(|one, other| add(Precision::Single, one, other)),
+        Precision::Half => FoldState::by(|one, other| add(Precision::Half, one, other)),
     }
 }
 
-pub(super) fn mean(precision: Precision) -> State {
-    State::of(Mean(precision, Sums::default()))
+pub(super) fn mean(precision: Precision) -> AggregateState {
+    AggregateState::of(Mean(precision, VectorSums::default()))
 }
 
 #[derive(Clone)]
-struct Mean(Precision, Sums);
+struct Mean(Precision, VectorSums);
 
 impl Fold for Mean {
     fn step(&mut self, args: &[Value], _: &TypeContext) -> Result<()> {

@@ -7,7 +7,7 @@ use quorate_types::Value;
 pub(super) const OPERATORS: &[(&str, &str)] = &[("~", "macaddr_not"), ("&", "macaddr_and"), ("|", "macaddr_or")];
 
 /// Bytes that name the manufacturer.
-const MAKER: usize = 3;
+const MANUFACTURER_BYTES: usize = 3;
 /// The bit of the first byte that marks an address as locally administered.
 const LOCAL: u8 = 2;
 
@@ -22,7 +22,7 @@ pub(crate) static BUILTINS: &[Builtin] = &[
         Ok(changed(c, |at, byte| byte | c.bytes(1).get(at).unwrap_or(&0)))
     }),
     builtin("trunc(macaddr) -> macaddr; trunc(macaddr8) -> macaddr8", Immutable, |c| {
-        Ok(changed(c, |at, byte| if at < MAKER { byte } else { 0 }))
+        Ok(changed(c, |at, byte| if at < MANUFACTURER_BYTES { byte } else { 0 }))
     }),
     builtin("macaddr8_set7bit(macaddr8) -> macaddr8", Immutable, |c| {
         Ok(changed(c, |at, byte| if at == 0 { byte | LOCAL } else { byte }))

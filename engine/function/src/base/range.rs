@@ -4,7 +4,9 @@ use crate::Volatility::Immutable;
 use crate::{Builtin, Call, builtin};
 use quorate_types::budget::ListBuilder;
 use quorate_types::error::{Error, Result, SqlState};
-use quorate_types::named::base::range::{Edge, Range, Side, from_bounds, hull, members, multirange, ranges, stored};
+use quorate_types::named::base::range::{
+    EdgeSide, Range, RangeEdge, from_bounds, hull, members, multirange, ranges, stored,
+};
 use quorate_types::{Type, Value, interrupt};
 
 pub(super) const OPERATORS: &[(&str, &str)] = &[
@@ -90,10 +92,10 @@ pub(crate) static BUILTINS: &[Builtin] = &[
         Ok(hull(c.arg(0)).is_some_and(Range::includes_upper).into())
     }),
     builtin(property!("lower_inf", "bool"), Immutable, |c| {
-        Ok(hull(c.arg(0)).is_some_and(|range| range.lower == Edge::Lowest).into())
+        Ok(hull(c.arg(0)).is_some_and(|range| range.lower == RangeEdge::Lowest).into())
     }),
     builtin(property!("upper_inf", "bool"), Immutable, |c| {
-        Ok(hull(c.arg(0)).is_some_and(|range| range.upper == Edge::Highest).into())
+        Ok(hull(c.arg(0)).is_some_and(|range| range.upper == RangeEdge::Highest).into())
     }),
     builtin(relation!("overlaps"), Immutable, |c| Ok(overlaps(c.arg(0), c.arg(1))?.into())),
     builtin(relation!("contains"), Immutable, |c| contains(c.arg(0), ranges(c.arg(1)))),
@@ -177,7 +179,7 @@ fn listed(value: &Value) -> &[Value] {
 }
 
 /// The first range of a range or multirange whose upper edge is high enough.
-fn first_ending(whole: &Value, is_high: impl Fn(Edge<'_>) -> bool) -> Option<Range<'_>> {
+fn first_ending(whole: &Value, is_high: impl Fn(RangeEdge<'_>) -> bool) -> Option<Range<'_>> {
     let members = listed(whole);
     let is_below = |member: &Value| Range::of(member).is_none_or(|range| !is_high(range.upper));
     members.get(members.partition_point(is_below)).and_then(Range::of)
@@ -197,7 +199,7 @@ fn has_gap(operation: &str) -> Error {
 }
 
 fn point(value: &Value) -> [Range<'_>; 1] {
-    [Range { lower: Edge::At(value, Side::Before), upper: Edge::At(value, Side::After) }]
+    [Range { lower: RangeEdge::At(value, EdgeSide::Before), upper: RangeEdge::At(value, EdgeSide::After) }]
 }
 
 /// Whether each of the `parts` lies in a range of `whole`.

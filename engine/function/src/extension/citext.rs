@@ -3,7 +3,7 @@
 
 use crate::Volatility::Immutable;
 use crate::{Builtin, Call, builtin};
-use quorate_types::budget::{Budget, TextBuilder};
+use quorate_types::budget::{TextBuilder, ValueBudget};
 use quorate_types::error::{Error, Result, SqlState};
 use quorate_types::{Value, interrupt};
 
@@ -47,13 +47,13 @@ fn fold(next: char) -> char {
 }
 
 fn folded(text: &str) -> Result<String> {
-    Budget::of(text.len()).map(|_budget| text.chars().map(fold).collect())
+    ValueBudget::of(text.len()).map(|_budget| text.chars().map(fold).collect())
 }
 
 /// The parts of the first argument between occurrences of the second.
 fn split<'a>(call: &Call<'a>) -> Result<Vec<&'a str>> {
     let (text, separator) = (call.text(0), folded(call.text(1))?);
-    let (mut parts, mut start, mut budget) = (Vec::new(), 0, Budget::default());
+    let (mut parts, mut start, mut budget) = (Vec::new(), 0, ValueBudget::default());
     for (at, _) in folded(text)?.match_indices(&separator).take_while(|_| !separator.is_empty()) {
         budget.grow(size_of::<&str>())?;
         parts.push(&text[start..at]);

@@ -9,7 +9,7 @@ use quorate_types::{Value, interrupt};
 use sha2::Digest;
 
 /// Bytes that are hashed between two checks for a cancel.
-const PIECE: usize = 64 << 10;
+const CHUNK_BYTES: usize = 64 << 10;
 
 pub(crate) static BUILTINS: &[Builtin] = &[
     builtin("pgcrypto.digest(text, text) -> bytea; pgcrypto.digest(bytea, text) -> bytea", Immutable, |c| {
@@ -27,7 +27,7 @@ pub(crate) static BUILTINS: &[Builtin] = &[
 ];
 
 fn feed(call: &Call<'_>, mut update: impl FnMut(&[u8])) -> Result<()> {
-    for piece in call.bytes(0).chunks(PIECE) {
+    for piece in call.bytes(0).chunks(CHUNK_BYTES) {
         interrupt::spend(piece.len() / 4)?;
         update(piece);
     }

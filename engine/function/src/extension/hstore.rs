@@ -6,7 +6,9 @@ use crate::value::as_array;
 use crate::{Builtin, Call, builtin};
 use quorate_types::budget::{self, ListBuilder, TextBuilder};
 use quorate_types::error::{Error, Result, SqlState};
-use quorate_types::named::base::hstore::{Pair, Pairs, from_array, from_pairs, from_values, parse, to_json};
+use quorate_types::named::base::hstore::{
+    HstorePair, HstorePairs, from_array, from_pairs, from_values, parse, to_json,
+};
 use quorate_types::{Array, Dimension, Json, Type, Value, interrupt};
 use std::collections::BTreeSet;
 use std::sync::Arc;
@@ -124,8 +126,8 @@ pub static ASSIGN: Builtin = builtin("hstore_assign(hstore, text, text) -> hstor
 })
 .takes_nulls();
 
-fn map<'a>(call: &Call<'a>, index: usize) -> Pairs<'a> {
-    Pairs::of(call.arg(index))
+fn map<'a>(call: &Call<'a>, index: usize) -> HstorePairs<'a> {
+    HstorePairs::of(call.arg(index))
 }
 
 /// The elements of the second argument, without NULL.
@@ -134,11 +136,11 @@ fn keys<'a>(call: &Call<'a>) -> Result<BTreeSet<&'a str>> {
     values.iter().filter_map(Value::as_str).map(|key| interrupt::spend(8).map(|()| key)).collect()
 }
 
-fn both((key, value): Pair<'_>) -> [Value; 2] {
+fn both((key, value): HstorePair<'_>) -> [Value; 2] {
     [key.into(), value.into()]
 }
 
-fn listed<const N: usize>(call: &Call<'_>, values: impl Fn(Pair<'_>) -> [Value; N]) -> Result<ListBuilder> {
+fn listed<const N: usize>(call: &Call<'_>, values: impl Fn(HstorePair<'_>) -> [Value; N]) -> Result<ListBuilder> {
     ListBuilder::collect(map(call, 0).iter().flat_map(values).map(Ok))
 }
 
@@ -149,7 +151,7 @@ fn shaped(texts: ListBuilder, dimensions: Vec<Dimension>) -> Result<Value> {
     Ok(Value::Array(Arc::new(Array::with_dimensions(Type::Text, dimensions, texts.into_values())?)))
 }
 
-fn contains(whole: Pairs<'_>, part: Pairs<'_>) -> Result<Value> {
+fn contains(whole: HstorePairs<'_>, part: HstorePairs<'_>) -> Result<Value> {
     for (key, value) in part.iter() {
         interrupt::spend(8)?;
         if whole.get(key) != Some(value) {
@@ -206,7 +208,7 @@ fn populate(call: &Call<'_>) -> Result<Value> {
 }
 
 /// The text of an object in which `t`, `f` and numbers are no strings.
-fn loose_json(pairs: Pairs<'_>) -> Result<String> {
+fn loose_json(pairs: HstorePairs<'_>) -> Result<String> {
     let is_number = |text: &str| {
         text.starts_with(|first: char| first == '-' || first.is_ascii_digit())
             && text.ends_with(|last: char| last.is_ascii_digit())

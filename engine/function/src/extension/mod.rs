@@ -19,19 +19,19 @@ use std::sync::LazyLock;
 
 /// A row of `pg_available_extensions`.
 #[derive(Debug, PartialEq, Eq)]
-pub struct Available {
+pub struct AvailableExtension {
     pub name: &'static str,
     /// The version that it follows: the one in PostgreSQL 15, if that has the extension.
     pub version: &'static str,
     pub comment: &'static str,
 }
 
-const fn available(name: &'static str, version: &'static str, comment: &'static str) -> Available {
-    Available { name, version, comment }
+const fn available(name: &'static str, version: &'static str, comment: &'static str) -> AvailableExtension {
+    AvailableExtension { name, version, comment }
 }
 
 /// All extensions, by name.
-pub static AVAILABLE: [Available; 14] = [
+pub static AVAILABLE: [AvailableExtension; 14] = [
     available("bloom", "1.0", "bloom access method - signature file based index"),
     available("btree_gin", "1.3", "support for indexing common datatypes in GIN"),
     available("btree_gist", "1.7", "support for indexing common datatypes in GiST"),
@@ -49,13 +49,13 @@ pub static AVAILABLE: [Available; 14] = [
 ];
 
 /// The extension of this name.
-pub fn named(name: &str) -> Option<&'static Available> {
+pub fn named(name: &str) -> Option<&'static AvailableExtension> {
     AVAILABLE.iter().find(|extension| extension.name == name)
 }
 
 /// The extension that has a function of this bare name, and the name under which it is declared.
-pub fn declaring(name: &str) -> Option<(&'static Available, &'static str)> {
-    static BY_BARE_NAME: LazyLock<BTreeMap<&str, (&Available, &str)>> = LazyLock::new(|| {
+pub fn declaring(name: &str) -> Option<(&'static AvailableExtension, &'static str)> {
+    static BY_BARE_NAME: LazyLock<BTreeMap<&str, (&AvailableExtension, &str)>> = LazyLock::new(|| {
         let of = |declared: &'static str| {
             let (extension, bare) = declared.split_once('.')?;
             Some((bare, (named(extension)?, declared)))

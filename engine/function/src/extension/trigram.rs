@@ -6,7 +6,7 @@
 
 use crate::Volatility::{Immutable, Stable};
 use crate::{Builtin, Call, builtin};
-use quorate_types::budget::{Budget, ListBuilder};
+use quorate_types::budget::{ListBuilder, ValueBudget};
 use quorate_types::error::Result;
 use quorate_types::{Text, Type, Value, interrupt};
 
@@ -81,7 +81,7 @@ pub(crate) fn each(part: &str, (is_start, is_end): (bool, bool), visit: &mut dyn
 }
 
 fn in_order(text: &str) -> Result<Vec<Trigram>> {
-    let (_budget, mut all) = (Budget::of(text.len() * size_of::<Trigram>())?, Vec::with_capacity(text.len() + 2));
+    let (_budget, mut all) = (ValueBudget::of(text.len() * size_of::<Trigram>())?, Vec::with_capacity(text.len() + 2));
     each(text, (true, true), &mut |trigram| all.push(trigram));
     Ok(all)
 }

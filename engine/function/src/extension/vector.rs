@@ -10,7 +10,7 @@ use quorate_vector::Metric;
 use quorate_vector::Precision::{self, Half, Single};
 use std::sync::Arc;
 
-pub use quorate_vector::Query;
+pub use quorate_vector::QueryVector;
 
 /// Symbols, each with a function that it calls. Comparisons need none, since stored vectors sort.
 pub const OPERATORS: &[(&str, &str)] = &[
@@ -79,14 +79,14 @@ macro_rules! functions {
             functions!([$t "_cmp"] ($t, $t) "int4", |c| Ok(Value::Int4(c.bytes(0).cmp(c.bytes(1)) as i32))),
             functions!([$t "_send"] ($t) "bytea", send),
             functions!([$t "_accum"] ("float8[]", $t) "float8[]", |c| {
-                let mut sums = Sums::read(c.arg(0), concat!($t, "_accum"))?;
+                let mut sums = VectorSums::read(c.arg(0), concat!($t, "_accum"))?;
                 sums.add($p, c.arg(1)).map(|()| sums.to_array())
             }),
             functions!([$t "_combine"] ("float8[]", "float8[]") "float8[]", |c| {
-                let mut sums = Sums::read(c.arg(0), "vector_combine")?;
-                sums.merge(&Sums::read(c.arg(1), "vector_combine")?).map(|()| sums.to_array())
+                let mut sums = VectorSums::read(c.arg(0), "vector_combine")?;
+                sums.merge(&VectorSums::read(c.arg(1), "vector_combine")?).map(|()| sums.to_array())
             }),
-            functions!([$t "_avg"] ("float8[]") $t, |c| Sums::read(c.arg(0), concat!($t, "_avg"))?.mean($p)),
+            functions!([$t "_avg"] ("float8[]") $t, |c| VectorSums::read(c.arg(0), concat!($t, "_avg"))?.mean($p)),
             functions!([$t] ($t, "int4", "bool") $t, convert),
             functions!([$other "_to_" $t] ($other, "int4", "bool") $t, convert),
             functions!([$t "_to_float4"] ($t, "int4", "bool") "float4[]", convert),
@@ -116,11 +116,11 @@ pub static OTHERS: &[Builtin] = &[
 ];
 
 /// A distance function with one argument fixed; `None` for another function, or for NULL.
-pub fn query(function: Function, fixed: &Value) -> Option<Query> {
+pub fn query(function: Function, fixed: &Value) -> Option<QueryVector> {
     let mut families = [(OF_VECTOR, Single), (OF_HALFVEC, Half)].into_iter();
     let (_, precision) = families.find(|(family, _)| matches!(fixed, Value::Bytea(_)) && family.contains(function))?;
     let (_, metric) = METRICS.iter().find(|(end, _)| function.name().ends_with(end))?;
-    Some(Query::new(*metric, precision, bytes(fixed)))
+    Some(QueryVector::new(*metric, precision, bytes(fixed)))
 }
 
 fn distance(call: &Call<'_>, precision: Precision, metric: Metric) -> Result<Value> {
@@ -210,18 +210,18 @@ fn count_ones(call: &Call<'_>) -> Result<(f64, f64)> {
 
 /// The state of `avg`: a number of vectors, and the sum of each of their elements.
 #[derive(Clone, Default)]
-pub(crate) struct Sums {
+pub(crate) struct VectorSums {
     count: f64,
     sums: Vec<f64>,
 }
 
-impl Sums {
+impl VectorSums {
     /// The state in an array that begins with the count.
-    fn read(array: &Value, function: &str) -> Result<Sums> {
+    fn read(array: &Value, function: &str) -> Result<VectorSums> {
         let array = as_array(array).filter(|array| array.dimensions().len() == 1);
         let numbers: Option<Vec<f64>> = array.and_then(|array| array.values().iter().map(Value::as_f64).collect());
         match numbers.as_deref() {
-            Some([count, sums @ ..]) => Ok(Sums { count: *count, sums: sums.to_vec() }),
+            Some([count, sums @ ..]) => Ok(VectorSums { count: *count, sums: sums.to_vec() }),
             _ => Err(Error::new(SqlState::DATA_EXCEPTION, format!("{function}: expected state array"))),
         }
     }
@@ -235,7 +235,7 @@ impl Sums {
         self.add_sums(1.0, precision.elements(bytes(vector)).map(f64::from))
     }
 
-    pub(crate) fn merge(&mut self, later: &Sums) -> Result<()> {
+    pub(crate) fn merge(&mut self, later: &VectorSums) -> Result<()> {
         if later.count == 0.0 { Ok(()) } else { self.add_sums(later.count, later.sums.iter().copied()) }
     }
 

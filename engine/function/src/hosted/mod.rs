@@ -12,20 +12,20 @@ use crate::{Body, Builtin, Volatility};
 
 /// Each family has one exhaustive `match` in the executor, so a new tag does not compile until it has a body.
 #[derive(Clone, Copy, Debug, PartialEq, Eq, Hash)]
-pub enum Tag {
+pub enum HostedTag {
     Session(SessionFn),
     Catalog(CatalogFn),
     Privilege(PrivilegeFn),
 }
 
 pub(crate) const fn session(signatures: &'static str, volatility: Volatility, tag: SessionFn) -> Builtin {
-    Builtin::new(signatures, volatility, Body::Hosted(Tag::Session(tag)))
+    Builtin::new(signatures, volatility, Body::Hosted(HostedTag::Session(tag)))
 }
 
 const fn catalog(signatures: &'static str, volatility: Volatility, tag: CatalogFn) -> Builtin {
-    Builtin::new(signatures, volatility, Body::Hosted(Tag::Catalog(tag)))
+    Builtin::new(signatures, volatility, Body::Hosted(HostedTag::Catalog(tag)))
 }
 
 const fn privilege(signatures: &'static str, volatility: Volatility, tag: PrivilegeFn) -> Builtin {
-    Builtin::new(signatures, volatility, Body::Hosted(Tag::Privilege(tag)))
+    Builtin::new(signatures, volatility, Body::Hosted(HostedTag::Privilege(tag)))
 }

@@ -11,14 +11,14 @@
 //! Invariant: positions keep the order of values, but may merge neighbours, and both ends count as included. So intervals
 //! overlap whenever their ranges overlap or touch.
 
-use super::{Class, Test, Wanted};
+use super::{IndexTest, TermClass, TermQuery};
 use quorate_types::error::Result;
 use quorate_types::named::base::inet::Inet;
 use quorate_types::named::base::range;
 use quorate_types::{Value, row};
 
 /// Each level has intervals that are longer by this many bits.
-const STEP: u32 = 4;
+const BITS_PER_LEVEL: u32 = 4;
 
 /// The bytes at the head of an encoded term that tell its level.
 pub const LEVEL_BYTES: usize = 2;
@@ -37,7 +37,7 @@ const IPV6: Space = Space { bits: 128, first: 30 };
 
 /// The positions that a value covers.
 #[derive(Clone, Copy, Debug)]
-pub struct Interval {
+pub struct CoveredInterval {
     space: Space,
     low: u128,
     high: u128,
@@ -60,28 +60,32 @@ fn position(value: &Value) -> u128 {
 
 /// The greatest distance between the ends of an interval of this level.
 fn reach(level: u32) -> u128 {
-    u128::MAX.checked_shr(u128::BITS - STEP * level).unwrap_or(0)
+    u128::MAX.checked_shr(u128::BITS - BITS_PER_LEVEL * level).unwrap_or(0)
 }
 
-impl Interval {
+impl CoveredInterval {
     /// The interval of a network, a range, or the hull of a multirange; `None` if that is empty.
-    pub fn of(class: Class, value: &Value) -> Option<Interval> {
-        if class == Class::Network {
+    pub fn of(class: TermClass, value: &Value) -> Option<CoveredInterval> {
+        if class == TermClass::Network {
             let network = Inet::of(value).network();
             let high = network.address | network.bits_behind(network.length);
-            return Some(Interval { space: if network.is_v6 { IPV6 } else { IPV4 }, low: network.address, high });
+            return Some(CoveredInterval {
+                space: if network.is_v6 { IPV6 } else { IPV4 },
+                low: network.address,
+                high,
+            });
         }
         let hull = range::hull(value)?;
         let high = hull.upper.value().map_or(u64::MAX.into(), position);
-        Some(Interval { space: RANGES, low: hull.lower.value().map_or(0, position), high })
+        Some(CoveredInterval { space: RANGES, low: hull.lower.value().map_or(0, position), high })
     }
 
     fn level(self) -> u32 {
-        (u128::BITS - self.high.saturating_sub(self.low).leading_zeros()).div_ceil(STEP)
+        (u128::BITS - self.high.saturating_sub(self.low).leading_zeros()).div_ceil(BITS_PER_LEVEL)
     }
 
     fn top(self) -> u32 {
-        self.space.bits / STEP
+        self.space.bits / BITS_PER_LEVEL
     }
 
     fn value_of(self, position: u128) -> Value {
@@ -111,7 +115,7 @@ impl Interval {
     /// starts in a window of another, they share a block on the own level of the longer one. Higher levels sort first.
     pub fn blocks(self) -> impl Iterator<Item = (Value, bool)> {
         (self.level()..=self.top()).flat_map(move |level| {
-            let first = self.low.checked_shr(STEP * level).unwrap_or(0);
+            let first = self.low.checked_shr(BITS_PER_LEVEL * level).unwrap_or(0);
             [first, first.saturating_add(1)].map(|block| {
                 let rank = Value::Int8(-i64::from(self.space.first + level));
                 (Value::Record([rank, Value::Uuid(block.to_be_bytes())].into()), level == self.level())
@@ -122,12 +126,12 @@ impl Interval {
 
 /// The first and the last position of a value, in 64 bits. Those of values that pass `&&` overlap; with `touching`, also those of
 /// values that pass `-|-`.
-pub fn extent(class: Class, value: &Value, touching: bool) -> Option<(u64, u64)> {
-    let Interval { space, low, mut high } = Interval::of(class, value)?;
+pub fn extent(class: TermClass, value: &Value, touching: bool) -> Option<(u64, u64)> {
+    let CoveredInterval { space, low, mut high } = CoveredInterval::of(class, value)?;
     // Different numerics may share a position, so an excluded bound still counts there.
     if space == RANGES
         && !touching
-        && let range::Edge::At(bound, range::Side::Before) = range::hull(value)?.upper
+        && let range::RangeEdge::At(bound, range::EdgeSide::Before) = range::hull(value)?.upper
         && !matches!(bound, Value::Numeric(_))
     {
         high = high.saturating_sub(1).max(low);
@@ -137,11 +141,11 @@ pub fn extent(class: Class, value: &Value, touching: bool) -> Option<(u64, u64)>
 }
 
 /// Whether two values that are not NULL pass `&&`.
-pub fn overlap(class: Class, one: &Value, other: &Value) -> Result<bool> {
-    if class == Class::Range {
+pub fn overlap(class: TermClass, one: &Value, other: &Value) -> Result<bool> {
+    if class == TermClass::Range {
         return crate::base::range::overlaps(one, other);
     }
-    let both = Interval::of(class, one).zip(Interval::of(class, other));
+    let both = CoveredInterval::of(class, one).zip(CoveredInterval::of(class, other));
     Ok(both.is_some_and(|(one, other)| one.space == other.space && one.low <= other.high && other.low <= one.high))
 }
 
@@ -151,31 +155,31 @@ pub fn touch(one: &Value, other: &Value) -> bool {
 }
 
 /// The terms of the values that may pass a test. An empty range has the term NULL.
-pub(super) fn wanted(class: Class, test: Test, operand: &Value) -> Wanted {
-    let empty = || Wanted::Term(Value::Null);
-    let between = |(first, last)| Wanted::Between(Some(first), Some(last));
+pub(super) fn wanted(class: TermClass, test: IndexTest, operand: &Value) -> TermQuery {
+    let empty = || TermQuery::Term(Value::Null);
+    let between = |(first, last)| TermQuery::Between(Some(first), Some(last));
     let found = match test {
-        Test::Holds => Some(Interval { space: RANGES, low: position(operand), high: position(operand) }),
-        _ => Interval::of(class, operand),
+        IndexTest::Holds => Some(CoveredInterval { space: RANGES, low: position(operand), high: position(operand) }),
+        _ => CoveredInterval::of(class, operand),
     };
     let Some(it) = found else {
         return match test {
-            Test::Contains => Wanted::Anything,
-            Test::ContainedBy => empty(),
-            _ => Wanted::any([]),
+            IndexTest::Contains => TermQuery::Anything,
+            IndexTest::ContainedBy => empty(),
+            _ => TermQuery::any([]),
         };
     };
     match test {
-        Test::Contains | Test::Holds => {
+        IndexTest::Contains | IndexTest::Holds => {
             let window = |level| (it.term_at(level, it.high.saturating_sub(reach(level))), it.term_at(level, it.low));
-            Wanted::any((it.level()..=it.top()).map(window).map(between))
+            TermQuery::any((it.level()..=it.top()).map(window).map(between))
         }
-        Test::ContainedBy => {
+        IndexTest::ContainedBy => {
             let window = |level| (it.term_at(level, it.low), it.term_at(level, it.high));
-            Wanted::any((0..=it.level()).map(window).map(between).chain([empty()]))
+            TermQuery::any((0..=it.level()).map(window).map(between).chain([empty()]))
         }
-        Test::Before => Wanted::any(Interval { low: 0, ..it }.windows().map(between)),
-        Test::After => Wanted::any(Interval { high: u64::MAX.into(), ..it }.windows().map(between)),
-        _ => Wanted::any(it.windows().map(between)),
+        IndexTest::Before => TermQuery::any(CoveredInterval { low: 0, ..it }.windows().map(between)),
+        IndexTest::After => TermQuery::any(CoveredInterval { high: u64::MAX.into(), ..it }.windows().map(between)),
+        _ => TermQuery::any(it.windows().map(between)),
     }
 }

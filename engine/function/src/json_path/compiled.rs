@@ -21,27 +21,27 @@ const MAX_PATH_BYTES: usize = 1 << 10;
 
 /// The paths that a statement has used, the newest last.
 #[derive(Debug, Default)]
-pub(crate) struct PathCache(RefCell<Vec<(String, Arc<Compiled>)>>);
+pub(crate) struct PathCache(RefCell<Vec<(String, Arc<CompiledPath>)>>);
 
 #[derive(Debug)]
-pub(super) struct Compiled {
+pub(super) struct CompiledPath {
     pub path: JsonPath<Invocation>,
     /// The keys that the path names; `None` if it may reach any member.
     keys: Option<Vec<String>>,
 }
 
 impl PathCache {
-    pub(super) fn get(&self, text: &str) -> Result<Arc<Compiled>> {
+    pub(super) fn get(&self, text: &str) -> Result<Arc<CompiledPath>> {
         let mut cached = self.0.borrow_mut();
         if let Some((_, compiled)) = cached.iter().find(|(known, _)| known == text) {
             return Ok(compiled.clone());
         }
         let path = jsonpath::parse_whole(text)?;
         if text.len() > MAX_PATH_BYTES {
-            return Ok(Arc::new(Compiled { path, keys: None }));
+            return Ok(Arc::new(CompiledPath { path, keys: None }));
         }
         let mut keys = Vec::new();
-        let compiled = Arc::new(Compiled { keys: add_keys(&path.root, &mut keys).map(|()| keys), path });
+        let compiled = Arc::new(CompiledPath { keys: add_keys(&path.root, &mut keys).map(|()| keys), path });
         if cached.len() == MAX_CACHED {
             cached.remove(0);
         }
@@ -50,7 +50,7 @@ impl PathCache {
     }
 }
 
-impl Compiled {
+impl CompiledPath {
     /// A tree on which the path has the same items as on `document`. Objects among them are whole only if they `are_returned`.
     pub fn tree(&self, document: &Value, are_returned: bool) -> Result<Arc<Json>> {
         let returned = if are_returned { last_key(&self.path.root).map(Some) } else { Some(None) };

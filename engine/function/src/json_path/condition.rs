@@ -1,7 +1,7 @@
 //! The conditions of paths, in three-valued logic.
 
 use super::{Expr, Fault, Item, Kept, Walk, Walked};
-use crate::regexes::Flags;
+use crate::regexes::RegexFlags;
 use quorate_types::error::Result;
 use quorate_types::jsonpath::Comparison;
 use quorate_types::{Json, interrupt, stack};
@@ -115,13 +115,13 @@ fn string(item: Item<'_>) -> Option<&str> {
 }
 
 /// XQuery's flags: a point does not match a newline unless `s` is given.
-fn regex_flags(flags: &str) -> Flags {
+fn regex_flags(flags: &str) -> RegexFlags {
     let literal = flags.contains('q');
-    Flags {
+    RegexFlags {
         fold: flags.contains('i'),
         literal,
         stops_at_newline: !literal && !flags.contains('s'),
         anchors_at_newline: !literal && flags.contains('m'),
-        ..Flags::default()
+        ..RegexFlags::default()
     }
 }

@@ -1,8 +1,8 @@
 //! The methods of items: `.size()`, `.double()`, `.datetime()` and the others.
 
-use super::moment::Moment;
+use super::moment::PathDateTime;
 use super::{Fault, Item, Sink, Walk, Walked, data};
-use quorate_types::budget::{Budget, json_weight};
+use quorate_types::budget::{ValueBudget, json_weight};
 use quorate_types::error::SqlState;
 use quorate_types::jsonpath::{Invocation, Method};
 use quorate_types::{Json, Numeric, Text};
@@ -25,7 +25,7 @@ impl Walk<'_, '_> {
                 result => out(Item::Json(&result?)),
             },
             (Invocation::Datetime(template), Item::Json(Json::String(text))) => {
-                let moment = Moment::read(text, template.as_deref()).map_err(|error| {
+                let moment = PathDateTime::read(text, template.as_deref()).map_err(|error| {
                     if error.sqlstate().is_some_and(|state| state.as_str().starts_with("22")) {
                         Fault::Data(error)
                     } else {
@@ -67,7 +67,7 @@ impl Walk<'_, '_> {
     fn key_values(&self, pairs: &[(Text, Json)], out: Sink<'_>) -> Walked {
         let id = self.numbered.replace(self.numbered.get() + 1);
         for (key, value) in pairs {
-            let _copy = Budget::of(json_weight(value)?)?;
+            let _copy = ValueBudget::of(json_weight(value)?)?;
             let members =
                 [("id", Json::Number(id.into())), ("key", Json::String(key.clone())), ("value", value.clone())];
             out(Item::Json(&Json::object(members.map(|(name, json)| (Text::new(name), json)).into())))?;

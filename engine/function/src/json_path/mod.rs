@@ -18,8 +18,8 @@ pub(crate) use calls::BUILTINS;
 pub(crate) use compiled::PathCache;
 
 use crate::Call;
-use moment::Moment;
-use quorate_types::budget::{Budget, json_weight};
+use moment::PathDateTime;
+use quorate_types::budget::{ValueBudget, json_weight};
 use quorate_types::error::{Error, SqlState};
 use quorate_types::jsonpath::{self, Arithmetic, Invocation};
 use quorate_types::{Json, Numeric, interrupt, stack};
@@ -56,14 +56,14 @@ fn data(sqlstate: SqlState, message: impl Into<Cow<'static, str>>) -> Fault {
 enum Item<'a> {
     Json(&'a Json),
     /// The result of `.datetime()`.
-    Moment(Moment),
+    Moment(PathDateTime),
 }
 
 /// Copies of items.
 #[derive(Default)]
 struct Kept {
-    items: Vec<Result<Json, Moment>>,
-    budget: Budget,
+    items: Vec<Result<Json, PathDateTime>>,
+    budget: ValueBudget,
 }
 
 impl Kept {

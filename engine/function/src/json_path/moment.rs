@@ -21,7 +21,7 @@ const ISO: [&str; 10] = [
 ];
 
 #[derive(Clone, Copy)]
-pub(super) struct Moment {
+pub(super) struct PathDateTime {
     /// The local timestamp; without a date, the time of day.
     local: i64,
     has_date: bool,
@@ -30,26 +30,26 @@ pub(super) struct Moment {
     offset: Option<i32>,
 }
 
-impl Moment {
-    pub(super) fn read(text: &str, template: Option<&str>) -> Result<Moment> {
+impl PathDateTime {
+    pub(super) fn read(text: &str, template: Option<&str>) -> Result<PathDateTime> {
         if let Some(template) = template {
-            return Moment::by_template(text, template);
+            return PathDateTime::by_template(text, template);
         }
-        ISO.iter().find_map(|template| Moment::by_template(text, template).ok()).ok_or_else(|| {
+        ISO.iter().find_map(|template| PathDateTime::by_template(text, template).ok()).ok_or_else(|| {
             let message = format!("datetime format is not recognized: \"{text}\"");
             Error::new(SqlState::INVALID_ARGUMENT_FOR_SQL_JSON_DATETIME_FUNCTION, message)
                 .with_hint("Use a datetime template argument to specify the input data format.")
         })
     }
 
-    fn by_template(text: &str, template: &str) -> Result<Moment> {
+    fn by_template(text: &str, template: &str) -> Result<PathDateTime> {
         let (read, has_date, has_time) = to_char::read_exactly(text, template)?;
         let message = match (has_date, has_time, read.offset) {
             (false, false, _) => "datetime format is not dated and not timed",
             (true, false, Some(_)) => "datetime format is zoned but not timed",
             _ => {
                 let local = if has_date { read.local } else { read.local.rem_euclid(DAY) };
-                return Ok(Moment { local, has_date, has_time, offset: read.offset });
+                return Ok(PathDateTime { local, has_date, has_time, offset: read.offset });
             }
         };
         Err(Error::new(SqlState::INVALID_DATETIME_FORMAT, message))
@@ -82,7 +82,7 @@ impl Moment {
     }
 
     /// `None` for a time of day beside a date.
-    pub(super) fn compare(self, other: Moment, types: &TypeContext, uses_zone: bool) -> Result<Option<Ordering>> {
+    pub(super) fn compare(self, other: PathDateTime, types: &TypeContext, uses_zone: bool) -> Result<Option<Ordering>> {
         if self.has_date != other.has_date {
             return Ok(None);
         }
@@ -95,7 +95,7 @@ impl Moment {
                 format!("cannot convert value from {} to {} without time zone usage", from.type_name(), to.type_name());
             return Err(Error::unsupported(message, "Use *_tz() function for time zone support."));
         }
-        let key = |moment: Moment| {
+        let key = |moment: PathDateTime| {
             let in_session = || {
                 if moment.has_date { types.zone.offset_of_local(moment.local) } else { types.zone.offset_at(types.now) }
             };

@@ -4,7 +4,7 @@ use quorate_types::error::{Error, Result, SqlState};
 
 /// How a pattern is read and matched.
 #[derive(Clone, Copy, Debug, Default, PartialEq, Eq)]
-pub struct Flags {
+pub struct RegexFlags {
     /// `i`: upper and lower case are the same.
     pub fold: bool,
     /// `q`: the pattern is plain text.
@@ -19,10 +19,10 @@ pub struct Flags {
     pub global: bool,
 }
 
-impl Flags {
+impl RegexFlags {
     /// Only the case is ignored, or nothing.
-    pub fn folding(fold: bool) -> Flags {
-        Flags { fold, ..Flags::default() }
+    pub fn folding(fold: bool) -> RegexFlags {
+        RegexFlags { fold, ..RegexFlags::default() }
     }
 
     /// Takes a letter; false if it is none of the options. `b` asks for another syntax, which is refused.
@@ -49,8 +49,8 @@ impl Flags {
     }
 
     /// Reads the letters that a function was given; SQLSTATE 22023 for others.
-    pub fn parse(letters: &str) -> Result<Flags> {
-        let mut flags = Flags::default();
+    pub fn parse(letters: &str) -> Result<RegexFlags> {
+        let mut flags = RegexFlags::default();
         for letter in letters.chars() {
             quorate_types::interrupt::spend(1)?;
             if letter == 'g' {

@@ -13,7 +13,7 @@ mod similar;
 mod simulate;
 mod translate;
 
-pub use flags::Flags;
+pub use flags::RegexFlags;
 pub use similar::similar_to;
 
 use quorate_types::error::{Error, Result, SqlState};
@@ -24,10 +24,10 @@ use regex_automata::{Anchored, Input, MatchKind};
 use simulate::Automaton;
 use std::cell::RefCell;
 use std::sync::{Arc, OnceLock};
-use translate::{Translated, translate};
+use translate::{TranslatedPattern, translate};
 
 /// Maximum cached patterns.
-const KEPT: usize = 16;
+const MAX_CACHED_PATTERNS: usize = 16;
 /// Bound on the memory of one compiled pattern.
 const SIZE_LIMIT: usize = 10 << 20;
 /// The largest product of the bytes of a text and the width of a pattern that the library is given.
@@ -35,27 +35,27 @@ const LIBRARY_WORK: usize = 1 << 24;
 
 /// A few compiled patterns, the newest last.
 #[derive(Debug, Default)]
-pub struct Regexes {
-    compiled: RefCell<Vec<(String, Flags, Arc<Pattern>)>>,
+pub struct RegexCache {
+    compiled: RefCell<Vec<(String, RegexFlags, Arc<Pattern>)>>,
     /// The patterns of SQL/JSON, which live as long.
     pub(crate) json_paths: crate::json_path::PathCache,
 }
 
-impl Regexes {
+impl RegexCache {
     /// Whether `pattern` matches somewhere in `text`.
-    pub fn is_match(&self, pattern: &str, flags: Flags, text: &str) -> Result<bool> {
+    pub fn is_match(&self, pattern: &str, flags: RegexFlags, text: &str) -> Result<bool> {
         self.get(pattern, flags)?.is_match(text)
     }
 
     /// The compiled pattern.
-    pub fn get(&self, pattern: &str, flags: Flags) -> Result<Arc<Pattern>> {
+    pub fn get(&self, pattern: &str, flags: RegexFlags) -> Result<Arc<Pattern>> {
         let mut compiled = self.compiled.borrow_mut();
         let known = compiled.iter().find(|(text, known, _)| text == pattern && *known == flags);
         if let Some((_, _, regex)) = known {
             return Ok(regex.clone());
         }
         let regex = Arc::new(Pattern::compile(pattern, flags)?);
-        if compiled.len() == KEPT {
+        if compiled.len() == MAX_CACHED_PATTERNS {
             compiled.remove(0);
         }
         compiled.push((pattern.to_owned(), flags, regex.clone()));
@@ -64,12 +64,12 @@ impl Regexes {
 }
 
 /// A match: where each group begins and ends, the whole first; `None` for groups that took no part.
-pub type Found = Vec<Option<(usize, usize)>>;
+pub type RegexMatch = Vec<Option<(usize, usize)>>;
 
 /// A compiled pattern.
 #[derive(Debug)]
 pub struct Pattern {
-    source: Translated,
+    source: TranslatedPattern,
     /// `None` if the library cannot match the pattern.
     linear: Option<Linear>,
     automaton: OnceLock<Automaton>,
@@ -102,7 +102,7 @@ fn too_complex() -> Error {
 }
 
 impl Pattern {
-    fn compile(pattern: &str, flags: Flags) -> Result<Pattern> {
+    fn compile(pattern: &str, flags: RegexFlags) -> Result<Pattern> {
         let source = translate(pattern, flags)?;
         interrupt::spend(1_000 + source.text.len())?;
         let first = (!source.has_markers()).then(|| build(&source.text, MatchKind::LeftmostFirst)).transpose();
@@ -135,7 +135,7 @@ impl Pattern {
     }
 
     /// The first match that begins at `start` or later.
-    pub fn find_at(&self, text: &str, start: usize) -> Result<Option<Found>> {
+    pub fn find_at(&self, text: &str, start: usize) -> Result<Option<RegexMatch>> {
         match self.library(text.len().saturating_sub(start))? {
             Some(linear) => Ok(linear.find_at(text, start, &self.source)),
             None => self.automaton()?.find_at(text, start),
@@ -156,9 +156,9 @@ pub struct Matches<'p> {
 }
 
 impl Iterator for Matches<'_> {
-    type Item = Result<Found>;
+    type Item = Result<RegexMatch>;
 
-    fn next(&mut self) -> Option<Result<Found>> {
+    fn next(&mut self) -> Option<Result<RegexMatch>> {
         let found = match self.pattern.find_at(self.text, self.next?) {
             Ok(found) => found?,
             Err(error) => {
@@ -176,12 +176,12 @@ impl Iterator for Matches<'_> {
     }
 }
 
-fn groups(captures: &Captures) -> Found {
+fn groups(captures: &Captures) -> RegexMatch {
     captures.iter().map(|group| group.map(|group| (group.start, group.end))).collect()
 }
 
 impl Linear {
-    fn find_at(&self, text: &str, start: usize, source: &Translated) -> Option<Found> {
+    fn find_at(&self, text: &str, start: usize, source: &TranslatedPattern) -> Option<RegexMatch> {
         let mut captures = self.first.create_captures();
         self.first.search_captures(&Input::new(text).range(start..), &mut captures);
         let whole = captures.get_match()?;
@@ -198,13 +198,13 @@ impl Linear {
     }
 
     /// Where the longest match from `start` ends, or the shortest if the pattern prefers that.
-    fn preferred_end(&self, text: &str, start: usize, source: &Translated) -> Option<usize> {
+    fn preferred_end(&self, text: &str, start: usize, source: &TranslatedPattern) -> Option<usize> {
         let input = Input::new(text).range(start..).anchored(Anchored::Yes);
         let regex = self.longest.get_or_init(|| build(&source.text, MatchKind::All).ok()).as_ref()?;
         regex.search_half(&input.earliest(source.prefers_shortest)).map(|half| half.offset())
     }
 
-    fn ending_at(&self, text: &str, start: usize, end: usize, source: &Translated) -> Option<Found> {
+    fn ending_at(&self, text: &str, start: usize, end: usize, source: &TranslatedPattern) -> Option<RegexMatch> {
         let exact = || build(&format!(r"(?:{})\z", source.text), MatchKind::LeftmostFirst).ok();
         let regex = self.exact.get_or_init(exact).as_ref()?;
         let mut captures = regex.create_captures();

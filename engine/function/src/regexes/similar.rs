@@ -9,7 +9,7 @@ use quorate_types::error::{Error, Result, SqlState};
 /// The regular expression of a pattern; `escape` is `None` for no escape character.
 pub fn similar_to(pattern: &str, escape: Option<char>) -> Result<String> {
     let mut out = String::from("^(?:");
-    let (mut separators, mut budget) = (0, quorate_types::budget::Budget::default());
+    let (mut separators, mut budget) = (0, quorate_types::budget::ValueBudget::default());
     // Inside of brackets, all characters but the escape stand for themselves.
     let mut in_class = false;
     let mut chars = pattern.chars();

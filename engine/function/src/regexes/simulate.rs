@@ -1,14 +1,14 @@
 //! A search that can be cancelled: all paths through the pattern's automaton are followed side by side, byte by byte.
 //!
 //! The library's searches are faster, but cannot be interrupted and know neither look-around nor back references. The translator
-//! writes those two as empty named groups, and a path that comes to such a [`Marker`] is tested here.
+//! writes those two as empty named groups, and a path that comes to such a [`AssertionMarker`] is tested here.
 //!
 //! Invariant: paths are listed by priority, which puts earlier starts first. Of two equivalent paths, the first is
 //! kept.
 
-use super::translate::{Marker, Translated};
-use super::{Found, SIZE_LIMIT, too_complex};
-use quorate_types::budget::Budget;
+use super::translate::{AssertionMarker, TranslatedPattern};
+use super::{RegexMatch, SIZE_LIMIT, too_complex};
+use quorate_types::budget::ValueBudget;
 use quorate_types::error::Result;
 use quorate_types::interrupt;
 use regex_automata::PatternID;
@@ -66,29 +66,31 @@ struct Paths {
     /// With back references, paths in one state differ by where they resume and by the groups that they will read.
     seen: BTreeSet<(StateID, usize, Vec<usize>)>,
     stack: Vec<Path>,
-    budget: Budget,
+    budget: ValueBudget,
 }
 
 impl Automaton {
-    pub(super) fn new(source: &Translated) -> Result<Automaton> {
+    pub(super) fn new(source: &TranslatedPattern) -> Result<Automaton> {
         let mut room = SIZE_LIMIT;
         Automaton::compile(&source.text, source, &mut room)
     }
 
     /// `room` is the memory that is left for all automata of the pattern.
-    fn compile(text: &str, source: &Translated, room: &mut usize) -> Result<Automaton> {
+    fn compile(text: &str, source: &TranslatedPattern, room: &mut usize) -> Result<Automaton> {
         interrupt::spend(text.len())?;
         let nfa = NFA::compiler().configure(NFA::config().nfa_size_limit(Some(*room))).build(text);
         let nfa = nfa.map_err(|_| too_complex())?;
         *room = room.saturating_sub(nfa.memory_usage());
         let markers = nfa.group_info().pattern_names(PatternID::ZERO).map(|name| source.marker(name?));
-        let markers: Vec<Option<&Marker>> = markers.collect();
+        let markers: Vec<Option<&AssertionMarker>> = markers.collect();
         let captured: Vec<usize> = (0..markers.len()).filter(|group| markers[*group].is_none()).collect();
-        let mut group = |marker: &Option<&Marker>| {
+        let mut group = |marker: &Option<&AssertionMarker>| {
             Ok(match marker {
                 None => Group::Captured,
-                Some(Marker::Reference(number)) => Group::Repeats(*captured.get(*number).ok_or_else(too_complex)?),
-                Some(Marker::Look { text, behind, negated, length }) => {
+                Some(AssertionMarker::Reference(number)) => {
+                    Group::Repeats(*captured.get(*number).ok_or_else(too_complex)?)
+                }
+                Some(AssertionMarker::Look { text, behind, negated, length }) => {
                     let (automaton, negated) =
                         (Automaton::compile(&source.with_options(text), source, room)?, *negated);
                     let reach = length.map_or(usize::MAX, |characters| characters.saturating_mul(4));
@@ -117,7 +119,7 @@ impl Automaton {
     }
 
     /// The leftmost match from `start` on, and of those the longest or the shortest.
-    pub(super) fn find_at(&self, text: &str, start: usize) -> Result<Option<Found>> {
+    pub(super) fn find_at(&self, text: &str, start: usize) -> Result<Option<RegexMatch>> {
         let mut best: Option<Rc<[usize]>> = None;
         let (mut paths, mut current) = (self.paths()?, Vec::new());
         for at in start..=text.len() {
@@ -154,7 +156,7 @@ impl Automaton {
     }
 
     fn paths(&self) -> Result<Paths> {
-        let (visited, budget) = (vec![UNSET; self.nfa.states().len()], Budget::default());
+        let (visited, budget) = (vec![UNSET; self.nfa.states().len()], ValueBudget::default());
         interrupt::spend(visited.len() / 8)?;
         Ok(Paths { waiting: Vec::new(), visited, seen: BTreeSet::new(), stack: Vec::new(), budget })
     }

@@ -5,7 +5,7 @@
 //! or the shortest match. Its first quantifier decides that; see "Regular Expression Matching Rules" in PostgreSQL's
 //! manual.
 
-use super::{Flags, invalid, too_complex};
+use super::{RegexFlags, invalid, too_complex};
 use quorate_sort::IndirectSort;
 use quorate_types::error::Result;
 
@@ -19,7 +19,7 @@ const MAX_REPEAT: u32 = 255;
 
 /// A pattern for the library.
 #[derive(Clone, Debug)]
-pub(super) struct Translated {
+pub(super) struct TranslatedPattern {
     /// In the library's syntax.
     pub(super) text: String,
     pub(super) prefers_shortest: bool,
@@ -28,26 +28,26 @@ pub(super) struct Translated {
     /// Letters of the library's options.
     pub(super) options: String,
     /// By the numbers in the names of their groups.
-    markers: Vec<Marker>,
+    markers: Vec<AssertionMarker>,
     /// A bound on the states of the pattern that a search may be in at once.
     pub(super) width: usize,
 }
 
 /// A test that the library cannot make. It stands in the pattern as an empty group with a name.
 #[derive(Clone, Debug)]
-pub(super) enum Marker {
+pub(super) enum AssertionMarker {
     /// A back reference to the group with this number.
     Reference(usize),
     /// Look-around, with the characters that it matches if their number is fixed.
     Look { text: String, behind: bool, negated: bool, length: Option<usize> },
 }
 
-impl Translated {
+impl TranslatedPattern {
     pub(super) fn has_markers(&self) -> bool {
         !self.markers.is_empty()
     }
 
-    pub(super) fn marker(&self, name: &str) -> Option<&Marker> {
+    pub(super) fn marker(&self, name: &str) -> Option<&AssertionMarker> {
         self.markers.get(name.strip_prefix('m')?.parse::<usize>().ok()?)
     }
 
@@ -68,12 +68,12 @@ struct Piece {
 
 struct Translator<'a> {
     rest: &'a str,
-    flags: Flags,
+    flags: RegexFlags,
     depth: usize,
     /// Groups opened and closed so far.
     opened: usize,
     closed: Vec<usize>,
-    markers: Vec<Marker>,
+    markers: Vec<AssertionMarker>,
     /// Inside of look-around, where parentheses do not capture.
     looks: usize,
     /// The product of the counts of all repetitions.
@@ -86,7 +86,7 @@ struct Translator<'a> {
 type Start<'a> = (&'a str, usize, usize);
 
 /// Reads a pattern; SQLSTATE 2201B.
-pub(super) fn translate(pattern: &str, mut flags: Flags) -> Result<Translated> {
+pub(super) fn translate(pattern: &str, mut flags: RegexFlags) -> Result<TranslatedPattern> {
     if pattern.len() > MAX_BYTES {
         return Err(too_complex());
     }
@@ -127,7 +127,7 @@ pub(super) fn translate(pattern: &str, mut flags: Flags) -> Result<Translated> {
     if [r"\w", r"\W", r"\p"].iter().map(|class| text.matches(class).count()).sum::<usize>() > MAX_CLASSES {
         return Err(too_complex());
     }
-    Ok(Translated {
+    Ok(TranslatedPattern {
         text,
         prefers_shortest: piece.greedy == Some(false),
         is_unambiguous: piece.length.is_some(),
@@ -138,7 +138,7 @@ pub(super) fn translate(pattern: &str, mut flags: Flags) -> Result<Translated> {
 }
 
 /// `(?ix)` at the beginning.
-fn embedded_options<'a>(pattern: &'a str, flags: &mut Flags) -> Result<&'a str> {
+fn embedded_options<'a>(pattern: &'a str, flags: &mut RegexFlags) -> Result<&'a str> {
     let Some(options) = pattern.strip_prefix("(?").filter(|rest| rest.starts_with(|c: char| c.is_ascii_alphabetic()))
     else {
         return Ok(pattern);
@@ -360,14 +360,14 @@ impl<'a> Translator<'a> {
         self.closed.extend(captures.then_some(number));
         if is_look {
             let (behind, negated) = (open.contains('<'), open.ends_with('!'));
-            return Ok(self.marker(Marker::Look { text: inner.text, behind, negated, length: inner.length }));
+            return Ok(self.marker(AssertionMarker::Look { text: inner.text, behind, negated, length: inner.length }));
         }
         Ok(Piece { text: format!("({}{})", if captures { "" } else { "?:" }, inner.text), ..inner })
     }
 
-    fn marker(&mut self, marker: Marker) -> Piece {
+    fn marker(&mut self, marker: AssertionMarker) -> Piece {
         // The library repeats at most once what can only match the empty string, so a reference gets a part that never matches.
-        let never = if matches!(marker, Marker::Reference(_)) { r"(?:\z0)?" } else { "" };
+        let never = if matches!(marker, AssertionMarker::Reference(_)) { r"(?:\z0)?" } else { "" };
         self.markers.push(marker);
         constraint(&format!("(?P<m{}>){never}", self.markers.len() - 1))
     }
@@ -407,7 +407,7 @@ impl<'a> Translator<'a> {
         if !self.closed.contains(&number) || self.looks > 0 {
             return Err(invalid("invalid backreference number"));
         }
-        Ok(Piece { length: None, ..self.marker(Marker::Reference(number)) })
+        Ok(Piece { length: None, ..self.marker(AssertionMarker::Reference(number)) })
     }
 
     /// The character of an escape whose first letter was read.

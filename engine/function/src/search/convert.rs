@@ -1,23 +1,24 @@
 //! From text to vectors and queries.
 
 use super::configured;
-use super::dictionary::{Token, analyze};
+use super::dictionary::{DocumentToken, analyze};
 use crate::Call;
 use quorate_types::error::{Error, Result, SqlState};
 use quorate_types::search::{
-    Configuration, MAX_DISTANCE, MAX_POSITIONS, Op, Partial, Position, Query, Term, VectorBuilder, parse_query,
+    MAX_DISTANCE, MAX_POSITIONS, PartialQuery, QueryOp, QueryTerm, TsConfiguration, TsQuery, VectorBuilder,
+    WordPosition, parse_query,
 };
 use quorate_types::{Json, Value, interrupt, stack};
 use std::borrow::Cow;
 
 /// The vector of several texts, with `gap` unused positions between them.
-pub fn to_vector<'t>(config: Configuration, texts: impl IntoIterator<Item = &'t str>, gap: usize) -> Result<Value> {
+pub fn to_vector<'t>(config: TsConfiguration, texts: impl IntoIterator<Item = &'t str>, gap: usize) -> Result<Value> {
     let (mut vector, mut before) = (VectorBuilder::default(), 0);
     for text in texts {
         let (mut last, mut has_words) = (0, false);
-        analyze(config, text, &mut |Token { place, word, .. }| {
+        analyze(config, text, &mut |DocumentToken { place, word, .. }| {
             (last, has_words) = (place, has_words || word.is_some());
-            word.map_or(Ok(()), |word| vector.push(&word, Some(Position::new(before + place, 0))))
+            word.map_or(Ok(()), |word| vector.push(&word, Some(WordPosition::new(before + place, 0))))
         })?;
         before += last + if has_words { gap } else { 0 };
     }
@@ -89,7 +90,7 @@ pub(super) fn vector(call: &Call<'_>) -> Result<Value> {
 
 /// The ways to write a query.
 #[derive(Clone, Copy)]
-pub(super) enum Syntax {
+pub(super) enum QuerySyntax {
     /// As the type reads it.
     Operators,
     /// All words, in any order.
@@ -100,25 +101,25 @@ pub(super) enum Syntax {
     Web,
 }
 
-pub(super) fn to_query(config: Configuration, text: &str, syntax: Syntax) -> Result<Query> {
+pub(super) fn to_query(config: TsConfiguration, text: &str, syntax: QuerySyntax) -> Result<TsQuery> {
     match syntax {
-        Syntax::Operators => {
+        QuerySyntax::Operators => {
             parse_query(text, &mut |term| words(config, &term.text, (term.weights, term.prefix), true))
         }
-        Syntax::Plain => Ok(words(config, text, (0, false), false)?.query),
-        Syntax::Phrase => Ok(words(config, text, (0, false), true)?.query),
-        Syntax::Web => web(config, text),
+        QuerySyntax::Plain => Ok(words(config, text, (0, false), false)?.query),
+        QuerySyntax::Phrase => Ok(words(config, text, (0, false), true)?.query),
+        QuerySyntax::Web => web(config, text),
     }
 }
 
 /// The normal forms of a text as one operand.
-fn words(config: Configuration, text: &str, (weights, prefix): (u8, bool), is_phrase: bool) -> Result<Partial> {
-    let (mut query, mut last) = (Query::default(), 0);
-    analyze(config, text, &mut |Token { place, word, .. }| {
+fn words(config: TsConfiguration, text: &str, (weights, prefix): (u8, bool), is_phrase: bool) -> Result<PartialQuery> {
+    let (mut query, mut last) = (TsQuery::default(), 0);
+    analyze(config, text, &mut |DocumentToken { place, word, .. }| {
         let Some(text) = word else { return Ok(()) };
         let distance = (place - std::mem::replace(&mut last, place)).min(usize::from(MAX_DISTANCE));
-        let op = if is_phrase { Op::Phrase(distance as u16) } else { Op::And };
-        query = std::mem::take(&mut query).join(op, Query::term(Term { text, weights, prefix })?)?;
+        let op = if is_phrase { QueryOp::Phrase(distance as u16) } else { QueryOp::And };
+        query = std::mem::take(&mut query).join(op, TsQuery::term(QueryTerm { text, weights, prefix })?)?;
         Ok(())
     })?;
     Ok(query.into())
@@ -128,17 +129,17 @@ fn is_skipped(next: char) -> bool {
     next.is_whitespace() || "!&|()<".contains(next)
 }
 
-fn web(config: Configuration, text: &str) -> Result<Query> {
-    let (mut any, mut all) = (Query::default(), Query::default());
+fn web(config: TsConfiguration, text: &str) -> Result<TsQuery> {
+    let (mut any, mut all) = (TsQuery::default(), TsQuery::default());
     let (mut rest, mut negations, mut after_operand) = (text, 0, false);
     loop {
         interrupt::spend(1)?;
         rest = rest.trim_start_matches(is_skipped);
         if rest.is_empty() {
-            return any.join(Op::Or, all);
+            return any.join(QueryOp::Or, all);
         }
         if std::mem::take(&mut after_operand) && is_or(rest) {
-            any = any.join(Op::Or, std::mem::take(&mut all))?;
+            any = any.join(QueryOp::Or, std::mem::take(&mut all))?;
             rest = &rest[2..];
         } else if let Some(after) = rest.strip_prefix('-') {
             (rest, negations) = (after, negations + 1);
@@ -151,7 +152,7 @@ fn web(config: Configuration, text: &str) -> Result<Query> {
                 }
             };
             let operand = words(config, operand, (0, false), true)?.query;
-            all = all.join(Op::And, (0..negations).try_fold(operand, |query, _| query.negated())?)?;
+            all = all.join(QueryOp::And, (0..negations).try_fold(operand, |query, _| query.negated())?)?;
             (rest, negations, after_operand) = (after, 0, true);
         }
     }

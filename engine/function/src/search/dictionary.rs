@@ -3,11 +3,11 @@
 //! `stop_words.txt` holds the lists of the Snowball project (BSD licence) as PostgreSQL 15 ships them.
 
 use super::configured;
-use super::parser::{self, KINDS, Kind};
+use super::parser::{self, KINDS, TokenKind};
 use crate::Call;
 use quorate_types::budget::ListBuilder;
 use quorate_types::error::{Error, Result, SqlState};
-use quorate_types::search::{Configuration, MAX_WORD};
+use quorate_types::search::{MAX_WORD, TsConfiguration};
 use quorate_types::{Text, Type, Value};
 use std::borrow::Cow;
 use std::collections::BTreeSet;
@@ -53,21 +53,21 @@ struct Dictionary {
 }
 
 static DICTIONARIES: LazyLock<Vec<Dictionary>> = LazyLock::new(|| {
-    let dictionary = |config: Configuration| {
+    let dictionary = |config: TsConfiguration| {
         let mut lists = include_str!("stop_words.txt").split('[').filter_map(|list| list.split_once(']'));
         let list = lists.find(|(language, _)| *language == config.name()).map_or("", |(_, list)| list);
         let stop_words: BTreeSet<&str> = list.split_ascii_whitespace().collect();
         let longest_stop_word = stop_words.iter().map(|word| word.len()).max().unwrap_or(0);
         Dictionary { stemmer: Stemmer::of(config.name()), stop_words, longest_stop_word }
     };
-    Configuration::all().map(dictionary).collect()
+    TsConfiguration::all().map(dictionary).collect()
 });
 
 /// The configuration that an OID or a name means.
-pub fn configuration(value: &Value) -> Result<Configuration> {
+pub fn configuration(value: &Value) -> Result<TsConfiguration> {
     let found = match value {
-        Value::Oid(oid) => Configuration::from_oid(*oid).ok_or_else(|| oid.to_string()),
-        name => Configuration::named(name.as_str().unwrap_or_default())
+        Value::Oid(oid) => TsConfiguration::from_oid(*oid).ok_or_else(|| oid.to_string()),
+        name => TsConfiguration::named(name.as_str().unwrap_or_default())
             .ok_or_else(|| format!("\"{}\"", name.as_str().unwrap_or_default())),
     };
     found.map_err(|name| {
@@ -76,25 +76,29 @@ pub fn configuration(value: &Value) -> Result<Configuration> {
 }
 
 /// The dictionary for a kind of token; `None` if such tokens are not searched for.
-fn dictionary_of(config: Configuration, kind: Kind) -> Option<Configuration> {
+fn dictionary_of(config: TsConfiguration, kind: TokenKind) -> Option<TsConfiguration> {
     match kind {
-        Kind::Blank | Kind::Tag | Kind::Protocol | Kind::Entity => None,
-        Kind::AsciiWord | Kind::AsciiPart | Kind::AsciiHyphenated if matches!(config.name(), "russian" | "hindi") => {
-            Some(Configuration::ENGLISH)
+        TokenKind::Blank | TokenKind::Tag | TokenKind::Protocol | TokenKind::Entity => None,
+        TokenKind::AsciiWord | TokenKind::AsciiPart | TokenKind::AsciiHyphenated
+            if matches!(config.name(), "russian" | "hindi") =>
+        {
+            Some(TsConfiguration::ENGLISH)
         }
-        Kind::AsciiWord | Kind::AsciiPart | Kind::AsciiHyphenated => Some(config),
-        Kind::Word | Kind::Part | Kind::Hyphenated => Some(config),
-        _ => Some(Configuration::SIMPLE),
+        TokenKind::AsciiWord | TokenKind::AsciiPart | TokenKind::AsciiHyphenated => Some(config),
+        TokenKind::Word | TokenKind::Part | TokenKind::Hyphenated => Some(config),
+        _ => Some(TsConfiguration::SIMPLE),
     }
 }
 
 /// The numbers of the kinds of tokens that a configuration searches for, each with the OID of its dictionary.
-pub fn dictionaries(config: Configuration) -> impl Iterator<Item = (i32, u32)> {
-    Kind::all().into_iter().filter_map(move |kind| Some((kind as i32, dictionary_of(config, kind)?.dictionary_oid())))
+pub fn dictionaries(config: TsConfiguration) -> impl Iterator<Item = (i32, u32)> {
+    TokenKind::all()
+        .into_iter()
+        .filter_map(move |kind| Some((kind as i32, dictionary_of(config, kind)?.dictionary_oid())))
 }
 
 /// The normal form of a word; `None` for a stop word.
-fn normal_form(dictionary: Configuration, word: &str) -> Option<Text> {
+fn normal_form(dictionary: TsConfiguration, word: &str) -> Option<Text> {
     let lower: Cow<'_, str> = match word.bytes().all(|byte| byte.is_ascii() && !byte.is_ascii_uppercase()) {
         true => word.into(),
         false => word.chars().filter_map(|next| next.to_lowercase().next()).collect(),
@@ -109,8 +113,8 @@ fn normal_form(dictionary: Configuration, word: &str) -> Option<Text> {
 }
 
 /// A token of a document.
-pub struct Token<'t> {
-    pub kind: Kind,
+pub struct DocumentToken<'t> {
+    pub kind: TokenKind,
     pub text: &'t str,
     /// The number of words so far, stop words included.
     pub place: usize,
@@ -119,12 +123,21 @@ pub struct Token<'t> {
 }
 
 /// Visits the tokens of a text with their normal forms. Tokens that are too long for a vector are left out.
-pub fn analyze<'t>(config: Configuration, text: &'t str, visit: &mut dyn FnMut(Token<'t>) -> Result<()>) -> Result<()> {
+pub fn analyze<'t>(
+    config: TsConfiguration,
+    text: &'t str,
+    visit: &mut dyn FnMut(DocumentToken<'t>) -> Result<()>,
+) -> Result<()> {
     let mut place = 0;
     parser::parse(text, &mut |kind, text| {
         let dictionary = dictionary_of(config, kind).filter(|_| text.len() <= MAX_WORD);
         place += usize::from(dictionary.is_some());
-        visit(Token { kind, text, place, word: dictionary.and_then(|dictionary| normal_form(dictionary, text)) })
+        visit(DocumentToken {
+            kind,
+            text,
+            place,
+            word: dictionary.and_then(|dictionary| normal_form(dictionary, text)),
+        })
     })
 }
 
@@ -162,7 +175,7 @@ pub(super) fn kinds(call: &Call<'_>) -> Result<Value> {
 
 pub(super) fn debug(call: &Call<'_>) -> Result<Value> {
     let ((config, call), mut rows) = (configured(call)?, ListBuilder::default());
-    analyze(config, call.text(0), &mut |Token { kind, text, word, .. }| {
+    analyze(config, call.text(0), &mut |DocumentToken { kind, text, word, .. }| {
         let (alias, about) = KINDS[kind as usize - 1];
         let dictionary = dictionary_of(config, kind).map(|dictionary| Value::Oid(dictionary.dictionary_oid()));
         let words = if dictionary.is_some() { array(word.map(Value::Text), Type::Text)? } else { Value::Null };

@@ -3,7 +3,9 @@
 use crate::Call;
 use quorate_types::budget::ListBuilder;
 use quorate_types::error::{Error, Result, SqlState};
-use quorate_types::search::{Lexeme, MAX_POSITIONS, Node, Op, Operand, Position, Query, VectorBuilder, lexemes};
+use quorate_types::search::{
+    Lexeme, MAX_POSITIONS, QueryNode, QueryOp, QueryOperand, TsQuery, VectorBuilder, WordPosition, lexemes,
+};
 use quorate_types::{Type, Value, stack};
 use std::collections::BTreeSet;
 
@@ -26,7 +28,7 @@ fn strings(value: &Value) -> BTreeSet<&str> {
 fn weight(letter: &Value) -> Result<u8> {
     let letter = letter.as_str().unwrap_or_default();
     let unknown = || Error::new(SqlState::INVALID_PARAMETER_VALUE, format!("unrecognized weight: \"{letter}\""));
-    letter.chars().next().and_then(Position::weight_of).ok_or_else(unknown)
+    letter.chars().next().and_then(WordPosition::weight_of).ok_or_else(unknown)
 }
 
 pub(super) fn length(call: &Call<'_>) -> Result<Value> {
@@ -43,7 +45,7 @@ pub(super) fn set_weight(call: &Call<'_>) -> Result<Value> {
         let is_meant = only.as_ref().is_none_or(|only| only.contains(word.text));
         vector.push_all(
             word.text,
-            word.positions().map(|it| if is_meant { Position::new(it.place(), weight) } else { it }),
+            word.positions().map(|it| if is_meant { WordPosition::new(it.place(), weight) } else { it }),
         )
     })
 }
@@ -65,11 +67,12 @@ pub(super) fn filter(call: &Call<'_>) -> Result<Value> {
 
 /// `||`: the positions of the second vector follow those of the first.
 pub(super) fn concat(call: &Call<'_>) -> Result<Value> {
-    let last = lexemes(call.arg(0)).flat_map(Lexeme::positions).map(Position::place).max().unwrap_or(0);
+    let last = lexemes(call.arg(0)).flat_map(Lexeme::positions).map(WordPosition::place).max().unwrap_or(0);
     let mut vector = VectorBuilder::default();
     for (side, shift) in [(call.arg(0), 0), (call.arg(1), last)] {
         for word in lexemes(side) {
-            vector.push_all(word.text, word.positions().map(|it| Position::new(it.place() + shift, it.weight())))?;
+            vector
+                .push_all(word.text, word.positions().map(|it| WordPosition::new(it.place() + shift, it.weight())))?;
         }
     }
     vector.finish(MAX_POSITIONS)
@@ -96,7 +99,7 @@ pub(super) fn from_array(call: &Call<'_>) -> Result<Value> {
 
 pub(super) fn unnest(call: &Call<'_>) -> Result<Value> {
     let row = |word: Lexeme<'_>| {
-        let list = |value: fn(Position) -> Value, ty: Type| match word.has_positions() {
+        let list = |value: fn(WordPosition) -> Value, ty: Type| match word.has_positions() {
             true => ListBuilder::collect(word.positions().map(|it| Ok(value(it)))).map(|list| list.finish(ty)),
             false => Ok(Value::Null),
         };
@@ -107,31 +110,31 @@ pub(super) fn unnest(call: &Call<'_>) -> Result<Value> {
     Ok(ListBuilder::collect(lexemes(call.arg(0)).map(row))?.finish(Type::Record))
 }
 
-pub(super) fn join(call: &Call<'_>, op: Op) -> Result<Value> {
-    Ok(Query::of(call.arg(0))?.join(op, Query::of(call.arg(1))?)?.value())
+pub(super) fn join(call: &Call<'_>, op: QueryOp) -> Result<Value> {
+    Ok(TsQuery::of(call.arg(0))?.join(op, TsQuery::of(call.arg(1))?)?.value())
 }
 
 /// `@>`: whether a query has all words of another.
 pub(super) fn contains(whole: &Value, part: &Value) -> Result<Value> {
-    let (whole, part) = (Query::of(whole)?, Query::of(part)?);
+    let (whole, part) = (TsQuery::of(whole)?, TsQuery::of(part)?);
     let words: BTreeSet<&str> = whole.terms().map(|term| term.text.as_str()).collect();
     Ok(part.terms().all(|term| words.contains(term.text.as_str())).into())
 }
 
 /// `querytree`: the query without its negations, or `T` if nothing is left.
 pub(super) fn indexable_part(call: &Call<'_>) -> Result<Value> {
-    let (query, mut text) = (Query::of(call.arg(0))?, String::new());
+    let (query, mut text) = (TsQuery::of(call.arg(0))?, String::new());
     let Some(root) = query.root() else { return Ok(text.into()) };
     positive(root)?.write(&mut text);
     Ok(if text.is_empty() { "T".into() } else { text.into() })
 }
 
-fn positive(operand: Operand<'_>) -> Result<Query> {
+fn positive(operand: QueryOperand<'_>) -> Result<TsQuery> {
     stack::deeper(|| match operand.node() {
-        Node::Term(term) => Query::term(term.clone()),
-        Node::Not(_) => Ok(Query::default()),
-        Node::Binary(left, op, right) => match (positive(left)?, positive(right)?) {
-            (left, right) if op == Op::Or && left.size().min(right.size()) == 0 => Ok(Query::default()),
+        QueryNode::Term(term) => TsQuery::term(term.clone()),
+        QueryNode::Not(_) => Ok(TsQuery::default()),
+        QueryNode::Binary(left, op, right) => match (positive(left)?, positive(right)?) {
+            (left, right) if op == QueryOp::Or && left.size().min(right.size()) == 0 => Ok(TsQuery::default()),
             (left, right) => left.join(op, right),
         },
     })

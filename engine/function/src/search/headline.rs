@@ -4,14 +4,14 @@
 //! number of words; or with `MaxFragments`, the best few pieces of covers.
 
 use super::configured;
-use super::dictionary::{Token, analyze};
+use super::dictionary::{DocumentToken, analyze};
 use super::matching::holds;
-use super::parser::Kind;
+use super::parser::TokenKind;
 use crate::Call;
 use quorate_sort::IndirectSort;
-use quorate_types::budget::{Budget, TextBuilder};
+use quorate_types::budget::{TextBuilder, ValueBudget};
 use quorate_types::error::{Error, Result, SqlState};
-use quorate_types::search::{Configuration, Query};
+use quorate_types::search::{TsConfiguration, TsQuery};
 use quorate_types::{Json, Value, interrupt, stack};
 use std::ops::Range;
 use std::sync::Arc;
@@ -94,7 +94,7 @@ impl Options {
 
 /// The tokens of a document. Only those that the query names have kept their normal form.
 struct Document<'d> {
-    tokens: Vec<Token<'d>>,
+    tokens: Vec<DocumentToken<'d>>,
     options: &'d Options,
 }
 
@@ -105,12 +105,12 @@ impl Document<'_> {
 
     fn is_word(&self, at: usize) -> bool {
         let kind = self.tokens[at].kind;
-        !matches!(kind, Kind::Blank | Kind::Tag) && !kind.is_compound()
+        !matches!(kind, TokenKind::Blank | TokenKind::Tag) && !kind.is_compound()
     }
 
     fn is_good_end(&self, at: usize) -> bool {
-        use Kind::{Entity, Float, Int, Protocol, Scientific, Unsigned, Version};
-        let Token { kind, text, .. } = &self.tokens[at];
+        use TokenKind::{Entity, Float, Int, Protocol, Scientific, Unsigned, Version};
+        let DocumentToken { kind, text, .. } = &self.tokens[at];
         let is_text = !matches!(kind, Scientific | Version | Float | Int | Unsigned | Protocol | Entity);
         self.is_hit(at) || self.is_word(at) && is_text && text.len() > self.options.short_word
     }
@@ -130,7 +130,7 @@ impl Document<'_> {
     }
 
     /// The shortest cover from each hit that begins one.
-    fn covers(&self, query: &Query) -> Result<Vec<Range<usize>>> {
+    fn covers(&self, query: &TsQuery) -> Result<Vec<Range<usize>>> {
         let Some(root) = query.root() else { return Ok(Vec::new()) };
         let longest = (self.options.max_words * 10).max(100).saturating_mul(self.options.max_fragments.max(1));
         let hits: Vec<usize> = (0..self.tokens.len()).filter(|at| self.is_hit(*at)).collect();
@@ -235,7 +235,11 @@ impl Document<'_> {
                 if token.word.is_some() {
                     [&*self.options.start, token.text, &*self.options.stop].iter().try_for_each(|it| out.push(it))?;
                 } else {
-                    out.push(if token.kind == Kind::Tag && !self.options.highlight_all { " " } else { token.text })?;
+                    out.push(if token.kind == TokenKind::Tag && !self.options.highlight_all {
+                        " "
+                    } else {
+                        token.text
+                    })?;
                 }
             }
         }
@@ -243,13 +247,13 @@ impl Document<'_> {
     }
 }
 
-fn of_text(config: Configuration, text: &str, query: &Query, options: &Options) -> Result<String> {
-    let (mut tokens, mut budget) = (Vec::new(), Budget::default());
+fn of_text(config: TsConfiguration, text: &str, query: &TsQuery, options: &Options) -> Result<String> {
+    let (mut tokens, mut budget) = (Vec::new(), ValueBudget::default());
     analyze(config, text, &mut |mut token| {
         interrupt::spend(query.size())?;
         token.word.take_if(|word| !query.terms().any(|term| term.matches_word(word)));
         tokens.push(token);
-        budget.grow(size_of::<Token<'_>>())
+        budget.grow(size_of::<DocumentToken<'_>>())
     })?;
     let (all, document) = (0..tokens.len(), Document { tokens, options });
     let mut runs = match (options.max_fragments, options.highlight_all) {
@@ -278,7 +282,7 @@ fn of_json(json: &Json, of_text: &dyn Fn(&str) -> Result<String>) -> Result<Json
 
 pub(super) fn headline(call: &Call<'_>) -> Result<Value> {
     let (config, call) = configured(call)?;
-    let (query, options) = (Query::of(call.arg(1))?, Options::parse(call.text(2))?);
+    let (query, options) = (TsQuery::of(call.arg(1))?, Options::parse(call.text(2))?);
     let headline = |text: &str| of_text(config, text, &query, &options);
     match call.arg(0) {
         Value::Jsonb(json) => Ok(Value::Jsonb(Arc::new(of_json(json, &headline)?))),

@@ -4,16 +4,16 @@
 //! other positions.
 
 use quorate_types::error::Result;
-use quorate_types::search::{Lexeme, Node, Op, Operand, Query, Term, lexemes};
+use quorate_types::search::{Lexeme, QueryNode, QueryOp, QueryOperand, QueryTerm, TsQuery, lexemes};
 use quorate_types::{Value, interrupt, stack};
 
 /// Returns the ascending positions of a word of the query; `None` if it occurs at unknown positions.
-pub(super) type Find<'f> = &'f dyn Fn(&Term) -> Option<Vec<usize>>;
+pub(super) type FindPositions<'f> = &'f dyn Fn(&QueryTerm) -> Option<Vec<usize>>;
 
 /// `@@`
-pub(super) fn matches(vector: &Value, query: &Query) -> Result<Value> {
+pub(super) fn matches(vector: &Value, query: &TsQuery) -> Result<Value> {
     let words: Vec<Lexeme<'_>> = lexemes(vector).collect();
-    let find = |term: &Term| {
+    let find = |term: &QueryTerm| {
         let mut places = Vec::new();
         for word in matching(&words, term) {
             if !word.has_positions() {
@@ -29,20 +29,20 @@ pub(super) fn matches(vector: &Value, query: &Query) -> Result<Value> {
 }
 
 /// The words of a vector that a word of a query stands for.
-pub(super) fn matching<'w, 'v>(words: &'w [Lexeme<'v>], term: &Term) -> &'w [Lexeme<'v>] {
+pub(super) fn matching<'w, 'v>(words: &'w [Lexeme<'v>], term: &QueryTerm) -> &'w [Lexeme<'v>] {
     let rest = &words[words.partition_point(|word| word.text < term.text.as_str())..];
     &rest[..rest.partition_point(|word| term.matches_word(word.text))]
 }
 
-pub(super) fn holds(operand: Operand<'_>, find: Find<'_>) -> Result<bool> {
+pub(super) fn holds(operand: QueryOperand<'_>, find: FindPositions<'_>) -> Result<bool> {
     interrupt::spend(1)?;
     stack::deeper(|| {
         Ok(match operand.node() {
-            Node::Term(term) => find(term).is_none_or(|places| !places.is_empty()),
-            Node::Not(input) => !holds(input, find)?,
-            Node::Binary(left, Op::And, right) => holds(left, find)? && holds(right, find)?,
-            Node::Binary(left, Op::Or, right) => holds(left, find)? || holds(right, find)?,
-            Node::Binary(_, Op::Phrase(_), _) => ends(operand, find)?.is_some_and(|ends| !ends.is_none()),
+            QueryNode::Term(term) => find(term).is_none_or(|places| !places.is_empty()),
+            QueryNode::Not(input) => !holds(input, find)?,
+            QueryNode::Binary(left, QueryOp::And, right) => holds(left, find)? && holds(right, find)?,
+            QueryNode::Binary(left, QueryOp::Or, right) => holds(left, find)? || holds(right, find)?,
+            QueryNode::Binary(_, QueryOp::Phrase(_), _) => ends(operand, find)?.is_some_and(|ends| !ends.is_none()),
         })
     })
 }
@@ -64,15 +64,15 @@ impl Ends {
 }
 
 /// `None` if the answer depends on unknown positions.
-fn ends(operand: Operand<'_>, find: Find<'_>) -> Result<Option<Ends>> {
+fn ends(operand: QueryOperand<'_>, find: FindPositions<'_>) -> Result<Option<Ends>> {
     let below = |operand| stack::deeper(|| ends(operand, find));
     let (left, op, right) = match operand.node() {
-        Node::Term(term) => return Ok(find(term).map(|places| Ends { places, ..Ends::default() })),
-        Node::Not(input) => return Ok(below(input)?.map(|ends| Ends { negated: !ends.negated, ..ends })),
-        Node::Binary(left, op, right) => (below(left)?, op, below(right)?),
+        QueryNode::Term(term) => return Ok(find(term).map(|places| Ends { places, ..Ends::default() })),
+        QueryNode::Not(input) => return Ok(below(input)?.map(|ends| Ends { negated: !ends.negated, ..ends })),
+        QueryNode::Binary(left, op, right) => (below(left)?, op, below(right)?),
     };
     let failed = [&left, &right].map(|side| side.as_ref().is_some_and(Ends::is_none));
-    if if op == Op::Or { failed == [true; 2] } else { failed.contains(&true) } {
+    if if op == QueryOp::Or { failed == [true; 2] } else { failed.contains(&true) } {
         return Ok(Some(Ends::default()));
     }
     let (Some(left), Some(right)) = (left, right) else { return Ok(None) };
@@ -80,16 +80,16 @@ fn ends(operand: Operand<'_>, find: Find<'_>) -> Result<Option<Ends>> {
     let width_of = |side: &Ends| if side.is_none() { 0 } else { side.width };
     // Matches of different widths begin at the same position.
     let (width, shifts) = match op {
-        Op::Phrase(distance) => {
+        QueryOp::Phrase(distance) => {
             let shift = usize::from(distance) + right.width;
             (left.width + shift, [shift, 0])
         }
-        Op::And | Op::Or => {
+        QueryOp::And | QueryOp::Or => {
             let width = width_of(&left).max(width_of(&right));
             (width, [width - width_of(&left), width - width_of(&right)])
         }
     };
-    let combine = |a: bool, b: bool| if op == Op::Or { a || b } else { a && b };
+    let combine = |a: bool, b: bool| if op == QueryOp::Or { a || b } else { a && b };
     let negated = combine(left.negated, right.negated);
     let is_at = |side: &Ends, shift: usize, place: usize| {
         place.checked_sub(shift).is_some_and(|own| side.places.binary_search(&own).is_ok()) != side.negated

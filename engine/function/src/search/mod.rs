@@ -19,10 +19,10 @@ pub use dictionary::{configuration, dictionaries};
 
 use crate::Volatility::{Immutable, Stable};
 use crate::{Builtin, Call, builtin};
-use convert::Syntax;
+use convert::QuerySyntax;
 use quorate_types::Value;
 use quorate_types::error::Result;
-use quorate_types::search::{Configuration, Op, Query};
+use quorate_types::search::{QueryOp, TsConfiguration, TsQuery};
 
 const SETTING: &str = "default_text_search_config";
 
@@ -57,29 +57,32 @@ pub(crate) static BUILTINS: &[Builtin] = &[
         convert::vector,
     )
     .reads(SETTING),
-    builtin("to_tsquery(regconfig, text) -> tsquery", Immutable, |c| query(c, Syntax::Operators)),
-    builtin("to_tsquery(text) -> tsquery", Stable, |c| query(c, Syntax::Operators)).reads(SETTING),
-    builtin("plainto_tsquery(regconfig, text) -> tsquery", Immutable, |c| query(c, Syntax::Plain)),
-    builtin("plainto_tsquery(text) -> tsquery", Stable, |c| query(c, Syntax::Plain)).reads(SETTING),
-    builtin("phraseto_tsquery(regconfig, text) -> tsquery", Immutable, |c| query(c, Syntax::Phrase)),
-    builtin("phraseto_tsquery(text) -> tsquery", Stable, |c| query(c, Syntax::Phrase)).reads(SETTING),
-    builtin("websearch_to_tsquery(regconfig, text) -> tsquery", Immutable, |c| query(c, Syntax::Web)),
-    builtin("websearch_to_tsquery(text) -> tsquery", Stable, |c| query(c, Syntax::Web)).reads(SETTING),
+    builtin("to_tsquery(regconfig, text) -> tsquery", Immutable, |c| query(c, QuerySyntax::Operators)),
+    builtin("to_tsquery(text) -> tsquery", Stable, |c| query(c, QuerySyntax::Operators)).reads(SETTING),
+    builtin("plainto_tsquery(regconfig, text) -> tsquery", Immutable, |c| query(c, QuerySyntax::Plain)),
+    builtin("plainto_tsquery(text) -> tsquery", Stable, |c| query(c, QuerySyntax::Plain)).reads(SETTING),
+    builtin("phraseto_tsquery(regconfig, text) -> tsquery", Immutable, |c| query(c, QuerySyntax::Phrase)),
+    builtin("phraseto_tsquery(text) -> tsquery", Stable, |c| query(c, QuerySyntax::Phrase)).reads(SETTING),
+    builtin("websearch_to_tsquery(regconfig, text) -> tsquery", Immutable, |c| query(c, QuerySyntax::Web)),
+    builtin("websearch_to_tsquery(text) -> tsquery", Stable, |c| query(c, QuerySyntax::Web)).reads(SETTING),
     builtin("get_current_ts_config() -> regconfig", Stable, |c| Ok(Value::Oid(configuration(c.arg(0))?.oid())))
         .reads(SETTING),
     builtin("ts_match_vq(tsvector, tsquery) -> bool", Immutable, |c| {
-        matching::matches(c.arg(0), &Query::of(c.arg(1))?)
+        matching::matches(c.arg(0), &TsQuery::of(c.arg(1))?)
     }),
     builtin("ts_match_qv(tsquery, tsvector) -> bool", Immutable, |c| {
-        matching::matches(c.arg(1), &Query::of(c.arg(0))?)
+        matching::matches(c.arg(1), &TsQuery::of(c.arg(0))?)
     }),
     builtin("ts_match_tq(text, tsquery) -> bool", Stable, |c| {
-        matching::matches(&to_vector(configuration(c.arg(2))?, [c.text(0)], 0)?, &Query::of(c.arg(1))?)
+        matching::matches(&to_vector(configuration(c.arg(2))?, [c.text(0)], 0)?, &TsQuery::of(c.arg(1))?)
     })
     .reads(SETTING),
     builtin("ts_match_tt(text, text) -> bool", Stable, |c| {
         let config = configuration(c.arg(2))?;
-        matching::matches(&to_vector(config, [c.text(0)], 0)?, &convert::to_query(config, c.text(1), Syntax::Plain)?)
+        matching::matches(
+            &to_vector(config, [c.text(0)], 0)?,
+            &convert::to_query(config, c.text(1), QuerySyntax::Plain)?,
+        )
     })
     .reads(SETTING),
     builtin(
@@ -112,15 +115,15 @@ pub(crate) static BUILTINS: &[Builtin] = &[
     builtin("tsvector_to_array(tsvector) -> text[]", Immutable, edit::to_array),
     builtin("array_to_tsvector(text[]) -> tsvector", Immutable, edit::from_array),
     builtin("unnest(tsvector) -> setof (lexeme text, positions int2[], weights text[])", Immutable, edit::unnest),
-    builtin("tsquery_and(tsquery, tsquery) -> tsquery", Immutable, |c| edit::join(c, Op::And)),
-    builtin("tsquery_or(tsquery, tsquery) -> tsquery", Immutable, |c| edit::join(c, Op::Or)),
+    builtin("tsquery_and(tsquery, tsquery) -> tsquery", Immutable, |c| edit::join(c, QueryOp::And)),
+    builtin("tsquery_or(tsquery, tsquery) -> tsquery", Immutable, |c| edit::join(c, QueryOp::Or)),
     builtin("tsquery_phrase(tsquery, tsquery, int4?) -> tsquery", Immutable, |c| {
-        edit::join(c, Op::phrase(c.given(2).map_or(1, |_| c.int(2)))?)
+        edit::join(c, QueryOp::phrase(c.given(2).map_or(1, |_| c.int(2)))?)
     }),
-    builtin("tsquery_not(tsquery) -> tsquery", Immutable, |c| Ok(Query::of(c.arg(0))?.negated()?.value())),
+    builtin("tsquery_not(tsquery) -> tsquery", Immutable, |c| Ok(TsQuery::of(c.arg(0))?.negated()?.value())),
     builtin("tsq_mcontains(tsquery, tsquery) -> bool", Immutable, |c| edit::contains(c.arg(0), c.arg(1))),
     builtin("tsq_mcontained(tsquery, tsquery) -> bool", Immutable, |c| edit::contains(c.arg(1), c.arg(0))),
-    builtin("numnode(tsquery) -> int4", Immutable, |c| Ok(Value::Int4(Query::of(c.arg(0))?.size() as i32))),
+    builtin("numnode(tsquery) -> int4", Immutable, |c| Ok(Value::Int4(TsQuery::of(c.arg(0))?.size() as i32))),
     builtin("querytree(tsquery) -> text", Immutable, edit::indexable_part),
     builtin("ts_lexize(regdictionary, text) -> text[]", Immutable, dictionary::lexize),
     builtin("ts_parse(text, text) -> setof (tokid int4, token text)", Stable, dictionary::tokens),
@@ -143,7 +146,7 @@ pub(crate) static BUILTINS: &[Builtin] = &[
 ];
 
 /// The configuration of a call, given first or taken from the setting, and the call with the other arguments alone.
-fn configured<'a>(call: &Call<'a>) -> Result<(Configuration, Call<'a>)> {
+fn configured<'a>(call: &Call<'a>) -> Result<(TsConfiguration, Call<'a>)> {
     let (config, args) = match call.args {
         [config @ Value::Oid(_), args @ ..] | [args @ .., config] => (config, args),
         [] => (&Value::Null, call.args),
@@ -151,7 +154,7 @@ fn configured<'a>(call: &Call<'a>) -> Result<(Configuration, Call<'a>)> {
     Ok((configuration(config)?, Call { args, ..*call }))
 }
 
-fn query(call: &Call<'_>, syntax: Syntax) -> Result<Value> {
+fn query(call: &Call<'_>, syntax: QuerySyntax) -> Result<Value> {
     let (config, call) = configured(call)?;
     Ok(convert::to_query(config, call.text(0), syntax)?.value())
 }

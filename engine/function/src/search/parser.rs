@@ -9,7 +9,7 @@ use unicode_normalization::char::is_combining_mark;
 
 /// The kinds of tokens, numbered as in `ts_token_type`.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
-pub enum Kind {
+pub enum TokenKind {
     AsciiWord = 1,
     Word,
     NumWord,
@@ -62,10 +62,10 @@ pub const KINDS: [(&str, &str); 23] = [
     ("entity", "XML entity"),
 ];
 
-impl Kind {
+impl TokenKind {
     /// All kinds, in order.
-    pub fn all() -> [Kind; KINDS.len()] {
-        use Kind as K;
+    pub fn all() -> [TokenKind; KINDS.len()] {
+        use TokenKind as K;
         [
             K::AsciiWord,
             K::Word,
@@ -95,15 +95,15 @@ impl Kind {
 
     /// Whether the tokens that follow repeat its text.
     pub fn is_compound(self) -> bool {
-        matches!(self, Kind::Url | Kind::NumHyphenated | Kind::AsciiHyphenated | Kind::Hyphenated)
+        matches!(self, TokenKind::Url | TokenKind::NumHyphenated | TokenKind::AsciiHyphenated | TokenKind::Hyphenated)
     }
 }
 
 /// Gets each token in turn.
-pub type Visit<'v, 't> = &'v mut dyn FnMut(Kind, &'t str) -> Result<()>;
+pub type TokenVisitor<'v, 't> = &'v mut dyn FnMut(TokenKind, &'t str) -> Result<()>;
 
 /// Visits the tokens of a text.
-pub fn parse<'t>(text: &'t str, visit: Visit<'_, 't>) -> Result<()> {
+pub fn parse<'t>(text: &'t str, visit: TokenVisitor<'_, 't>) -> Result<()> {
     let (mut scanner, mut at) = (Scanner { text, in_script: false }, 0);
     while at < text.len() {
         interrupt::spend(4)?;
@@ -130,7 +130,7 @@ fn is_name_byte(byte: u8) -> bool {
 }
 
 /// Chooses among three kinds by the characters of a word: only ASCII letters, any letters, or digits too.
-fn classify(word: &str, [ascii, letters, mixed]: [Kind; 3]) -> Kind {
+fn classify(word: &str, [ascii, letters, mixed]: [TokenKind; 3]) -> TokenKind {
     if word.bytes().any(|byte| byte.is_ascii_digit()) {
         mixed
     } else if word.is_ascii() {
@@ -166,14 +166,14 @@ impl<'t> Scanner<'t> {
         })
     }
 
-    fn token(&mut self, at: usize) -> (Kind, usize) {
+    fn token(&mut self, at: usize) -> (TokenKind, usize) {
         let found = match self.byte(at) {
-            b'<' => self.tag(at).map(|end| (Kind::Tag, end)),
+            b'<' => self.tag(at).map(|end| (TokenKind::Tag, end)),
             _ if self.in_script => None,
             b'0'..=b'9' => Some(self.unsigned(at)),
             b'-' | b'+' => self.signed(at),
-            b'&' => self.entity(at).map(|end| (Kind::Entity, end)),
-            b'~' | b'/' | b'.' => self.path(at).map(|end| (Kind::File, end)),
+            b'&' => self.entity(at).map(|end| (TokenKind::Entity, end)),
+            b'~' | b'/' | b'.' => self.path(at).map(|end| (TokenKind::File, end)),
             _ if self.is(at, is_letter) => Some(self.word(at)),
             _ => None,
         };
@@ -181,13 +181,13 @@ impl<'t> Scanner<'t> {
             let goes_on = |next: char| {
                 next != '<' && (self.in_script || !("-+&/".contains(next) || next.is_ascii_digit() || is_letter(next)))
             };
-            (Kind::Blank, self.skip(self.text.ceil_char_boundary(at + 1), goes_on))
+            (TokenKind::Blank, self.skip(self.text.ceil_char_boundary(at + 1), goes_on))
         })
     }
 
-    fn word(&self, at: usize) -> (Kind, usize) {
+    fn word(&self, at: usize) -> (TokenKind, usize) {
         let end = self.word_end(at);
-        let kind = classify(&self.text[at..end], [Kind::AsciiWord, Kind::Word, Kind::NumWord]);
+        let kind = classify(&self.text[at..end], [TokenKind::AsciiWord, TokenKind::Word, TokenKind::NumWord]);
         let is_ascii = || self.text[at..end].is_ascii();
         if matches!(self.byte(end), b'.' | b'-' | b'_' | b'@')
             && is_ascii()
@@ -197,11 +197,13 @@ impl<'t> Scanner<'t> {
         }
         let longer = match self.byte(end) {
             b'-' => self.hyphenated(at, end),
-            _ if kind == Kind::Word => None,
-            b'@' => self.host(end + 1, false).map(|(_, end)| (Kind::Email, end)),
-            b'/' => self.path(end).map(|end| (Kind::File, end)),
-            b'.' if is_name_byte(self.byte(end + 1)) => self.path(end + 1).map(|end| (Kind::File, end)),
-            b':' if kind == Kind::AsciiWord && self.text[end..].starts_with("://") => Some((Kind::Protocol, end + 3)),
+            _ if kind == TokenKind::Word => None,
+            b'@' => self.host(end + 1, false).map(|(_, end)| (TokenKind::Email, end)),
+            b'/' => self.path(end).map(|end| (TokenKind::File, end)),
+            b'.' if is_name_byte(self.byte(end + 1)) => self.path(end + 1).map(|end| (TokenKind::File, end)),
+            b':' if kind == TokenKind::AsciiWord && self.text[end..].starts_with("://") => {
+                Some((TokenKind::Protocol, end + 3))
+            }
             _ => None,
         };
         longer.unwrap_or((kind, end))
@@ -213,92 +215,100 @@ impl<'t> Scanner<'t> {
         (self.is(letters, is_letter) || letters > at && self.is(letters, is_combining_mark)).then(|| self.word_end(at))
     }
 
-    fn hyphenated(&self, at: usize, first: usize) -> Option<(Kind, usize)> {
+    fn hyphenated(&self, at: usize, first: usize) -> Option<(TokenKind, usize)> {
         let mut end = self.part(first + 1)?;
         while self.byte(end) == b'-'
             && let Some(further) = self.part(end + 1)
         {
             end = further;
         }
-        Some((classify(&self.text[at..end], [Kind::AsciiHyphenated, Kind::Hyphenated, Kind::NumHyphenated]), end))
+        Some((
+            classify(
+                &self.text[at..end],
+                [TokenKind::AsciiHyphenated, TokenKind::Hyphenated, TokenKind::NumHyphenated],
+            ),
+            end,
+        ))
     }
 
     /// Visits the parts of a compound token, and returns the offset at which the next token begins.
-    fn parts(&self, kind: Kind, start: usize, end: usize, visit: Visit<'_, 't>) -> Result<usize> {
+    fn parts(&self, kind: TokenKind, start: usize, end: usize, visit: TokenVisitor<'_, 't>) -> Result<usize> {
         let whole = &self.text[start..end];
-        if kind == Kind::Url {
+        if kind == TokenKind::Url {
             let (host, path) = whole.split_at(whole.find('/').unwrap_or(0));
-            visit(Kind::Host, host)?;
-            return visit(Kind::UrlPath, path).map(|()| end);
+            visit(TokenKind::Host, host)?;
+            return visit(TokenKind::UrlPath, path).map(|()| end);
         }
         for (at, part) in whole.split('-').enumerate() {
             if at > 0 {
-                visit(Kind::Blank, "-")?;
+                visit(TokenKind::Blank, "-")?;
             }
-            visit(classify(part, [Kind::AsciiPart, Kind::Part, Kind::NumPart]), part)?;
+            visit(classify(part, [TokenKind::AsciiPart, TokenKind::Part, TokenKind::NumPart]), part)?;
         }
         // A number after the word gets no sign from the hyphen.
         let is_hyphen = self.byte(end) == b'-' && self.byte(end + 1).is_ascii_digit();
-        if is_hyphen { visit(Kind::Blank, "-").map(|()| end + 1) } else { Ok(end) }
+        if is_hyphen { visit(TokenKind::Blank, "-").map(|()| end + 1) } else { Ok(end) }
     }
 
-    fn unsigned(&self, at: usize) -> (Kind, usize) {
+    fn unsigned(&self, at: usize) -> (TokenKind, usize) {
         let end = self.digits(at);
         let longer = self.exponent(end).or_else(|| match self.byte(end) {
             b'.' => self.address(at).or_else(|| self.fraction(end)),
             b'-' | b'_' | b'@' => self.address(at),
-            b'/' => self.path(end).map(|end| (Kind::File, end)),
+            b'/' => self.path(end).map(|end| (TokenKind::File, end)),
             _ => (self.word_end(at) > end).then(|| self.word(at)),
         });
-        longer.unwrap_or((Kind::Unsigned, end))
+        longer.unwrap_or((TokenKind::Unsigned, end))
     }
 
-    fn signed(&self, at: usize) -> Option<(Kind, usize)> {
+    fn signed(&self, at: usize) -> Option<(TokenKind, usize)> {
         let end = Some(self.digits(at + 1)).filter(|end| *end > at + 1)?;
-        let number = self.exponent(end).or_else(|| self.fraction(end)).unwrap_or((Kind::Int, end));
-        (number.0 != Kind::Version).then_some(number)
+        let number = self.exponent(end).or_else(|| self.fraction(end)).unwrap_or((TokenKind::Int, end));
+        (number.0 != TokenKind::Version).then_some(number)
     }
 
     /// The rest of a number or version from its first point.
-    fn fraction(&self, point: usize) -> Option<(Kind, usize)> {
+    fn fraction(&self, point: usize) -> Option<(TokenKind, usize)> {
         let group =
             |at: usize| (self.byte(at) == b'.' && self.byte(at + 1).is_ascii_digit()).then(|| self.digits(at + 1));
         let end = group(point)?;
         match std::iter::successors(group(end), |end| group(*end)).last() {
-            Some(end) => Some((Kind::Version, end)),
-            None => self.exponent(end).or(Some((Kind::Float, end))),
+            Some(end) => Some((TokenKind::Version, end)),
+            None => self.exponent(end).or(Some((TokenKind::Float, end))),
         }
     }
 
-    fn exponent(&self, at: usize) -> Option<(Kind, usize)> {
+    fn exponent(&self, at: usize) -> Option<(TokenKind, usize)> {
         let digits = at + 1 + usize::from(matches!(self.byte(at + 1), b'+' | b'-'));
         let is_exponent = matches!(self.byte(at), b'e' | b'E') && self.byte(digits).is_ascii_digit();
-        is_exponent.then(|| (Kind::Scientific, self.digits(digits)))
+        is_exponent.then(|| (TokenKind::Scientific, self.digits(digits)))
     }
 
     /// A host, an email address or a URL.
-    fn address(&self, at: usize) -> Option<(Kind, usize)> {
+    fn address(&self, at: usize) -> Option<(TokenKind, usize)> {
         let (kind, end) = self.host(at, true)?;
-        if kind == Kind::Email || self.byte(end) != b'/' {
+        if kind == TokenKind::Email || self.byte(end) != b'/' {
             return Some((kind, end));
         }
         let path = self.skip(end + 1, |next| next.is_ascii_graphic() && !"\"<>\\^`{|}".contains(next));
-        Some(if path > end + 1 { (Kind::Url, path) } else { (kind, end) })
+        Some(if path > end + 1 { (TokenKind::Url, path) } else { (kind, end) })
     }
 
     /// Labels between `.`, `-` and `_`, up to the last that follows a point and has two or more letters and no digit.
-    fn host(&self, start: usize, may_be_email: bool) -> Option<(Kind, usize)> {
+    fn host(&self, start: usize, may_be_email: bool) -> Option<(TokenKind, usize)> {
         let (mut at, mut found) = (start, None);
         while self.byte(at).is_ascii_alphanumeric() && !interrupt::stopped(1) {
             let end = self.skip(at, |next| next.is_ascii_alphanumeric());
             let is_domain = at > start && self.byte(at - 1) == b'.' && end - at >= 2;
             if is_domain && self.text[at..end].bytes().all(|byte| byte.is_ascii_alphabetic()) {
                 let has_port = self.byte(end) == b':' && self.byte(end + 1).is_ascii_digit();
-                found = Some((Kind::Host, if has_port { self.digits(end + 1) } else { end }));
+                found = Some((TokenKind::Host, if has_port { self.digits(end + 1) } else { end }));
             }
             match self.byte(end) {
                 b'.' | b'-' | b'_' => at = end + 1,
-                b'@' if may_be_email => return self.host(end + 1, false).map(|(_, end)| (Kind::Email, end)).or(found),
+                b'@' if may_be_email => {
+                    return self.host(end + 1, false).map(|(_, end)| (TokenKind::Email, end)).or(found);
+                }
                 _ => break,
             }
         }

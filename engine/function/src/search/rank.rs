@@ -4,7 +4,9 @@ use super::matching::{holds, matching};
 use crate::Call;
 use quorate_sort::IndirectSort;
 use quorate_types::error::{Error, Result, SqlState};
-use quorate_types::search::{Lexeme, MAX_PLACE, Node, Op, Operand, Position, Query, Term, lexemes};
+use quorate_types::search::{
+    Lexeme, MAX_PLACE, QueryNode, QueryOp, QueryOperand, QueryTerm, TsQuery, WordPosition, lexemes,
+};
 use quorate_types::{Value, interrupt};
 
 /// The weights of D, C, B and A unless others are given.
@@ -16,7 +18,7 @@ const SUM_OF_SQUARES: f64 = 1.644_934_066_85;
 struct Ranking<'v> {
     weights: [f32; 4],
     words: Vec<Lexeme<'v>>,
-    query: Query,
+    query: TsQuery,
     /// One bit for each quantity that the rank is divided by.
     normalization: i64,
 }
@@ -27,17 +29,17 @@ impl<'v> Ranking<'v> {
             Value::Array(given) => (weights(given.values())?, 1),
             _ => (WEIGHTS, 0),
         };
-        let (words, query) = (lexemes(call.arg(at)).collect(), Query::of(call.arg(at + 1))?);
+        let (words, query) = (lexemes(call.arg(at)).collect(), TsQuery::of(call.arg(at + 1))?);
         Ok(Ranking { weights, words, query, normalization: call.int(at + 2) })
     }
 
-    fn weight(&self, position: Position) -> f32 {
+    fn weight(&self, position: WordPosition) -> f32 {
         self.weights[usize::from(position.weight())]
     }
 
     /// The distinct words of the query, in order.
-    fn terms(&self) -> Vec<&Term> {
-        let mut terms: Vec<&Term> = self.query.terms().collect();
+    fn terms(&self) -> Vec<&QueryTerm> {
+        let mut terms: Vec<&QueryTerm> = self.query.terms().collect();
         terms.indirect_sort_by_key(|term| term.text.as_str());
         terms.dedup_by(|a, b| a.text == b.text);
         terms
@@ -57,7 +59,7 @@ impl<'v> Ranking<'v> {
     }
 
     /// Each occurrence counts less than the one before.
-    fn of_any(&self, terms: &[&Term]) -> f32 {
+    fn of_any(&self, terms: &[&QueryTerm]) -> f32 {
         let mut rank = 0f32;
         for word in terms.iter().flat_map(|term| matching(&self.words, term)) {
             let (mut sum, mut best, mut best_square) = (0f32, -1f32, 1f32);
@@ -74,7 +76,7 @@ impl<'v> Ranking<'v> {
     }
 
     /// Each pair of different words counts by their distance.
-    fn of_all(&self, terms: &[&Term]) -> Result<f32> {
+    fn of_all(&self, terms: &[&QueryTerm]) -> Result<f32> {
         let (mut rank, mut earlier) = (None::<f32>, Vec::<Lexeme<'_>>::new());
         for found in terms.iter().map(|term| matching(&self.words, term)) {
             for (word, other) in found.iter().flat_map(|word| earlier.iter().map(move |other| (*word, *other))) {
@@ -99,8 +101,8 @@ impl<'v> Ranking<'v> {
 }
 
 /// The positions of a word; a stripped one stands once, at the end.
-fn positions(word: Lexeme<'_>) -> Vec<Position> {
-    if word.has_positions() { word.positions().collect() } else { vec![Position::new(MAX_PLACE.into(), 0)] }
+fn positions(word: Lexeme<'_>) -> Vec<WordPosition> {
+    if word.has_positions() { word.positions().collect() } else { vec![WordPosition::new(MAX_PLACE.into(), 0)] }
 }
 
 fn weights(given: &[Value]) -> Result<[f32; 4]> {
@@ -126,16 +128,17 @@ pub(super) fn by_frequency(call: &Call<'_>) -> Result<Value> {
     let ranking = Ranking::of(call)?;
     let Some(root) = ranking.query.root().filter(|_| !ranking.words.is_empty()) else { return Ok(Value::Float4(0.0)) };
     let terms = ranking.terms();
-    let wants_all = terms.len() > 1 && matches!(root.node(), Node::Binary(_, Op::And | Op::Phrase(_), _));
+    let wants_all =
+        terms.len() > 1 && matches!(root.node(), QueryNode::Binary(_, QueryOp::And | QueryOp::Phrase(_), _));
     let rank = if wants_all { ranking.of_all(&terms)? } else { ranking.of_any(&terms) };
     let rank = ranking.divisors(f64::log2, 0.0).fold(rank, |rank, by| (f64::from(rank) / by) as f32);
     Ok(Value::Float4(if ranking.is_scaled() { rank / (rank + 1.0) } else { rank }))
 }
 
 /// An occurrence of a word of the query.
-type Hit<'v> = (Position, &'v str);
+type Hit<'v> = (WordPosition, &'v str);
 
-fn is_covered(root: Operand<'_>, hits: &[Hit<'_>]) -> Result<bool> {
+fn is_covered(root: QueryOperand<'_>, hits: &[Hit<'_>]) -> Result<bool> {
     interrupt::spend(hits.len())?;
     holds(root, &|term| {
         let own =
@@ -145,7 +148,7 @@ fn is_covered(root: Operand<'_>, hits: &[Hit<'_>]) -> Result<bool> {
 }
 
 /// The first and the last hit of the shortest run that satisfies the query and ends first.
-fn cover(root: Operand<'_>, hits: &[Hit<'_>], from: usize) -> Result<Option<(usize, usize)>> {
+fn cover(root: QueryOperand<'_>, hits: &[Hit<'_>], from: usize) -> Result<Option<(usize, usize)>> {
     for last in from..hits.len() {
         if is_covered(root, &hits[from..=last])? {
             for first in (from..=last).rev() {
@@ -165,7 +168,7 @@ pub(super) fn by_covers(call: &Call<'_>) -> Result<Value> {
     let mut hits: Vec<Hit<'_>> = Vec::new();
     for word in &ranking.words {
         interrupt::spend(ranking.query.size())?;
-        let terms: Vec<&Term> = ranking.query.terms().filter(|term| term.matches_word(word.text)).collect();
+        let terms: Vec<&QueryTerm> = ranking.query.terms().filter(|term| term.matches_word(word.text)).collect();
         let wanted = word.positions().filter(|it| terms.iter().any(|term| term.matches_weight(it.weight())));
         hits.extend(wanted.map(|position| (position, word.text)));
     }

@@ -1,6 +1,6 @@
 //! Dates, times and intervals by a format.
 
-use super::picture::{Case, Field, Node, Pattern, nodes, ordinal_ending};
+use super::picture::{DatePattern, FormatField, FormatNode, LetterCase, nodes, ordinal_ending};
 use quorate_types::datetime::{
     Civil, DAYS, EPOCH_JULIAN, HOUR, MINUTE, MONTHS, SECOND, civil_from_days, days_from_civil, iso_week,
     split_timestamp,
@@ -75,11 +75,11 @@ fn padded(number: i64, width: usize, fill: bool) -> String {
     format!("{number:0width$}")
 }
 
-fn cased(name: &str, case: Case) -> String {
+fn cased(name: &str, case: LetterCase) -> String {
     match case {
-        Case::Upper => name.to_uppercase(),
-        Case::Title => name.to_string(),
-        Case::Lower => name.to_lowercase(),
+        LetterCase::Upper => name.to_uppercase(),
+        LetterCase::Title => name.to_string(),
+        LetterCase::Lower => name.to_lowercase(),
     }
 }
 
@@ -89,8 +89,8 @@ impl Parts {
         for node in nodes(format)? {
             interrupt::spend(4)?;
             match node {
-                Node::Space(c) | Node::Separator(c) | Node::Text(c) => out.push(c),
-                Node::Field(field) => {
+                FormatNode::Space(c) | FormatNode::Separator(c) | FormatNode::Text(c) => out.push(c),
+                FormatNode::Field(field) => {
                     let text = self.field(&field)?;
                     out.push_str(&text);
                     if let Some(case) = field.ordinal.filter(|_| field.pattern.is_digits() && !text.is_empty()) {
@@ -107,7 +107,7 @@ impl Parts {
         if self.zone.is_some() && year <= 0 { 1 - year } else { year }
     }
 
-    fn field(&self, field: &Field) -> Result<String> {
+    fn field(&self, field: &FormatField) -> Result<String> {
         let number = |value: i64, width: usize| padded(value, width, field.fill);
         let plain = field.fill || field.local;
         let name = |name: &str, width: usize| {
@@ -115,7 +115,7 @@ impl Parts {
             format!("{:width$}", cased(name, field.case))
         };
         Ok(match field.pattern {
-            Pattern::Half(points) => {
+            DatePattern::Half(points) => {
                 let half = match (self.hour.rem_euclid(24) >= 12, points) {
                     (true, true) => "P.M.",
                     (true, false) => "PM",
@@ -124,36 +124,36 @@ impl Parts {
                 };
                 cased(half, field.case)
             }
-            Pattern::Hour12 if self.hour % 12 == 0 => number(12, 2),
-            Pattern::Hour12 => number(self.hour % 12, 2),
-            Pattern::Hour24 => number(self.hour, 2),
-            Pattern::Minute => number(self.minute, 2),
-            Pattern::Second => number(self.second, 2),
-            Pattern::Fraction(digits) => {
+            DatePattern::Hour12 if self.hour % 12 == 0 => number(12, 2),
+            DatePattern::Hour12 => number(self.hour % 12, 2),
+            DatePattern::Hour24 => number(self.hour, 2),
+            DatePattern::Minute => number(self.minute, 2),
+            DatePattern::Second => number(self.second, 2),
+            DatePattern::Fraction(digits) => {
                 let width = usize::from(digits);
                 format!("{:0width$}", self.micros / 10i64.pow(6 - u32::from(digits)))
             }
-            Pattern::Milliseconds => format!("{:03}", self.micros / 1000),
-            Pattern::Microseconds => format!("{:06}", self.micros),
-            Pattern::SecondsOfDay => (self.hour * 3600 + self.minute * 60 + self.second).to_string(),
-            Pattern::Exact => String::new(),
-            Pattern::Month => number(self.month, 2),
-            Pattern::DayOfYear => number(self.day_of_year, 3),
+            DatePattern::Milliseconds => format!("{:03}", self.micros / 1000),
+            DatePattern::Microseconds => format!("{:06}", self.micros),
+            DatePattern::SecondsOfDay => (self.hour * 3600 + self.minute * 60 + self.second).to_string(),
+            DatePattern::Exact => String::new(),
+            DatePattern::Month => number(self.month, 2),
+            DatePattern::DayOfYear => number(self.day_of_year, 3),
             // Negative days of intervals get no wider, unlike their months and hours.
-            Pattern::DayOfMonth if field.fill => self.day.to_string(),
-            Pattern::DayOfMonth => format!("{:02}", self.day),
-            Pattern::Week => number((self.day_of_year - 1) / 7 + 1, 2),
-            Pattern::WeekOfMonth => ((self.day - 1) / 7 + 1).to_string(),
-            Pattern::Quarter if self.month == 0 => String::new(),
-            Pattern::Quarter => ((self.month - 1) / 3 + 1).to_string(),
-            Pattern::RomanMonth => self.roman_month().map_or_else(String::new, |month| name(month, 4)),
-            Pattern::Century => number(self.century(), 2),
-            Pattern::YearWithComma => {
+            DatePattern::DayOfMonth if field.fill => self.day.to_string(),
+            DatePattern::DayOfMonth => format!("{:02}", self.day),
+            DatePattern::Week => number((self.day_of_year - 1) / 7 + 1, 2),
+            DatePattern::WeekOfMonth => ((self.day - 1) / 7 + 1).to_string(),
+            DatePattern::Quarter if self.month == 0 => String::new(),
+            DatePattern::Quarter => ((self.month - 1) / 3 + 1).to_string(),
+            DatePattern::RomanMonth => self.roman_month().map_or_else(String::new, |month| name(month, 4)),
+            DatePattern::Century => number(self.century(), 2),
+            DatePattern::YearWithComma => {
                 let year = self.shown_year(self.year);
                 format!("{},{:03}", year / 1000, (year % 1000).abs())
             }
-            Pattern::Year(4) => number(self.shown_year(self.year), 4),
-            Pattern::Year(digits) => {
+            DatePattern::Year(4) => number(self.shown_year(self.year), 4),
+            DatePattern::Year(digits) => {
                 number(self.shown_year(self.year) % 10i64.pow(u32::from(digits)), usize::from(digits))
             }
             other => return self.calendar_field(other, field, &name),
@@ -161,7 +161,12 @@ impl Parts {
     }
 
     /// Fields that an interval does not have.
-    fn calendar_field(&self, pattern: Pattern, field: &Field, name: &dyn Fn(&str, usize) -> String) -> Result<String> {
+    fn calendar_field(
+        &self,
+        pattern: DatePattern,
+        field: &FormatField,
+        name: &dyn Fn(&str, usize) -> String,
+    ) -> Result<String> {
         let Some((zone, offset)) = &self.zone else {
             let message = "invalid format specification for an interval value";
             return Err(Error::new(SqlState::INVALID_DATETIME_FORMAT, message)
@@ -173,7 +178,7 @@ impl Parts {
         let sign = if *offset < 0 { '-' } else { '+' };
         let (hours, minutes) = (offset.abs() / 3600, offset.abs() / 60 % 60);
         Ok(match pattern {
-            Pattern::Era(points) => {
+            DatePattern::Era(points) => {
                 let era = match (self.year <= 0, points) {
                     (true, true) => "B.C.",
                     (true, false) => "BC",
@@ -182,30 +187,30 @@ impl Parts {
                 };
                 cased(era, field.case)
             }
-            Pattern::MonthName => name(MONTHS[(self.month - 1) as usize], 9),
-            Pattern::MonthShort => name(&MONTHS[(self.month - 1) as usize][..3], 0),
-            Pattern::Day => name(DAYS[weekday as usize], 9),
-            Pattern::DayShort => name(&DAYS[weekday as usize][..3], 0),
-            Pattern::DayOfWeek => (weekday + 1).to_string(),
-            Pattern::IsoDay => (if weekday == 0 { 7 } else { weekday }).to_string(),
-            Pattern::IsoWeek => number(i64::from(iso().1), 2),
-            Pattern::IsoDayOfYear => {
+            DatePattern::MonthName => name(MONTHS[(self.month - 1) as usize], 9),
+            DatePattern::MonthShort => name(&MONTHS[(self.month - 1) as usize][..3], 0),
+            DatePattern::Day => name(DAYS[weekday as usize], 9),
+            DatePattern::DayShort => name(&DAYS[weekday as usize][..3], 0),
+            DatePattern::DayOfWeek => (weekday + 1).to_string(),
+            DatePattern::IsoDay => (if weekday == 0 { 7 } else { weekday }).to_string(),
+            DatePattern::IsoWeek => number(i64::from(iso().1), 2),
+            DatePattern::IsoDayOfYear => {
                 let monday = i64::from((self.days + 5).rem_euclid(7));
                 number(i64::from(iso().1 - 1) * 7 + monday + 1, 3)
             }
-            Pattern::IsoYear(digits) => {
+            DatePattern::IsoYear(digits) => {
                 let year = self.shown_year(i64::from(iso().0));
                 let cut = if digits == 4 { year } else { year % 10i64.pow(u32::from(digits)) };
                 number(cut, usize::from(digits))
             }
-            Pattern::Julian => (i64::from(self.days) + i64::from(EPOCH_JULIAN)).to_string(),
-            Pattern::Zone => match field.case {
-                Case::Lower => zone.to_lowercase(),
+            DatePattern::Julian => (i64::from(self.days) + i64::from(EPOCH_JULIAN)).to_string(),
+            DatePattern::Zone => match field.case {
+                LetterCase::Lower => zone.to_lowercase(),
                 _ => zone.clone(),
             },
-            Pattern::ZoneHours => format!("{sign}{hours:02}"),
-            Pattern::ZoneMinutes => format!("{minutes:02}"),
-            Pattern::Offset => {
+            DatePattern::ZoneHours => format!("{sign}{hours:02}"),
+            DatePattern::ZoneMinutes => format!("{minutes:02}"),
+            DatePattern::Offset => {
                 let hours = if field.fill { hours.to_string() } else { format!("{hours:02}") };
                 if minutes == 0 { format!("{sign}{hours}") } else { format!("{sign}{hours}:{minutes:02}") }
             }

@@ -3,13 +3,13 @@
 //! The digits are first rounded to the digit positions of the format. Then the format is walked position by position,
 //! which decides for each whether it shows a digit, a zero, a blank or nothing, and where the sign goes.
 
-use super::picture::{Case, ordinal_ending};
+use super::picture::{LetterCase, ordinal_ending};
 use quorate_types::Numeric;
 use quorate_types::error::{Error, Result, SqlState};
 
 /// A pattern of a number format.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
-pub(super) enum Part {
+pub(super) enum NumberPattern {
     Nine,
     Zero,
     /// `.`, and `D`, which is the same in our locale.
@@ -20,8 +20,8 @@ pub(super) enum Part {
     Minus,
     Plus,
     SignHere,
-    Roman(Case),
-    Ordinal(Case),
+    Roman(LetterCase),
+    Ordinal(LetterCase),
     Text(char),
 }
 
@@ -34,8 +34,8 @@ pub(super) enum SignPlace {
 
 /// A number format.
 #[derive(Clone, Debug, Default)]
-pub(super) struct Format {
-    pub(super) parts: Vec<Part>,
+pub(super) struct NumberFormat {
+    pub(super) parts: Vec<NumberPattern>,
     /// Digit positions before the point.
     pub(super) before: usize,
     /// Digit positions after the point.
@@ -69,18 +69,18 @@ fn wrong(message: &'static str) -> Error {
     Error::new(SqlState::SYNTAX_ERROR, message)
 }
 
-impl Format {
-    pub(super) fn parse(text: &str) -> Result<Format> {
-        let mut format = Format::default();
+impl NumberFormat {
+    pub(super) fn parse(text: &str) -> Result<NumberFormat> {
+        let mut format = NumberFormat::default();
         let mut rest = text;
-        let _budget = quorate_types::budget::Budget::of(8 * text.len())?;
+        let _budget = quorate_types::budget::ValueBudget::of(8 * text.len())?;
         while let Some(first) = rest.chars().next() {
             quorate_types::interrupt::spend(4)?;
             let named = |name: &&&str| {
                 rest.starts_with(**name) || rest.get(..name.len()).is_some_and(|head| *head == name.to_lowercase())
             };
             if let Some(name) = NAMES.iter().find(|name| named(name)).or(Some(&"V").filter(|name| named(name))) {
-                let case = if first.is_ascii_lowercase() { Case::Lower } else { Case::Upper };
+                let case = if first.is_ascii_lowercase() { LetterCase::Lower } else { LetterCase::Upper };
                 rest = &rest[name.len()..];
                 format.take(name, case)?;
             } else if first == '"' {
@@ -88,15 +88,15 @@ impl Format {
                 while let Some(c) = chars.next() {
                     match c {
                         '"' => break,
-                        '\\' => format.parts.extend(chars.next().or(Some('\\')).map(Part::Text)),
-                        c => format.parts.push(Part::Text(c)),
+                        '\\' => format.parts.extend(chars.next().or(Some('\\')).map(NumberPattern::Text)),
+                        c => format.parts.push(NumberPattern::Text(c)),
                     }
                 }
                 rest = chars.as_str();
             } else {
                 let from = usize::from(rest.starts_with("\\\""));
                 if let Some(c) = rest[from..].chars().next() {
-                    format.parts.push(Part::Text(c));
+                    format.parts.push(NumberPattern::Text(c));
                     rest = &rest[from + c.len_utf8()..];
                 }
             }
@@ -104,7 +104,7 @@ impl Format {
         Ok(format)
     }
 
-    fn take(&mut self, name: &str, case: Case) -> Result<()> {
+    fn take(&mut self, name: &str, case: LetterCase) -> Result<()> {
         if self.scientific && name != "EEEE" {
             return Err(wrong("\"EEEE\" must be the last pattern used"));
         }
@@ -118,18 +118,18 @@ impl Format {
                     return Err(wrong("cannot use \"V\" and decimal point together"));
                 }
                 self.has_point = true;
-                self.parts.push(Part::Point);
+                self.parts.push(NumberPattern::Point);
             }
-            "," => self.parts.push(Part::Comma),
-            "G" => self.parts.push(Part::Group),
-            "L" => self.parts.push(Part::Currency),
+            "," => self.parts.push(NumberPattern::Comma),
+            "G" => self.parts.push(NumberPattern::Group),
+            "L" => self.parts.push(NumberPattern::Currency),
             "B" => self.blank = true,
             "FM" => self.fill = true,
             "RN" => {
                 self.roman = true;
-                self.parts.push(Part::Roman(case));
+                self.parts.push(NumberPattern::Roman(case));
             }
-            "TH" => self.parts.push(Part::Ordinal(case)),
+            "TH" => self.parts.push(NumberPattern::Ordinal(case)),
             "V" => {
                 if self.has_point {
                     return Err(wrong("cannot use \"V\" and decimal point together"));
@@ -159,7 +159,7 @@ impl Format {
         if is_zero {
             self.last_zero = self.before + self.behind;
         }
-        self.parts.push(if is_zero { Part::Zero } else { Part::Nine });
+        self.parts.push(if is_zero { NumberPattern::Zero } else { NumberPattern::Nine });
         Ok(())
     }
 
@@ -189,15 +189,15 @@ impl Format {
             }
             "MI" => {
                 self.minus = true;
-                self.parts.push(Part::Minus);
+                self.parts.push(NumberPattern::Minus);
             }
             "PL" => {
                 self.plus = true;
-                self.parts.push(Part::Plus);
+                self.parts.push(NumberPattern::Plus);
             }
             "SG" => {
                 (self.minus, self.plus) = (true, true);
-                self.parts.push(Part::SignHere);
+                self.parts.push(NumberPattern::SignHere);
             }
             _ => {}
         }
@@ -229,7 +229,7 @@ pub enum Digits {
 
 /// `to_char(number, format)`
 pub fn number_to_char(number: &Digits, format: &str) -> Result<String> {
-    let mut format = Format::parse(format)?;
+    let mut format = NumberFormat::parse(format)?;
     if format.roman {
         return roman(number, &format);
     }
@@ -276,7 +276,7 @@ fn as_f64(number: &Digits) -> f64 {
 }
 
 /// `1.23e+04`
-fn scientific(number: &Digits, format: &Format) -> Result<String> {
+fn scientific(number: &Digits, format: &NumberFormat) -> Result<String> {
     let float = as_f64(number);
     if !float.is_finite() {
         return Ok(format!(" {}.{}", "#".repeat(format.before), "#".repeat(format.behind + 4)));
@@ -309,7 +309,7 @@ fn exact_scientific(number: &Numeric, behind: usize) -> Result<String> {
     Ok(with_exponent(&format!("{sign}{}", mantissa.round(behind as i32)?), exponent))
 }
 
-fn roman(number: &Digits, format: &Format) -> Result<String> {
+fn roman(number: &Digits, format: &NumberFormat) -> Result<String> {
     const NUMERALS: [(u32, &str); 13] = [
         (1000, "M"),
         (900, "CM"),
@@ -344,11 +344,11 @@ fn roman(number: &Digits, format: &Format) -> Result<String> {
     let mut out = String::new();
     for part in &format.parts {
         match part {
-            Part::Roman(case) => {
-                let text = if *case == Case::Lower { text.to_lowercase() } else { text.clone() };
+            NumberPattern::Roman(case) => {
+                let text = if *case == LetterCase::Lower { text.to_lowercase() } else { text.clone() };
                 out.push_str(&if format.fill { text } else { format!("{text:>15}") });
             }
-            Part::Text(c) => out.push(*c),
+            NumberPattern::Text(c) => out.push(*c),
             _ => {}
         }
     }
@@ -357,7 +357,7 @@ fn roman(number: &Digits, format: &Format) -> Result<String> {
 
 /// The walk over the positions of a format.
 struct Writer<'a> {
-    format: &'a Format,
+    format: &'a NumberFormat,
     digits: &'a [u8],
     /// The next digit.
     next: usize,
@@ -378,7 +378,7 @@ struct Writer<'a> {
 }
 
 impl<'a> Writer<'a> {
-    fn new(format: &'a Format, digits: &'a [u8], blanks: usize, negative: bool) -> Writer<'a> {
+    fn new(format: &'a NumberFormat, digits: &'a [u8], blanks: usize, negative: bool) -> Writer<'a> {
         let has_own_place = format.plus || format.minus;
         let angles = format.angles && (negative || !format.fill);
         let sign_written = if has_own_place { format.minus } else { !negative && format.fill && format.sign.is_none() };
@@ -409,23 +409,23 @@ impl<'a> Writer<'a> {
         for part in &self.format.parts {
             let fill = self.format.fill;
             match part {
-                Part::Nine | Part::Zero | Part::Point => self.position(*part),
-                Part::Comma | Part::Group if self.inside => self.out.push(','),
-                Part::Comma | Part::Group if fill => {}
-                Part::Comma | Part::Group | Part::Currency => self.out.push(' '),
-                Part::Minus if self.negative => self.out.push('-'),
-                Part::Plus if !self.negative => self.out.push('+'),
-                Part::Minus | Part::Plus if fill => {}
-                Part::Minus | Part::Plus => self.out.push(' '),
-                Part::SignHere => self.out.push(if self.negative { '-' } else { '+' }),
-                Part::Ordinal(case) => {
+                NumberPattern::Nine | NumberPattern::Zero | NumberPattern::Point => self.position(*part),
+                NumberPattern::Comma | NumberPattern::Group if self.inside => self.out.push(','),
+                NumberPattern::Comma | NumberPattern::Group if fill => {}
+                NumberPattern::Comma | NumberPattern::Group | NumberPattern::Currency => self.out.push(' '),
+                NumberPattern::Minus if self.negative => self.out.push('-'),
+                NumberPattern::Plus if !self.negative => self.out.push('+'),
+                NumberPattern::Minus | NumberPattern::Plus if fill => {}
+                NumberPattern::Minus | NumberPattern::Plus => self.out.push(' '),
+                NumberPattern::SignHere => self.out.push(if self.negative { '-' } else { '+' }),
+                NumberPattern::Ordinal(case) => {
                     if self.digits.first() != Some(&b'#') && !self.negative && !self.format.has_point {
                         let digits = std::str::from_utf8(self.digits).unwrap_or("");
                         self.out.push_str(ordinal_ending(digits, *case));
                     }
                 }
-                Part::Text(c) => self.out.push(*c),
-                Part::Roman(_) => {}
+                NumberPattern::Text(c) => self.out.push(*c),
+                NumberPattern::Roman(_) => {}
             }
         }
         self.out
@@ -443,7 +443,7 @@ impl<'a> Writer<'a> {
         self.last.is_some_and(|last| self.digits.get(last) == Some(&b'.'))
     }
 
-    fn position(&mut self, part: Part) {
+    fn position(&mut self, part: NumberPattern) {
         self.inside = false;
         let zero_due = self.format.first_zero.is_some_and(|first| first <= self.place);
         if !self.sign_written
@@ -488,13 +488,13 @@ impl<'a> Writer<'a> {
         self.sign_written = true;
     }
 
-    fn digit(&mut self, part: Part) {
+    fn digit(&mut self, part: NumberPattern) {
         let digit = self.digits.get(self.next).copied();
         if digit == Some(b'.') {
             if self.format.fill || !self.ends_with_point() {
                 self.out.push('.');
             }
-        } else if self.last.is_some_and(|last| self.next > last) && part != Part::Zero {
+        } else if self.last.is_some_and(|last| self.next > last) && part != NumberPattern::Zero {
             // A zero that `FM` leaves out.
         } else if self.is_lone_zero() {
             if !self.format.fill {
@@ -513,7 +513,7 @@ impl<'a> Writer<'a> {
 }
 
 /// The last non-zero digit after the point, or the point. A `0` in the format keeps more.
-fn last_relevant(digits: &[u8], format: &Format, blanks: usize) -> Option<usize> {
+fn last_relevant(digits: &[u8], format: &NumberFormat, blanks: usize) -> Option<usize> {
     let point = digits.iter().position(|digit| *digit == b'.')?;
     let last = digits.iter().rposition(|digit| *digit != b'0').map_or(point, |last| last.max(point));
     if format.last_zero > blanks {

@@ -4,13 +4,13 @@
 //!  FMDDth "of" Month  ─►  Field{dd, fill, th}  Space  Text(o) Text(f)  Space  Field{month}
 //! ```
 
-use quorate_types::budget::Budget;
+use quorate_types::budget::ValueBudget;
 use quorate_types::error::Result;
 use quorate_types::interrupt;
 
 /// The meaning of a pattern. For names, the case is stored separately.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
-pub enum Pattern {
+pub enum DatePattern {
     /// AD, BC; with points.
     Era(bool),
     /// AM, PM; with points.
@@ -57,79 +57,79 @@ pub enum Pattern {
 
 /// The case in which a name is written.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
-pub enum Case {
+pub enum LetterCase {
     Upper,
     Title,
     Lower,
 }
 
 /// Spellings, the longer before the shorter that they begin with. All but those of names exist in lower case as well.
-const PATTERNS: [(&str, Pattern); 58] = [
-    ("A.D.", Pattern::Era(true)),
-    ("A.M.", Pattern::Half(true)),
-    ("AD", Pattern::Era(false)),
-    ("AM", Pattern::Half(false)),
-    ("B.C.", Pattern::Era(true)),
-    ("BC", Pattern::Era(false)),
-    ("CC", Pattern::Century),
-    ("DAY", Pattern::Day),
-    ("DDD", Pattern::DayOfYear),
-    ("DD", Pattern::DayOfMonth),
-    ("DY", Pattern::DayShort),
-    ("Day", Pattern::Day),
-    ("Dy", Pattern::DayShort),
-    ("D", Pattern::DayOfWeek),
-    ("FF1", Pattern::Fraction(1)),
-    ("FF2", Pattern::Fraction(2)),
-    ("FF3", Pattern::Fraction(3)),
-    ("FF4", Pattern::Fraction(4)),
-    ("FF5", Pattern::Fraction(5)),
-    ("FF6", Pattern::Fraction(6)),
-    ("FX", Pattern::Exact),
-    ("HH24", Pattern::Hour24),
-    ("HH12", Pattern::Hour12),
-    ("HH", Pattern::Hour12),
-    ("IDDD", Pattern::IsoDayOfYear),
-    ("ID", Pattern::IsoDay),
-    ("IW", Pattern::IsoWeek),
-    ("IYYY", Pattern::IsoYear(4)),
-    ("IYY", Pattern::IsoYear(3)),
-    ("IY", Pattern::IsoYear(2)),
-    ("I", Pattern::IsoYear(1)),
-    ("J", Pattern::Julian),
-    ("MI", Pattern::Minute),
-    ("MM", Pattern::Month),
-    ("MONTH", Pattern::MonthName),
-    ("MON", Pattern::MonthShort),
-    ("MS", Pattern::Milliseconds),
-    ("Month", Pattern::MonthName),
-    ("Mon", Pattern::MonthShort),
-    ("OF", Pattern::Offset),
-    ("P.M.", Pattern::Half(true)),
-    ("PM", Pattern::Half(false)),
-    ("Q", Pattern::Quarter),
-    ("RM", Pattern::RomanMonth),
-    ("SSSSS", Pattern::SecondsOfDay),
-    ("SSSS", Pattern::SecondsOfDay),
-    ("SS", Pattern::Second),
-    ("TZH", Pattern::ZoneHours),
-    ("TZM", Pattern::ZoneMinutes),
-    ("TZ", Pattern::Zone),
-    ("US", Pattern::Microseconds),
-    ("WW", Pattern::Week),
-    ("W", Pattern::WeekOfMonth),
-    ("Y,YYY", Pattern::YearWithComma),
-    ("YYYY", Pattern::Year(4)),
-    ("YYY", Pattern::Year(3)),
-    ("YY", Pattern::Year(2)),
-    ("Y", Pattern::Year(1)),
+const PATTERNS: [(&str, DatePattern); 58] = [
+    ("A.D.", DatePattern::Era(true)),
+    ("A.M.", DatePattern::Half(true)),
+    ("AD", DatePattern::Era(false)),
+    ("AM", DatePattern::Half(false)),
+    ("B.C.", DatePattern::Era(true)),
+    ("BC", DatePattern::Era(false)),
+    ("CC", DatePattern::Century),
+    ("DAY", DatePattern::Day),
+    ("DDD", DatePattern::DayOfYear),
+    ("DD", DatePattern::DayOfMonth),
+    ("DY", DatePattern::DayShort),
+    ("Day", DatePattern::Day),
+    ("Dy", DatePattern::DayShort),
+    ("D", DatePattern::DayOfWeek),
+    ("FF1", DatePattern::Fraction(1)),
+    ("FF2", DatePattern::Fraction(2)),
+    ("FF3", DatePattern::Fraction(3)),
+    ("FF4", DatePattern::Fraction(4)),
+    ("FF5", DatePattern::Fraction(5)),
+    ("FF6", DatePattern::Fraction(6)),
+    ("FX", DatePattern::Exact),
+    ("HH24", DatePattern::Hour24),
+    ("HH12", DatePattern::Hour12),
+    ("HH", DatePattern::Hour12),
+    ("IDDD", DatePattern::IsoDayOfYear),
+    ("ID", DatePattern::IsoDay),
+    ("IW", DatePattern::IsoWeek),
+    ("IYYY", DatePattern::IsoYear(4)),
+    ("IYY", DatePattern::IsoYear(3)),
+    ("IY", DatePattern::IsoYear(2)),
+    ("I", DatePattern::IsoYear(1)),
+    ("J", DatePattern::Julian),
+    ("MI", DatePattern::Minute),
+    ("MM", DatePattern::Month),
+    ("MONTH", DatePattern::MonthName),
+    ("MON", DatePattern::MonthShort),
+    ("MS", DatePattern::Milliseconds),
+    ("Month", DatePattern::MonthName),
+    ("Mon", DatePattern::MonthShort),
+    ("OF", DatePattern::Offset),
+    ("P.M.", DatePattern::Half(true)),
+    ("PM", DatePattern::Half(false)),
+    ("Q", DatePattern::Quarter),
+    ("RM", DatePattern::RomanMonth),
+    ("SSSSS", DatePattern::SecondsOfDay),
+    ("SSSS", DatePattern::SecondsOfDay),
+    ("SS", DatePattern::Second),
+    ("TZH", DatePattern::ZoneHours),
+    ("TZM", DatePattern::ZoneMinutes),
+    ("TZ", DatePattern::Zone),
+    ("US", DatePattern::Microseconds),
+    ("WW", DatePattern::Week),
+    ("W", DatePattern::WeekOfMonth),
+    ("Y,YYY", DatePattern::YearWithComma),
+    ("YYYY", DatePattern::Year(4)),
+    ("YYY", DatePattern::Year(3)),
+    ("YY", DatePattern::Year(2)),
+    ("Y", DatePattern::Year(1)),
 ];
 
 /// A pattern with its prefix and suffix.
 #[derive(Clone, Copy, Debug)]
-pub struct Field {
-    pub pattern: Pattern,
-    pub case: Case,
+pub struct FormatField {
+    pub pattern: DatePattern,
+    pub case: LetterCase,
     /// As written, for messages.
     pub name: &'static str,
     /// FM: without padding.
@@ -137,13 +137,13 @@ pub struct Field {
     /// TM: the name in the session's language, without padding.
     pub local: bool,
     /// TH or th: an ordinal, in upper case or not.
-    pub ordinal: Option<Case>,
+    pub ordinal: Option<LetterCase>,
 }
 
 /// A piece of a format.
 #[derive(Clone, Copy, Debug)]
-pub enum Node {
-    Field(Field),
+pub enum FormatNode {
+    Field(FormatField),
     /// A blank.
     Space(char),
     /// A mark that is neither letter nor digit.
@@ -153,8 +153,8 @@ pub enum Node {
 }
 
 /// Cuts a format into nodes.
-pub fn nodes(format: &str) -> Result<Vec<Node>> {
-    let _budget = Budget::of(format.len() * size_of::<Node>())?;
+pub fn nodes(format: &str) -> Result<Vec<FormatNode>> {
+    let _budget = ValueBudget::of(format.len() * size_of::<FormatNode>())?;
     let mut nodes = Vec::new();
     let mut rest = format;
     while !rest.is_empty() {
@@ -168,13 +168,13 @@ pub fn nodes(format: &str) -> Result<Vec<Node>> {
         if let Some((name, pattern, case)) = pattern_at(rest) {
             rest = &rest[name.len()..];
             let mut ordinal = None;
-            for (suffix, meaning) in [("TH", Some(Case::Upper)), ("th", Some(Case::Lower)), ("SP", None)] {
+            for (suffix, meaning) in [("TH", Some(LetterCase::Upper)), ("th", Some(LetterCase::Lower)), ("SP", None)] {
                 if let Some(after) = rest.strip_prefix(suffix) {
                     (ordinal, rest) = (meaning, after);
                     break;
                 }
             }
-            nodes.push(Node::Field(Field { pattern, case, name, fill, local, ordinal }));
+            nodes.push(FormatNode::Field(FormatField { pattern, case, name, fill, local, ordinal }));
         } else if let Some(quoted) = rest.strip_prefix('"') {
             rest = quoted_text(quoted, &mut nodes);
         } else {
@@ -190,63 +190,63 @@ pub fn nodes(format: &str) -> Result<Vec<Node>> {
 }
 
 /// Text up to the closing quote, which may be missing; returns what follows.
-fn quoted_text<'a>(text: &'a str, nodes: &mut Vec<Node>) -> &'a str {
+fn quoted_text<'a>(text: &'a str, nodes: &mut Vec<FormatNode>) -> &'a str {
     let mut chars = text.chars();
     while let Some(c) = chars.next() {
         match c {
             '"' => break,
-            '\\' => nodes.extend(chars.next().or(Some('\\')).map(Node::Text)),
-            c => nodes.push(Node::Text(c)),
+            '\\' => nodes.extend(chars.next().or(Some('\\')).map(FormatNode::Text)),
+            c => nodes.push(FormatNode::Text(c)),
         }
     }
     chars.as_str()
 }
 
-fn literal(c: char) -> Node {
+fn literal(c: char) -> FormatNode {
     match c {
-        c if c.is_ascii_whitespace() => Node::Space(c),
-        c if c.is_ascii_punctuation() => Node::Separator(c),
-        c => Node::Text(c),
+        c if c.is_ascii_whitespace() => FormatNode::Space(c),
+        c if c.is_ascii_punctuation() => FormatNode::Separator(c),
+        c => FormatNode::Text(c),
     }
 }
 
-fn pattern_at(text: &str) -> Option<(&'static str, Pattern, Case)> {
+fn pattern_at(text: &str) -> Option<(&'static str, DatePattern, LetterCase)> {
     let found = PATTERNS.iter().find(|(name, _)| text.starts_with(name));
     if let Some((name, pattern)) = found {
         let is_title = name.len() > 1 && name.as_bytes()[1].is_ascii_lowercase();
-        return Some((name, *pattern, if is_title { Case::Title } else { Case::Upper }));
+        return Some((name, *pattern, if is_title { LetterCase::Title } else { LetterCase::Upper }));
     }
     let lower = |name: &&str| text.get(..name.len()).is_some_and(|head| *head == name.to_ascii_lowercase());
     let (name, pattern) = PATTERNS.iter().find(|(name, _)| lower(name))?;
-    Some((name, *pattern, Case::Lower))
+    Some((name, *pattern, LetterCase::Lower))
 }
 
-impl Pattern {
+impl DatePattern {
     /// Whether its text is made of digits, so that a number before it must end by its length.
     pub fn is_digits(self) -> bool {
         !matches!(
             self,
-            Pattern::Era(_)
-                | Pattern::Half(_)
-                | Pattern::Day
-                | Pattern::DayShort
-                | Pattern::Exact
-                | Pattern::MonthName
-                | Pattern::MonthShort
-                | Pattern::Offset
-                | Pattern::RomanMonth
-                | Pattern::ZoneHours
-                | Pattern::Zone
+            DatePattern::Era(_)
+                | DatePattern::Half(_)
+                | DatePattern::Day
+                | DatePattern::DayShort
+                | DatePattern::Exact
+                | DatePattern::MonthName
+                | DatePattern::MonthShort
+                | DatePattern::Offset
+                | DatePattern::RomanMonth
+                | DatePattern::ZoneHours
+                | DatePattern::Zone
         )
     }
 }
 
 /// Appends the ending of an ordinal to a number: `2nd`, `11th`.
-pub fn ordinal_ending(number: &str, case: Case) -> &'static str {
+pub fn ordinal_ending(number: &str, case: LetterCase) -> &'static str {
     let bytes = number.as_bytes();
     let last = bytes.last().copied().unwrap_or(b'0');
     let is_teen = bytes.len() > 1 && bytes[bytes.len() - 2] == b'1';
-    match (if is_teen { b'0' } else { last }, case == Case::Upper) {
+    match (if is_teen { b'0' } else { last }, case == LetterCase::Upper) {
         (b'1', true) => "ST",
         (b'2', true) => "ND",
         (b'3', true) => "RD",

@@ -3,7 +3,7 @@
 //! A number takes as many digits as its pattern has, or all there are if no digits follow in the format. One space or mark of
 //! the format stands for any one of them in the text, or for none.
 
-use super::picture::{Field, Node, Pattern, nodes};
+use super::picture::{DatePattern, FormatField, FormatNode, nodes};
 use quorate_types::datetime::{
     Civil, DAY, DAYS, EPOCH_JULIAN, HOUR, MINUTE, MONTHS, SECOND, check_timestamp, civil_from_days, days_from_civil,
     days_in_month, round_micros, timestamp_out_of_range,
@@ -82,8 +82,8 @@ pub fn read_exactly(text: &str, format: &str) -> Result<(ReadMoment, bool, bool)
         || Error::new(SqlState::INVALID_DATETIME_FORMAT, format!("\"{text}\" does not match the format \"{format}\""));
     for (place, node) in nodes.iter().enumerate() {
         let field = match node {
-            Node::Field(field) if !reader.rest().is_empty() => field,
-            Node::Space(c) | Node::Separator(c) | Node::Text(c) if reader.rest().starts_with(*c) => {
+            FormatNode::Field(field) if !reader.rest().is_empty() => field,
+            FormatNode::Space(c) | FormatNode::Separator(c) | FormatNode::Text(c) if reader.rest().starts_with(*c) => {
                 reader.skip_one();
                 continue;
             }
@@ -91,11 +91,16 @@ pub fn read_exactly(text: &str, format: &str) -> Result<(ReadMoment, bool, bool)
         };
         reader.field(field, ends_itself(field, nodes.get(place + 1)), false)?;
         match field.pattern {
-            Pattern::ZoneHours | Pattern::ZoneMinutes => {}
-            Pattern::Half(_) | Pattern::Hour12 | Pattern::Hour24 | Pattern::Minute | Pattern::Second => has_time = true,
-            Pattern::Fraction(_) | Pattern::Milliseconds | Pattern::Microseconds | Pattern::SecondsOfDay => {
-                has_time = true
-            }
+            DatePattern::ZoneHours | DatePattern::ZoneMinutes => {}
+            DatePattern::Half(_)
+            | DatePattern::Hour12
+            | DatePattern::Hour24
+            | DatePattern::Minute
+            | DatePattern::Second => has_time = true,
+            DatePattern::Fraction(_)
+            | DatePattern::Milliseconds
+            | DatePattern::Microseconds
+            | DatePattern::SecondsOfDay => has_time = true,
             _ => has_date = true,
         }
     }
@@ -126,7 +131,7 @@ impl<'a> Reader<'a> {
         spaces as i64
     }
 
-    fn run(&mut self, nodes: &[Node]) -> Result<()> {
+    fn run(&mut self, nodes: &[FormatNode]) -> Result<()> {
         let mut exact = false;
         // Characters that were skipped beyond those of the format: they may have been its text.
         let mut extra = 0i64;
@@ -135,19 +140,19 @@ impl<'a> Reader<'a> {
             if self.rest().is_empty() {
                 break;
             }
-            let is_field = matches!(node, Node::Field(field) if field.pattern != Pattern::Exact);
+            let is_field = matches!(node, FormatNode::Field(field) if field.pattern != DatePattern::Exact);
             if !exact && (is_field || place == 0) {
                 extra += self.skip_spaces();
             }
             match node {
-                Node::Space(_) | Node::Separator(_) if !exact => match self.rest().chars().next() {
+                FormatNode::Space(_) | FormatNode::Separator(_) if !exact => match self.rest().chars().next() {
                     Some(c) if c.is_ascii_whitespace() || c.is_ascii_punctuation() => self.at += 1,
                     _ => extra -= 1,
                 },
-                Node::Text(_) if !exact && extra > 0 => extra -= 1,
-                Node::Space(_) | Node::Separator(_) | Node::Text(_) => self.skip_one(),
-                Node::Field(field) if field.pattern == Pattern::Exact => exact = true,
-                Node::Field(field) => {
+                FormatNode::Text(_) if !exact && extra > 0 => extra -= 1,
+                FormatNode::Space(_) | FormatNode::Separator(_) | FormatNode::Text(_) => self.skip_one(),
+                FormatNode::Field(field) if field.pattern == DatePattern::Exact => exact = true,
+                FormatNode::Field(field) => {
                     let ends_itself = ends_itself(field, nodes.get(place + 1));
                     self.field(field, ends_itself, extra > 0)?;
                     if !exact {
@@ -159,32 +164,32 @@ impl<'a> Reader<'a> {
         Ok(())
     }
 
-    fn field(&mut self, field: &Field, open: bool, skipped: bool) -> Result<()> {
+    fn field(&mut self, field: &FormatField, open: bool, skipped: bool) -> Result<()> {
         self.check_calendar(field.pattern)?;
         let width = field.name.len();
         match field.pattern {
-            Pattern::Half(points) => {
+            DatePattern::Half(points) => {
                 let words = if points { ["a.m.", "p.m."] } else { ["am", "pm"] };
                 (self.found.afternoon, self.found.twelve_hours) = (self.name(field, &words)? == 1, true);
             }
-            Pattern::Era(points) => {
+            DatePattern::Era(points) => {
                 let words = if points { ["a.d.", "b.c."] } else { ["ad", "bc"] };
                 self.found.before_christ = self.name(field, &words)? == 1;
             }
-            Pattern::MonthName => self.found.month = Some(self.name(field, &MONTHS)? as i32 + 1),
-            Pattern::MonthShort => {
+            DatePattern::MonthName => self.found.month = Some(self.name(field, &MONTHS)? as i32 + 1),
+            DatePattern::MonthShort => {
                 self.found.month = Some(self.name(field, &MONTHS.map(|name| &name[..3]))? as i32 + 1)
             }
-            Pattern::RomanMonth => self.found.month = Some(12 - self.name(field, &ROMAN_MONTHS)? as i32),
-            Pattern::Day => self.found.day_of_week = Some(self.name(field, &DAYS)? as i32 + 1),
-            Pattern::DayShort => {
+            DatePattern::RomanMonth => self.found.month = Some(12 - self.name(field, &ROMAN_MONTHS)? as i32),
+            DatePattern::Day => self.found.day_of_week = Some(self.name(field, &DAYS)? as i32 + 1),
+            DatePattern::DayShort => {
                 self.found.day_of_week = Some(self.name(field, &DAYS.map(|name| &name[..3]))? as i32 + 1);
             }
-            Pattern::Zone | Pattern::Offset => {
+            DatePattern::Zone | DatePattern::Offset => {
                 let message = format!("formatting field \"{}\" is only supported in to_char", field.name);
                 return Err(Error::new(SqlState::FEATURE_NOT_SUPPORTED, message));
             }
-            Pattern::ZoneHours => {
+            DatePattern::ZoneHours => {
                 let before = self.text.as_bytes().get(self.at.wrapping_sub(1));
                 let negative = match self.rest().as_bytes().first() {
                     Some(sign @ (b'+' | b'-' | b' ')) => {
@@ -197,12 +202,12 @@ impl<'a> Reader<'a> {
                 self.found.zone_negative = Some(negative);
                 self.found.zone_hours = self.number(field, 2, open)?.0;
             }
-            Pattern::ZoneMinutes => {
+            DatePattern::ZoneMinutes => {
                 self.found.zone_negative.get_or_insert(false);
                 self.found.zone_minutes = self.number(field, 2, open)?.0;
             }
-            Pattern::YearWithComma => self.year_with_comma()?,
-            Pattern::Year(digits) | Pattern::IsoYear(digits) => {
+            DatePattern::YearWithComma => self.year_with_comma()?,
+            DatePattern::Year(digits) | DatePattern::IsoYear(digits) => {
                 let (year, length) = self.number(field, usize::from(digits), open)?;
                 let year = if digits < 4 && length < 4 { near_2020(year) } else { year };
                 self.found.year_digits = digits;
@@ -213,13 +218,13 @@ impl<'a> Reader<'a> {
         Ok(())
     }
 
-    fn plain_number(&mut self, field: &Field, width: usize, open: bool) -> Result<()> {
+    fn plain_number(&mut self, field: &FormatField, width: usize, open: bool) -> Result<()> {
         let width = match field.pattern {
-            Pattern::Hour24 | Pattern::Hour12 => 2,
-            Pattern::Milliseconds | Pattern::IsoDayOfYear => 3,
-            Pattern::Microseconds => 6,
-            Pattern::Fraction(digits) => usize::from(digits),
-            Pattern::IsoDay => 1,
+            DatePattern::Hour24 | DatePattern::Hour12 => 2,
+            DatePattern::Milliseconds | DatePattern::IsoDayOfYear => 3,
+            DatePattern::Microseconds => 6,
+            DatePattern::Fraction(digits) => usize::from(digits),
+            DatePattern::IsoDay => 1,
             _ => width,
         };
         let (number, length) = self.number(field, width, open)?;
@@ -227,51 +232,53 @@ impl<'a> Reader<'a> {
         // 5 is half a second, and 005 five milliseconds.
         let scaled = |digits: usize| number.saturating_mul(10i32.pow(digits.saturating_sub(length).min(6) as u32));
         let slot = match field.pattern {
-            Pattern::Hour24 => &mut found.hour,
-            Pattern::Hour12 => {
+            DatePattern::Hour24 => &mut found.hour,
+            DatePattern::Hour12 => {
                 found.twelve_hours = true;
                 &mut found.hour
             }
-            Pattern::Minute => &mut found.minute,
-            Pattern::Second => &mut found.second,
-            Pattern::SecondsOfDay => &mut found.second_of_day,
-            Pattern::Milliseconds => return set(&mut found.millis, scaled(3), field),
-            Pattern::Fraction(digits) => {
+            DatePattern::Minute => &mut found.minute,
+            DatePattern::Second => &mut found.second,
+            DatePattern::SecondsOfDay => &mut found.second_of_day,
+            DatePattern::Milliseconds => return set(&mut found.millis, scaled(3), field),
+            DatePattern::Fraction(digits) => {
                 found.precision = Some(digits);
                 return set(&mut found.micros, scaled(6), field);
             }
-            Pattern::Microseconds => return set(&mut found.micros, scaled(6), field),
-            Pattern::Month => &mut found.month,
-            Pattern::DayOfMonth => &mut found.day,
-            Pattern::DayOfYear | Pattern::IsoDayOfYear => &mut found.day_of_year,
-            Pattern::DayOfWeek => &mut found.day_of_week,
+            DatePattern::Microseconds => return set(&mut found.micros, scaled(6), field),
+            DatePattern::Month => &mut found.month,
+            DatePattern::DayOfMonth => &mut found.day,
+            DatePattern::DayOfYear | DatePattern::IsoDayOfYear => &mut found.day_of_year,
+            DatePattern::DayOfWeek => &mut found.day_of_week,
             // Monday is 1 here and 2 there.
-            Pattern::IsoDay => return set(&mut found.day_of_week, number % 7 + 1, field),
-            Pattern::Week | Pattern::IsoWeek => &mut found.week,
-            Pattern::WeekOfMonth => &mut found.week_of_month,
-            Pattern::Century => &mut found.century,
-            Pattern::Julian => &mut found.julian,
+            DatePattern::IsoDay => return set(&mut found.day_of_week, number % 7 + 1, field),
+            DatePattern::Week | DatePattern::IsoWeek => &mut found.week,
+            DatePattern::WeekOfMonth => &mut found.week_of_month,
+            DatePattern::Century => &mut found.century,
+            DatePattern::Julian => &mut found.julian,
             // A quarter says nothing that a date needs.
             _ => return Ok(()),
         };
         set(slot, number, field)
     }
 
-    fn check_calendar(&mut self, pattern: Pattern) -> Result<()> {
+    fn check_calendar(&mut self, pattern: DatePattern) -> Result<()> {
         let calendar = match pattern {
-            Pattern::IsoDay | Pattern::IsoDayOfYear | Pattern::IsoWeek | Pattern::IsoYear(_) => Calendar::IsoWeek,
-            Pattern::Century
-            | Pattern::DayOfYear
-            | Pattern::DayOfMonth
-            | Pattern::DayOfWeek
-            | Pattern::Month
-            | Pattern::MonthName
-            | Pattern::MonthShort
-            | Pattern::RomanMonth
-            | Pattern::Week
-            | Pattern::WeekOfMonth
-            | Pattern::YearWithComma
-            | Pattern::Year(_) => Calendar::Gregorian,
+            DatePattern::IsoDay | DatePattern::IsoDayOfYear | DatePattern::IsoWeek | DatePattern::IsoYear(_) => {
+                Calendar::IsoWeek
+            }
+            DatePattern::Century
+            | DatePattern::DayOfYear
+            | DatePattern::DayOfMonth
+            | DatePattern::DayOfWeek
+            | DatePattern::Month
+            | DatePattern::MonthName
+            | DatePattern::MonthShort
+            | DatePattern::RomanMonth
+            | DatePattern::Week
+            | DatePattern::WeekOfMonth
+            | DatePattern::YearWithComma
+            | DatePattern::Year(_) => Calendar::Gregorian,
             _ => return Ok(()),
         };
         if *self.found.calendar.get_or_insert(calendar) == calendar {
@@ -282,7 +289,7 @@ impl<'a> Reader<'a> {
     }
 
     /// The index of the name that the text continues with.
-    fn name(&mut self, field: &Field, names: &[&str]) -> Result<usize> {
+    fn name(&mut self, field: &FormatField, names: &[&str]) -> Result<usize> {
         let rest = self.rest();
         let begins = |name: &&str| rest.get(..name.len()).is_some_and(|head| head.eq_ignore_ascii_case(name));
         let Some(place) = names.iter().position(begins) else {
@@ -295,7 +302,7 @@ impl<'a> Reader<'a> {
     }
 
     /// A number and how many characters it took.
-    fn number(&mut self, field: &Field, width: usize, open: bool) -> Result<(i32, usize)> {
+    fn number(&mut self, field: &FormatField, width: usize, open: bool) -> Result<(i32, usize)> {
         let start = self.rest().trim_start_matches(|c: char| c.is_ascii_whitespace());
         self.at = self.text.len() - start.len();
         let taken = start.char_indices().nth(width).map_or(start, |(end, _)| &start[..end]);
@@ -352,23 +359,23 @@ impl<'a> Reader<'a> {
 const NOT_FIXED: &str = "If your source string is not fixed-width, try using the \"FM\" modifier.";
 
 /// The pattern as the format has it.
-fn written(field: &Field) -> String {
-    if field.case == super::picture::Case::Lower { field.name.to_lowercase() } else { field.name.to_string() }
+fn written(field: &FormatField) -> String {
+    if field.case == super::picture::LetterCase::Lower { field.name.to_lowercase() } else { field.name.to_string() }
 }
 
 /// Whether no digit can follow a number, so that it may be of any length.
-fn ends_itself(field: &Field, next: Option<&Node>) -> bool {
+fn ends_itself(field: &FormatField, next: Option<&FormatNode>) -> bool {
     field.fill
         || field.ordinal.is_some()
         || match next {
             None => true,
-            Some(Node::Field(next)) => !next.pattern.is_digits(),
-            Some(Node::Text(c)) => !c.is_ascii_digit(),
+            Some(FormatNode::Field(next)) => !next.pattern.is_digits(),
+            Some(FormatNode::Text(c)) => !c.is_ascii_digit(),
             Some(_) => true,
         }
 }
 
-fn set(slot: &mut Option<i32>, number: i32, field: &Field) -> Result<()> {
+fn set(slot: &mut Option<i32>, number: i32, field: &FormatField) -> Result<()> {
     if slot.is_some_and(|before| before != number) {
         let message = format!("conflicting values for \"{}\" field in formatting string", written(field));
         return Err(invalid(message, "This value contradicts a previous setting for the same field type."));

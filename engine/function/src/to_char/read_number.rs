@@ -1,11 +1,11 @@
 //! `to_number`: reads a text by a number format. Parts of the format that the text lacks are skipped, as in PostgreSQL.
 
-use super::number::{Format, Part, SignPlace};
+use super::number::{NumberFormat, NumberPattern, SignPlace};
 use quorate_types::error::{Error, Result, SqlState};
 use quorate_types::{CastKind, Numeric, Type, TypeContext, Value, cast};
 
 struct Reader<'a> {
-    format: &'a Format,
+    format: &'a NumberFormat,
     text: &'a str,
     sign: Option<char>,
     digits: String,
@@ -20,7 +20,7 @@ pub fn to_number(text: &str, format: &str, types: &TypeContext) -> Result<Option
     if format.is_empty() {
         return Ok(None);
     }
-    let format = Format::parse(format)?;
+    let format = NumberFormat::parse(format)?;
     for (is_used, name) in [(format.scientific, "EEEE"), (format.roman, "RN")] {
         if is_used {
             return Err(Error::new(SqlState::FEATURE_NOT_SUPPORTED, format!("\"{name}\" not supported for input")));
@@ -86,43 +86,43 @@ impl Reader<'_> {
                 return;
             }
             match part {
-                Part::Nine | Part::Zero | Part::Point => self.position(*part),
-                Part::Comma | Part::Group => {
+                NumberPattern::Nine | NumberPattern::Zero | NumberPattern::Point => self.position(*part),
+                NumberPattern::Comma | NumberPattern::Group => {
                     if !format.fill && self.first() == Some(',') {
                         self.skip();
                     }
                 }
-                Part::Currency => self.skip_others(1),
-                Part::Ordinal(_) if format.has_point => {}
-                Part::Ordinal(_) => self.skip_others(2),
-                Part::Minus => {
+                NumberPattern::Currency => self.skip_others(1),
+                NumberPattern::Ordinal(_) if format.has_point => {}
+                NumberPattern::Ordinal(_) => self.skip_others(2),
+                NumberPattern::Minus => {
                     if !self.take_sign(&['-']) {
                         self.skip_others(1);
                     }
                 }
-                Part::Plus => {
+                NumberPattern::Plus => {
                     if !self.take_sign(&['+']) {
                         self.skip_others(1);
                     }
                 }
-                Part::SignHere => {
+                NumberPattern::SignHere => {
                     if !self.take_sign(&['-', '+']) {
                         self.skip_others(1);
                     }
                 }
-                Part::Text(_) => self.skip(),
-                Part::Roman(_) => {}
+                NumberPattern::Text(_) => self.skip(),
+                NumberPattern::Roman(_) => {}
             }
         }
     }
 
     /// Reads the position of a digit or the point. A sign may come before the first and after the last.
-    fn position(&mut self, part: Part) {
+    fn position(&mut self, part: NumberPattern) {
         if self.first() == Some(' ') {
             self.skip();
         }
         let format = self.format;
-        if self.sign.is_none() && part != Part::Point && self.before + self.behind == 0 {
+        if self.sign.is_none() && part != NumberPattern::Point && self.before + self.behind == 0 {
             if format.sign == Some(SignPlace::Before) {
                 self.take_sign(&['-', '+']);
             } else if format.angles && self.first() == Some('<') {

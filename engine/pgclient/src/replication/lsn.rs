@@ -1,6 +1,6 @@
 //! Positions in a stream of changes.
 
-use super::Malformed;
+use super::MalformedMessage;
 use std::fmt;
 use std::str::FromStr;
 
@@ -21,14 +21,14 @@ impl fmt::Debug for Lsn {
 }
 
 impl FromStr for Lsn {
-    type Err = Malformed;
+    type Err = MalformedMessage;
 
-    fn from_str(text: &str) -> Result<Lsn, Malformed> {
+    fn from_str(text: &str) -> Result<Lsn, MalformedMessage> {
         let half = |digits: &str| {
             let is_plain = digits.len() <= 8 && digits.bytes().all(|digit| digit.is_ascii_hexdigit());
             u64::from_str_radix(digits, 16).ok().filter(|_| is_plain)
         };
         let position = text.split_once('/').and_then(|(high, low)| Some(half(high)? << 32 | half(low)?));
-        position.map(Lsn).ok_or(Malformed("a position is not of the form 16/B374D848"))
+        position.map(Lsn).ok_or(MalformedMessage("a position is not of the form 16/B374D848"))
     }
 }

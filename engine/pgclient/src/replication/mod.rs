@@ -3,7 +3,7 @@
 //! ```text
 //!   CopyData, sender to consumer   FromSender::Data ─► one Message of pgoutput
 //!                                  FromSender::Keepalive
-//!   CopyData, consumer to sender   Status
+//!   CopyData, consumer to sender   StandbyStatus
 //! ```
 //! Times are microseconds since 2000-01-01 UTC. Transactions that are streamed before their commit, or in two phases, are
 //! not covered: a sender sends those only on request.
@@ -19,6 +19,6 @@ mod stream;
 mod tests;
 
 pub use lsn::Lsn;
-pub use pgoutput::{Change, Column, Datum, Identity, Message, OldRow, Relation, Tuple};
-pub use reader::Malformed;
-pub use stream::{FromSender, Status};
+pub use pgoutput::{Change, Column, Datum, Message, OldRow, Relation, ReplicaIdentity, Tuple};
+pub use reader::MalformedMessage;
+pub use stream::{FromSender, StandbyStatus};

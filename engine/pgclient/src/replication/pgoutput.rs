@@ -5,8 +5,8 @@
 //! ```
 //! A change names its table by an OID of the sender. The last [`Relation`] with that OID describes it.
 
-use super::reader::Fields;
-use super::{Lsn, Malformed};
+use super::reader::ReadFields;
+use super::{Lsn, MalformedMessage};
 use bytes::{Buf, BufMut, Bytes};
 
 /// One message.
@@ -135,7 +135,7 @@ pub struct Relation {
     /// The table's name.
     pub name: String,
     /// The table's replica identity.
-    pub identity: Identity,
+    pub identity: ReplicaIdentity,
     /// The published columns, in the order of the values of a tuple.
     pub columns: Vec<Column>,
 }
@@ -143,7 +143,7 @@ pub struct Relation {
 /// The means by which updates and deletes name their row, with the letters of `pg_class.relreplident`.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
 #[repr(u8)]
-pub enum Identity {
+pub enum ReplicaIdentity {
     /// The primary key.
     Default = b'd',
     /// No columns; updates and deletes cannot be sent.
@@ -205,7 +205,7 @@ impl Message {
     }
 
     /// Reads the body of one XLogData.
-    pub fn decode(mut bytes: Bytes) -> Result<Message, Malformed> {
+    pub fn decode(mut bytes: Bytes) -> Result<Message, MalformedMessage> {
         let body = &mut bytes;
         let message = match body.try_get_u8()? {
             b'B' => Message::Begin { commit: body.lsn()?, time: body.try_get_i64()?, xid: body.try_get_u32()? },
@@ -224,7 +224,7 @@ impl Message {
             },
             kind => Message::Change(Change::decode(kind, body)?),
         };
-        if bytes.is_empty() { Ok(message) } else { Err(Malformed("a message goes on behind its end")) }
+        if bytes.is_empty() { Ok(message) } else { Err(MalformedMessage("a message goes on behind its end")) }
     }
 }
 
@@ -264,20 +264,20 @@ impl Change {
         }
     }
 
-    fn decode(kind: u8, body: &mut Bytes) -> Result<Change, Malformed> {
+    fn decode(kind: u8, body: &mut Bytes) -> Result<Change, MalformedMessage> {
         Ok(match kind {
             b'I' => Change::Insert { relation: body.try_get_u32()?, new: new_row(body)? },
             b'U' => Change::Update { relation: body.try_get_u32()?, old: old_row(body)?, new: new_row(body)? },
             b'D' => Change::Delete {
                 relation: body.try_get_u32()?,
-                old: old_row(body)?.ok_or(Malformed("a delete lacks its row"))?,
+                old: old_row(body)?.ok_or(MalformedMessage("a delete lacks its row"))?,
             },
             b'T' => {
                 let (count, options) = (body.try_get_u32()?, body.try_get_u8()?);
                 let relations = (0..count).map(|_| body.try_get_u32()).collect::<Result<_, _>>()?;
                 Change::Truncate { relations, cascades: options & 1 != 0, restarts_identity: options & 2 != 0 }
             }
-            _ => return Err(Malformed("a message of pgoutput is of an unknown kind")),
+            _ => return Err(MalformedMessage("a message of pgoutput is of an unknown kind")),
         })
     }
 }
@@ -305,11 +305,12 @@ impl Relation {
         }
     }
 
-    fn decode(body: &mut Bytes) -> Result<Relation, Malformed> {
+    fn decode(body: &mut Bytes) -> Result<Relation, MalformedMessage> {
         let (id, schema, name, letter) = (body.try_get_u32()?, schema(body)?, body.name()?, body.try_get_u8()?);
-        let identities = [Identity::Default, Identity::Nothing, Identity::Full, Identity::Index];
+        let identities =
+            [ReplicaIdentity::Default, ReplicaIdentity::Nothing, ReplicaIdentity::Full, ReplicaIdentity::Index];
         let identity = identities.into_iter().find(|identity| *identity as u8 == letter);
-        let identity = identity.ok_or(Malformed("a replica identity is of an unknown kind"))?;
+        let identity = identity.ok_or(MalformedMessage("a replica identity is of an unknown kind"))?;
         let mut columns = Vec::new();
         for _ in 0..body.try_get_u16()? {
             columns.push(Column {
@@ -324,11 +325,11 @@ impl Relation {
 }
 
 /// PostgreSQL sends an empty name for its own schema.
-fn schema(body: &mut Bytes) -> Result<String, Malformed> {
+fn schema(body: &mut Bytes) -> Result<String, MalformedMessage> {
     body.name().map(|name| if name.is_empty() { "pg_catalog".to_owned() } else { name })
 }
 
-fn old_row(body: &mut Bytes) -> Result<Option<OldRow>, Malformed> {
+fn old_row(body: &mut Bytes) -> Result<Option<OldRow>, MalformedMessage> {
     let kind = match body.first() {
         Some(b'K') => OldRow::Key,
         Some(b'O') => OldRow::Whole,
@@ -338,11 +339,11 @@ fn old_row(body: &mut Bytes) -> Result<Option<OldRow>, Malformed> {
     tuple(body).map(kind).map(Some)
 }
 
-fn new_row(body: &mut Bytes) -> Result<Tuple, Malformed> {
-    if body.try_get_u8()? == b'N' { tuple(body) } else { Err(Malformed("a change lacks its new row")) }
+fn new_row(body: &mut Bytes) -> Result<Tuple, MalformedMessage> {
+    if body.try_get_u8()? == b'N' { tuple(body) } else { Err(MalformedMessage("a change lacks its new row")) }
 }
 
-fn tuple(body: &mut Bytes) -> Result<Tuple, Malformed> {
+fn tuple(body: &mut Bytes) -> Result<Tuple, MalformedMessage> {
     let count = usize::from(body.try_get_u16()?);
     let mut tuple = Vec::with_capacity(count.min(body.len()));
     for _ in 0..count {
@@ -351,7 +352,7 @@ fn tuple(body: &mut Bytes) -> Result<Tuple, Malformed> {
             b'u' => Datum::Unchanged,
             b't' => Datum::Text(body.counted()?),
             b'b' => Datum::Binary(body.counted()?),
-            _ => return Err(Malformed("a value is of an unknown kind")),
+            _ => return Err(MalformedMessage("a value is of an unknown kind")),
         });
     }
     Ok(tuple)

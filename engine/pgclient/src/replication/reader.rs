@@ -6,45 +6,45 @@ use std::fmt;
 
 /// The fault of bytes that are no message of replication. It quotes none of them.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
-pub struct Malformed(pub &'static str);
+pub struct MalformedMessage(pub &'static str);
 
-const SHORT: Malformed = Malformed("a message ends too early");
+const SHORT: MalformedMessage = MalformedMessage("a message ends too early");
 
-impl fmt::Display for Malformed {
+impl fmt::Display for MalformedMessage {
     fn fmt(&self, f: &mut fmt::Formatter<'_>) -> fmt::Result {
         write!(f, "invalid replication message: {}", self.0)
     }
 }
 
-impl std::error::Error for Malformed {}
+impl std::error::Error for MalformedMessage {}
 
-impl From<TryGetError> for Malformed {
-    fn from(_: TryGetError) -> Malformed {
+impl From<TryGetError> for MalformedMessage {
+    fn from(_: TryGetError) -> MalformedMessage {
         SHORT
     }
 }
 
 /// The readers that [`Buf`] lacks.
-pub(super) trait Fields {
-    fn lsn(&mut self) -> Result<Lsn, Malformed>;
+pub(super) trait ReadFields {
+    fn lsn(&mut self) -> Result<Lsn, MalformedMessage>;
     /// A text that ends with a zero byte.
-    fn name(&mut self) -> Result<String, Malformed>;
+    fn name(&mut self) -> Result<String, MalformedMessage>;
     /// Bytes that follow their length.
-    fn counted(&mut self) -> Result<Bytes, Malformed>;
+    fn counted(&mut self) -> Result<Bytes, MalformedMessage>;
 }
 
-impl Fields for Bytes {
-    fn lsn(&mut self) -> Result<Lsn, Malformed> {
+impl ReadFields for Bytes {
+    fn lsn(&mut self) -> Result<Lsn, MalformedMessage> {
         Ok(Lsn(self.try_get_u64()?))
     }
 
-    fn name(&mut self) -> Result<String, Malformed> {
+    fn name(&mut self) -> Result<String, MalformedMessage> {
         let name = self.split_to(self.iter().position(|byte| *byte == 0).ok_or(SHORT)?);
         self.advance(1);
-        String::from_utf8(name.into()).map_err(|_| Malformed("a name is not UTF-8"))
+        String::from_utf8(name.into()).map_err(|_| MalformedMessage("a name is not UTF-8"))
     }
 
-    fn counted(&mut self) -> Result<Bytes, Malformed> {
+    fn counted(&mut self) -> Result<Bytes, MalformedMessage> {
         let length = self.try_get_u32()? as usize;
         if length <= self.len() { Ok(self.split_to(length)) } else { Err(SHORT) }
     }

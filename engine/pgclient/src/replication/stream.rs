@@ -1,7 +1,7 @@
 //! The contents of CopyData after START_REPLICATION.
 
-use super::reader::Fields;
-use super::{Lsn, Malformed};
+use super::reader::ReadFields;
+use super::{Lsn, MalformedMessage};
 use bytes::{Buf, BufMut, Bytes};
 
 /// A message of the sender.
@@ -50,7 +50,7 @@ impl FromSender {
     }
 
     /// Reads the contents of one CopyData.
-    pub fn decode(mut bytes: Bytes) -> Result<FromSender, Malformed> {
+    pub fn decode(mut bytes: Bytes) -> Result<FromSender, MalformedMessage> {
         Ok(match bytes.try_get_u8()? {
             b'w' => {
                 FromSender::Data { start: bytes.lsn()?, end: bytes.lsn()?, time: bytes.try_get_i64()?, body: bytes }
@@ -60,14 +60,14 @@ impl FromSender {
                 time: bytes.try_get_i64()?,
                 wants_reply: bytes.try_get_u8()? != 0,
             },
-            _ => return Err(Malformed("the sender's message is of an unknown kind")),
+            _ => return Err(MalformedMessage("the sender's message is of an unknown kind")),
         })
     }
 }
 
 /// A consumer's report of its progress.
 #[derive(Clone, Copy, Debug, Default, PartialEq, Eq)]
-pub struct Status {
+pub struct StandbyStatus {
     /// The position that it has received.
     pub written: Lsn,
     /// The position that it has made durable: the sender may forget all up to there.
@@ -80,7 +80,7 @@ pub struct Status {
     pub wants_reply: bool,
 }
 
-impl Status {
+impl StandbyStatus {
     /// Appends the message.
     pub fn encode(&self, out: &mut impl BufMut) {
         out.put_u8(b'r');
@@ -92,9 +92,9 @@ impl Status {
     }
 
     /// Reads the contents of one CopyData; `None` for the feedback of a hot standby, which concerns no logical sender.
-    pub fn decode(mut bytes: Bytes) -> Result<Option<Status>, Malformed> {
+    pub fn decode(mut bytes: Bytes) -> Result<Option<StandbyStatus>, MalformedMessage> {
         match bytes.try_get_u8()? {
-            b'r' => Ok(Some(Status {
+            b'r' => Ok(Some(StandbyStatus {
                 written: bytes.lsn()?,
                 flushed: bytes.lsn()?,
                 applied: bytes.lsn()?,
@@ -102,7 +102,7 @@ impl Status {
                 wants_reply: bytes.try_get_u8()? != 0,
             })),
             b'h' => Ok(None),
-            _ => Err(Malformed("the consumer's message is of an unknown kind")),
+            _ => Err(MalformedMessage("the consumer's message is of an unknown kind")),
         }
     }
 }

@@ -18,7 +18,7 @@ fn messages() -> Vec<Message> {
         Message::Begin { commit: Lsn(9), time: -1, xid: 3 },
         Message::Origin { commit: Lsn(1), name: name.clone() },
         Message::Type { id: 6, schema: schema.clone(), name: name.clone() },
-        Message::Relation(Relation { id: 7, schema, name, identity: Identity::Index, columns: vec![column] }),
+        Message::Relation(Relation { id: 7, schema, name, identity: ReplicaIdentity::Index, columns: vec![column] }),
         Message::Logical { is_transactional: true, position: Lsn(8), prefix: "p".into(), content: "c".into() },
         Message::Commit { commit: Lsn(9), end: Lsn(10), time: 4 },
     ];
@@ -42,7 +42,7 @@ fn messages_are_read_whole_or_not_at_all() {
 #[test]
 fn counts_beyond_the_message_are_refused() {
     for bytes in [&b"T\xff\xff\xff\xff\0"[..], b"I\0\0\0\x07N\xff\xff", b"I\0\0\0\x07N\0\x01t\xff\xff\xff\xff"] {
-        assert_eq!(Message::decode(bytes.into()), Err(Malformed("a message ends too early")));
+        assert_eq!(Message::decode(bytes.into()), Err(MalformedMessage("a message ends too early")));
     }
 }
 

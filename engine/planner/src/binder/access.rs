@@ -5,15 +5,15 @@
 //! roles.
 
 use super::scope::{ident, name_parts, name_span};
-use super::{Binder, Bound};
+use super::{Binder, BoundPlan};
 use crate::catalog::acl::{ObjectClass, Rights};
 use crate::catalog::names::parse_qualified;
-use crate::catalog::{Actor, ColumnId, Relation, SchemaId, Table, system};
-use crate::parser::{Access, Grant, GrantedOn, RoleSpec};
+use crate::catalog::{ActingRole, ColumnId, Relation, SchemaId, Table, system};
+use crate::parser::{AccessStatement, GrantClauses, GrantedOn, RoleSpec};
 use crate::plan::ddl::{AccessChange, AlterAction};
 use crate::plan::logical::{ColId, Rel};
 use crate::plan::partition::PartitionDdl;
-use crate::plan::{Ddl, Expr, Need, Needs, RoutineChange};
+use crate::plan::{Ddl, Expr, RequiredPrivilege, RequiredPrivileges, RoutineChange};
 use quorate_function::hosted::MAY_EXECUTE;
 use quorate_types::error::{Error, Result, SqlState};
 use quorate_types::{Type, Value};
@@ -24,7 +24,7 @@ type Objects = Vec<(ObjectClass, u32)>;
 
 /// How a catalog expression checks EXECUTE on its functions, which may have been inlined.
 #[derive(Clone, Copy, Default, PartialEq, Eq)]
-pub(super) enum Execute {
+pub(super) enum ExecuteCheck {
     /// It checks at each evaluation, for the role that is current then. So it can be bound anywhere.
     #[default]
     Guarded,
@@ -38,15 +38,15 @@ pub(super) enum Execute {
 impl Binder<'_> {
     /// Records a needed right. A catalog expression needs USAGE on schemas when it is defined, and afterwards only
     /// EXECUTE.
-    pub(super) fn need(&self, need: Need) {
+    pub(super) fn need(&self, need: RequiredPrivilege) {
         match need.executed() {
             _ if !self.of_catalog => self.needs.borrow_mut().add(need),
             None if need.used_schema().is_some() && !self.is_stored() => self.needs.borrow_mut().add(need),
             None => {}
             Some(function) => match self.security.execute {
-                Execute::Guarded => self.security.guarded_calls.borrow_mut().extend([function]),
-                Execute::Needed => self.needs.borrow_mut().add(Need::StoredCall(function)),
-                Execute::Skipped => {}
+                ExecuteCheck::Guarded => self.security.guarded_calls.borrow_mut().extend([function]),
+                ExecuteCheck::Needed => self.needs.borrow_mut().add(RequiredPrivilege::StoredCall(function)),
+                ExecuteCheck::Skipped => {}
             },
         }
     }
@@ -67,7 +67,7 @@ impl Binder<'_> {
     /// Binds expressions of the catalog. Their functions need EXECUTE only if the statement evaluates them for the current role.
     pub(super) fn evaluated_if<T>(&mut self, is_evaluated: bool, bind: impl FnOnce(&mut Self) -> T) -> T {
         let outer = self.security.execute;
-        self.security.execute = if is_evaluated { outer } else { Execute::Skipped };
+        self.security.execute = if is_evaluated { outer } else { ExecuteCheck::Skipped };
         let bound = bind(self);
         self.security.execute = outer;
         bound
@@ -75,19 +75,21 @@ impl Binder<'_> {
 
     /// Whether the body of a function names a schema that not every role may use. Stored SQL asks for no USAGE, so the routines
     /// that such a body calls must not become part of it.
-    pub(super) fn names_closed_schema(&self, body: &Needs) -> bool {
-        let rights = |id| Actor::public().rights_on(self.context.catalog, ObjectClass::Schema, id);
-        body.iter().filter_map(Need::used_schema).any(|id| !rights(id).has(Rights::USAGE))
+    pub(super) fn names_closed_schema(&self, body: &RequiredPrivileges) -> bool {
+        let rights = |id| ActingRole::public().rights_on(self.context.catalog, ObjectClass::Schema, id);
+        body.iter().filter_map(RequiredPrivilege::used_schema).any(|id| !rights(id).has(Rights::USAGE))
     }
 
     /// Stops recording needed rights. The expressions that are bound from here on only serve the optimizer.
-    pub(super) fn end_needs(&mut self, bound: &Bound) {
-        self.security.execute = Execute::Skipped;
+    pub(super) fn end_needs(&mut self, bound: &BoundPlan) {
+        self.security.execute = ExecuteCheck::Skipped;
         match bound {
-            Bound::Ddl(ddl, _) if let Ddl::Refresh { table, .. } = &**ddl => {
+            BoundPlan::Ddl(ddl, _) if let Ddl::Refresh { table, .. } = &**ddl => {
                 self.needs.get_mut().give_to_owner(table.id)
             }
-            Bound::Ddl(ddl, None) if !evaluates_expressions(ddl) => self.needs.get_mut().forget_calls(makes_calls(ddl)),
+            BoundPlan::Ddl(ddl, None) if !evaluates_expressions(ddl) => {
+                self.needs.get_mut().forget_calls(makes_calls(ddl))
+            }
             _ => {}
         }
     }
@@ -129,7 +131,7 @@ impl Binder<'_> {
 
     pub(super) fn need_on_schema(&self, schema: SchemaId, rights: Rights) {
         if system::schema_name(schema).is_none() {
-            self.need(Need::Object { class: ObjectClass::Schema, id: schema.0, rights, any: false });
+            self.need(RequiredPrivilege::Object { class: ObjectClass::Schema, id: schema.0, rights, any: false });
         }
     }
 
@@ -144,13 +146,13 @@ impl Binder<'_> {
 
     /// Records that the statement alters or drops a relation.
     pub(super) fn need_relation(&self, relation: &Relation, drops: bool) {
-        self.need(Need::Relation { id: relation.oid(), or_of_schema: drops });
+        self.need(RequiredPrivilege::Relation { id: relation.oid(), or_of_schema: drops });
     }
 
     /// Records that the statement creates something in the database.
     pub(super) fn need_to_create(&self) {
         let (class, id) = (ObjectClass::Database, self.context.path.database.0);
-        self.need(Need::Object { class, id, rights: Rights::CREATE, any: false });
+        self.need(RequiredPrivilege::Object { class, id, rights: Rights::CREATE, any: false });
     }
 
     /// Records the use of a function whose default privileges were changed. Every overload that the call may mean
@@ -170,7 +172,12 @@ impl Binder<'_> {
                 && known.iter().zip(&wanted).all(|(known, wanted)| wanted.is_none_or(|it| it == *known))
         };
         for id in system::functions_named(name).iter().filter(fits) {
-            self.need(Need::Object { class: ObjectClass::Function, id: *id, rights: Rights::EXECUTE, any: false });
+            self.need(RequiredPrivilege::Object {
+                class: ObjectClass::Function,
+                id: *id,
+                rights: Rights::EXECUTE,
+                any: false,
+            });
         }
     }
 
@@ -179,7 +186,7 @@ impl Binder<'_> {
         let is_of_user = self.context.catalog.user_type(ty.element().unwrap_or(ty).oid()).is_some();
         if is_of_user || self.context.catalog.changed_system_objects(ObjectClass::Type).next().is_some() {
             let id = ty.element().unwrap_or(ty).oid();
-            self.need(Need::Object { class: ObjectClass::Type, id, rights: Rights::USAGE, any: false });
+            self.need(RequiredPrivilege::Object { class: ObjectClass::Type, id, rights: Rights::USAGE, any: false });
         }
     }
 
@@ -237,23 +244,23 @@ fn makes_calls(ddl: &Ddl) -> bool {
 
 /// Statements about roles and rights.
 impl Binder<'_> {
-    pub(super) fn access(&mut self, statement: &Access) -> Ddl {
+    pub(super) fn access(&mut self, statement: &AccessStatement) -> Ddl {
         self.tag = match statement {
-            Access::CreateRole { .. } => "CREATE ROLE",
-            Access::AlterRole { .. } | Access::RenameRole { .. } => "ALTER ROLE",
-            Access::DropRoles { .. } => "DROP ROLE",
-            Access::Settings { role: None, database: Some(_), .. } => "ALTER DATABASE",
-            Access::Settings { .. } => "ALTER ROLE",
-            Access::Membership(grant) if grant.grant => "GRANT ROLE",
-            Access::Membership(_) => "REVOKE ROLE",
-            Access::Defaults { .. } => "ALTER DEFAULT PRIVILEGES",
-            Access::ReassignOwned { .. } => "REASSIGN OWNED",
-            Access::DropOwned { .. } => "DROP OWNED",
+            AccessStatement::CreateRole { .. } => "CREATE ROLE",
+            AccessStatement::AlterRole { .. } | AccessStatement::RenameRole { .. } => "ALTER ROLE",
+            AccessStatement::DropRoles { .. } => "DROP ROLE",
+            AccessStatement::Settings { role: None, database: Some(_), .. } => "ALTER DATABASE",
+            AccessStatement::Settings { .. } => "ALTER ROLE",
+            AccessStatement::Membership(grant) if grant.grant => "GRANT ROLE",
+            AccessStatement::Membership(_) => "REVOKE ROLE",
+            AccessStatement::Defaults { .. } => "ALTER DEFAULT PRIVILEGES",
+            AccessStatement::ReassignOwned { .. } => "REASSIGN OWNED",
+            AccessStatement::DropOwned { .. } => "DROP OWNED",
         };
         Ddl::Access(AccessChange::Roles(statement.clone()))
     }
 
-    pub(super) fn grant_rights(&mut self, grant: &Grant, on: &GrantedOn) -> Result<Ddl> {
+    pub(super) fn grant_rights(&mut self, grant: &GrantClauses, on: &GrantedOn) -> Result<Ddl> {
         let objects = self.granted_on(on)?;
         let as_tables = matches!(on, GrantedOn::Tables(_) | GrantedOn::AllIn("tables", _));
         self.tag = if grant.grant { "GRANT" } else { "REVOKE" };

@@ -1,6 +1,6 @@
 //! UNDO TRANSACTION and UNDROP TABLE. Their tables are known only when they run, so the executor checks the rights.
 
-use super::dml::rules::Writes;
+use super::dml::rules::WriteKinds;
 use super::scope::{ident, name_span};
 use super::{BindContext, Binder};
 use crate::catalog::acl::Rights;
@@ -26,7 +26,7 @@ pub fn bind_undo_rules(catalog: &CatalogView, table: &Arc<Table>) -> Result<Undo
     let path = SearchPath::new(database, Vec::new());
     let context = BindContext { catalog, path: &path, sql: "", parameters: &[], literals: false, actor: None };
     let mut binder = Binder::new(context);
-    let mut rules = binder.own_rules(table, Writes { inserts: true, updates: &[], deletes: true }, false)?;
+    let mut rules = binder.own_rules(table, WriteKinds { inserts: true, updates: &[], deletes: true }, false)?;
     // The rows have had their generated values and keys before.
     (rules.triggers, rules.generates, rules.has_new_keys) = (None, false, false);
     let checked = |mut link: ForeignKeyLink| {

@@ -1,22 +1,32 @@
 //! LOCK TABLE: its tables, those below its views, and the rights that each mode needs.
 
-use super::{Binder, Bound};
+use super::{Binder, BoundPlan};
 use crate::catalog::acl::{ObjectClass, Rights};
-use crate::catalog::stored::Name;
+use crate::catalog::stored::NameTarget;
 use crate::catalog::{TableId, View};
 use crate::parser::TableLock;
 use crate::plan::needs::denied_object;
-use crate::plan::{Need, PlanBody};
+use crate::plan::{PlanBody, RequiredPrivilege};
 use quorate_types::error::Result;
 use sqlparser::ast;
 
 impl Binder<'_> {
-    pub(super) fn lock_tables(&mut self, names: &[ast::ObjectName], mode: TableLock, no_wait: bool) -> Result<Bound> {
+    pub(super) fn lock_tables(
+        &mut self,
+        names: &[ast::ObjectName],
+        mode: TableLock,
+        no_wait: bool,
+    ) -> Result<BoundPlan> {
         self.tag = "LOCK TABLE";
         let mut tables = Vec::with_capacity(names.len());
         for name in names {
             let id = self.table_or_view(name)?.id;
-            self.need(Need::Object { class: ObjectClass::Table, id: id.0, rights: any_of(mode), any: true });
+            self.need(RequiredPrivilege::Object {
+                class: ObjectClass::Table,
+                id: id.0,
+                rights: any_of(mode),
+                any: true,
+            });
             tables.push(id);
         }
         let mut next = 0;
@@ -28,7 +38,7 @@ impl Binder<'_> {
             }
             next += 1;
         }
-        Ok(Bound::Body(PlanBody::LockTables { mode, tables, no_wait }))
+        Ok(BoundPlan::Body(PlanBody::LockTables { mode, tables, no_wait }))
     }
 
     /// The partitions of a table, or the tables that a view reads. Its owner must be allowed to lock them; with `security_invoker`, the current role.
@@ -42,14 +52,14 @@ impl Binder<'_> {
         let owner = catalog.owner_of_relation(id);
         let mut tables = Vec::new();
         for place in view.query.places() {
-            let Name::Source(source) = &place.name else { continue };
+            let NameTarget::Source(source) = &place.name else { continue };
             let id = source.relation;
             let Some(table) = catalog.table(TableId(id)) else { continue };
             if table.view.as_ref().is_some_and(|below| below.materialized) {
                 continue;
             }
             if view.is_on(View::SECURITY_INVOKER) {
-                self.need(Need::Object { class: ObjectClass::Table, id, rights: any_of(mode), any: true });
+                self.need(RequiredPrivilege::Object { class: ObjectClass::Table, id, rights: any_of(mode), any: true });
             } else if owner.rights_on(catalog, ObjectClass::Table, id).common(any_of(mode)).is_none() {
                 return denied_object(catalog, ObjectClass::Table, id);
             }

@@ -1,7 +1,7 @@
 //! Binding: resolves names to columns and objects, infers types, and reports PostgreSQL's errors where that fails.
 //!
 //! ```text
-//!  ast::Statement ─► Binder ─► Bound: logical trees (plan::logical) and what to do with their rows
+//!  ast::Statement ─► Binder ─► BoundPlan: logical trees (plan::logical) and what to do with their rows
 //!     scope.rs     which names mean which columns, from the innermost query outwards
 //!     expr/        expressions: operators, calls, casts, subqueries, windows, collations
 //!     query/       SELECT, FROM, GROUP BY, WITH, set operations
@@ -44,14 +44,14 @@ pub use dml::current_of::add_keys;
 
 use crate::catalog::acl::Rights;
 use crate::catalog::system;
-use crate::catalog::{Actor, CatalogView, ColumnId, SearchPath, TableId};
-use crate::parser::{CopySource, DeleteSets, ExpressionTexts, KeyOptions, Places, Statement, StatementKind};
-use crate::plan::bound::{Bound, BoundStatement};
+use crate::catalog::{ActingRole, CatalogView, ColumnId, SearchPath, TableId};
+use crate::parser::{CopySource, DeleteSets, ExpressionTexts, KeyOptions, SourceText, Statement, StatementKind};
+use crate::plan::bound::{BoundPlan, BoundStatement};
 use crate::plan::logical::{Col, ColId, Query, Rel};
-use crate::plan::{self, Expr, Needs, OutputColumn};
+use crate::plan::{self, Expr, OutputColumn, RequiredPrivileges};
 use quorate_types::error::{Error, Result, SqlState};
 use quorate_types::{Type, TypeContext};
-use scope::Level;
+use scope::QueryLevel;
 use sqlparser::ast;
 use sqlparser::tokenizer::Span;
 use std::cell::RefCell;
@@ -66,7 +66,9 @@ pub use deparse::ShownExpression;
 pub use dml::row_rules::{bind_domain_rules, bind_row_rules, bind_value};
 pub use history::{UndoRules, bind_undo_rules};
 pub use partition::{bind_condition, splits_above};
-pub use routine::{Variables, bind_in_routine, bind_triggers, body_text, resolve_body, rules_of, variable_types};
+pub use routine::{
+    VisibleVariables, bind_in_routine, bind_triggers, body_text, resolve_body, rules_of, variable_types,
+};
 pub use stored::resolve::resolve_again;
 pub use view::{condition_text, updatable_columns, view_origins, view_text};
 
@@ -88,14 +90,14 @@ pub struct BindContext<'a> {
     /// context.
     pub literals: bool,
     /// The current role, if known, so that errors reveal no more than it may see. Nothing else depends on it.
-    pub actor: Option<&'a Actor>,
+    pub actor: Option<&'a ActingRole>,
 }
 
 /// Binds a statement. Session statements are not bound: 0A000 for those.
 pub fn bind(statement: &Statement, context: BindContext<'_>) -> Result<BoundStatement> {
     view::with_room(context, statement.room.max(context.catalog.room()), |mut binder| {
         let bound = binder.statement(statement).and_then(|bound| binder.secured(bound));
-        let room = binder.views.most_room;
+        let room = binder.views.max_room;
         let bound = match bound {
             Ok(bound) => binder.finish(bound),
             Err(error) => {
@@ -119,7 +121,7 @@ pub fn bind_arguments(args: &[ast::Expr], types: &[Type], context: BindContext<'
     }
     let query = Query { rel: Rel::Values { rows: vec![row], columns: columns.clone() }, columns };
     binder.result = Some(Vec::new());
-    let bound = binder.secured(Bound::Query(query))?;
+    let bound = binder.secured(BoundPlan::Query(query))?;
     binder.finish(bound)
 }
 
@@ -134,10 +136,10 @@ struct ColumnFacts {
 /// The state of binding one statement.
 struct Binder<'a> {
     context: BindContext<'a>,
-    places: Places<'a>,
+    places: SourceText<'a>,
     types: TypeContext,
     /// Query levels, the innermost last.
-    levels: Vec<Level>,
+    levels: Vec<QueryLevel>,
     parameters: Vec<Option<Type>>,
     /// For each parameter, the number of uses that may decide its type: all except those that take any type.
     deciding: Vec<u32>,
@@ -148,7 +150,7 @@ struct Binder<'a> {
     cte_queries: Vec<Query>,
     /// The index in `ctes` of a query that was named before it was bound, as WITH RECURSIVE allows.
     named_early: Option<usize>,
-    changes: dml::changes::Changes,
+    changes: dml::changes::SideChanges,
     /// Columns that JOIN ... USING computes, with their values.
     merged: BTreeMap<ColId, Expr>,
     /// The alias and the columns of each subquery in FROM, inner ones first, for FOR UPDATE OF.
@@ -169,23 +171,23 @@ struct Binder<'a> {
     /// Columns of ON DELETE SET NULL, by foreign key.
     delete_sets: Vec<DeleteSets>,
     key_options: Vec<KeyOptions>,
-    needs: RefCell<Needs>,
+    needs: RefCell<RequiredPrivileges>,
     /// Whether the SQL being bound is stored in the catalog.
     of_catalog: bool,
     /// The domains whose constraints are being bound.
     domains: Vec<u32>,
     /// Set while a text is bound that the catalog is to keep.
-    notes: RefCell<Option<Box<stored::notes::Notes>>>,
-    names: stored::Names,
+    notes: RefCell<Option<Box<stored::notes::BindingNotes>>>,
+    names: stored::NameResolution,
     /// The bytes of the statement in its text, and its expressions once one of them is stored.
     statement_bytes: std::ops::Range<usize>,
     expression_texts: Option<ExpressionTexts<'a>>,
-    views: view::Views,
+    views: view::BoundViews,
     /// Set while a statement of a routine is bound.
-    variables: Option<&'a Variables<'a>>,
+    variables: Option<&'a VisibleVariables<'a>>,
     /// The nesting depth of routine bodies and defaults that are being inlined.
     expanded_routines: usize,
-    security: security::Security,
+    security: security::SecurityState,
     /// Whether the text has no name references, but is interpreted like a stored text (`stored/`).
     reads_as_stored: bool,
     /// For each level of a query that is being shown: the aliases of its relations, and the names that they are shown by.
@@ -196,7 +198,7 @@ impl<'a> Binder<'a> {
     fn new(context: BindContext<'a>) -> Binder<'a> {
         Binder {
             context,
-            places: Places::new(context.sql),
+            places: SourceText::new(context.sql),
             types: TypeContext::default(),
             levels: Vec::new(),
             parameters: context.parameters.to_vec(),
@@ -206,7 +208,7 @@ impl<'a> Binder<'a> {
             cte_queries: Vec::new(),
             named_early: None,
             merged: BTreeMap::new(),
-            changes: dml::changes::Changes::default(),
+            changes: dml::changes::SideChanges::default(),
             from_subqueries: Vec::new(),
             unread_markers: RefCell::default(),
             next_col: 0,
@@ -223,19 +225,19 @@ impl<'a> Binder<'a> {
             of_catalog: false,
             domains: Vec::new(),
             notes: RefCell::default(),
-            names: stored::Names::Path,
+            names: stored::NameResolution::Path,
             statement_bytes: 0..0,
             expression_texts: None,
-            views: view::Views::default(),
+            views: view::BoundViews::default(),
             variables: None,
             expanded_routines: 0,
-            security: security::Security::default(),
+            security: security::SecurityState::default(),
             reads_as_stored: false,
             shown_aliases: Vec::new(),
         }
     }
 
-    fn finish(mut self, guarded: security::Guarded) -> Result<BoundStatement> {
+    fn finish(mut self, guarded: security::SecuredStatement) -> Result<BoundStatement> {
         let bound = guarded.into_bound();
         let undecided = |(index, ty): (usize, &Option<Type>)| {
             ty.is_none() && self.deciding.get(index).is_none_or(|places| *places == 0)
@@ -261,7 +263,7 @@ impl<'a> Binder<'a> {
             notices: self.notices,
             next_col: self.next_col,
             needs: self.needs.into_inner(),
-            room: self.views.most_room,
+            room: self.views.max_room,
         })
     }
 
@@ -283,7 +285,7 @@ impl<'a> Binder<'a> {
         Err(self.at(Error::new(state, message), span))
     }
 
-    fn statement(&mut self, statement: &Statement) -> Result<Bound> {
+    fn statement(&mut self, statement: &Statement) -> Result<BoundPlan> {
         self.statement_bytes = statement.start..statement.end;
         match &statement.kind {
             StatementKind::Sql(sql) => {
@@ -310,7 +312,7 @@ impl<'a> Binder<'a> {
             StatementKind::ShowRanges { table } => self.show_ranges(table.as_ref()),
             StatementKind::Notify { channel, payload } => {
                 self.tag = "NOTIFY";
-                Ok(Bound::Body(plan::PlanBody::Notify { channel: channel.clone(), payload: payload.clone() }))
+                Ok(BoundPlan::Body(plan::PlanBody::Notify { channel: channel.clone(), payload: payload.clone() }))
             }
             StatementKind::ShowNodes => self.show_nodes(),
             StatementKind::LockTables { mode, tables, no_wait } => self.lock_tables(tables, *mode, *no_wait),
@@ -322,7 +324,7 @@ impl<'a> Binder<'a> {
         }
     }
 
-    fn sql(&mut self, statement: &ast::Statement) -> Result<Bound> {
+    fn sql(&mut self, statement: &ast::Statement) -> Result<BoundPlan> {
         use ast::Statement as S;
         match statement {
             S::Query(query) => self.query_statement(query),
@@ -334,7 +336,7 @@ impl<'a> Binder<'a> {
         }
     }
 
-    fn query_statement(&mut self, query: &ast::Query) -> Result<Bound> {
+    fn query_statement(&mut self, query: &ast::Query) -> Result<BoundPlan> {
         self.changes.allowed = self.query_clauses(query)?.with.is_some();
         if let Some(statement) = dml::changes::data_changing(query) {
             return self.change_under_with(query, statement);
@@ -342,7 +344,7 @@ impl<'a> Binder<'a> {
         let (query, names) = self.query(query)?;
         let query = self.decide_unknown(query);
         self.result = Some(self.output_columns(&query.columns, names));
-        Ok(Bound::Query(query))
+        Ok(BoundPlan::Query(query))
     }
 
     fn output_columns(&self, columns: &[Col], names: Vec<String>) -> Vec<OutputColumn> {
@@ -357,25 +359,25 @@ impl<'a> Binder<'a> {
     /// Binds an expression that may name no columns.
     fn expr_without_columns(&mut self, expr: &ast::Expr, clause: &'static str) -> Result<Expr> {
         let outer = std::mem::take(&mut self.levels);
-        self.levels.push(Level::new(clause));
+        self.levels.push(QueryLevel::new(clause));
         let bound = self.expr(expr);
         self.levels = outer;
         bound
     }
 
-    fn show_ranges(&mut self, table: Option<&ast::ObjectName>) -> Result<Bound> {
+    fn show_ranges(&mut self, table: Option<&ast::ObjectName>) -> Result<BoundPlan> {
         let table = table.map(|name| self.table_named(name)).transpose()?;
         self.tag = "SHOW";
         self.need_system_table("ranges");
         self.result = Some(columns_of_system("ranges"));
-        Ok(Bound::Body(plan::PlanBody::ShowRanges { table }))
+        Ok(BoundPlan::Body(plan::PlanBody::ShowRanges { table }))
     }
 
-    fn show_nodes(&mut self) -> Result<Bound> {
+    fn show_nodes(&mut self) -> Result<BoundPlan> {
         self.tag = "SHOW";
         self.need_system_table("nodes");
         self.result = Some(columns_of_system("nodes"));
-        Ok(Bound::Body(plan::PlanBody::ShowNodes))
+        Ok(BoundPlan::Body(plan::PlanBody::ShowNodes))
     }
 
     /// Records that the statement shows the rows of a table of the schema `quorate`.

@@ -6,11 +6,11 @@
 //! ```
 //! A bare name is looked for among `columns`, a qualified one in `tables`; then one level further out.
 
-use super::expr::window::Windows;
-use super::expr::within_group::Hypothetical;
+use super::expr::window::QueryWindows;
+use super::expr::within_group::HypotheticalCall;
 use super::{Binder, ColumnFacts};
 use crate::catalog::acl::Rights;
-use crate::catalog::stored::Name;
+use crate::catalog::stored::NameTarget;
 use crate::catalog::{Relation, closest};
 use crate::plan::logical::{Col, ColId, Query};
 use crate::plan::{AggregateCall, Expr, TableFunction};
@@ -45,7 +45,7 @@ pub(super) struct Scope {
     /// The columns that bare names find and `*` shows, in order. Columns merged by USING occur once.
     pub(super) columns: Vec<ScopeColumn>,
     pub(super) values: Vec<FunctionValue>,
-    pub(super) optional: Vec<Optional>,
+    pub(super) optional: Vec<NullableTable>,
 }
 
 /// The value of a function in FROM that returns scalars.
@@ -61,16 +61,16 @@ pub(super) struct FunctionValue {
 
 /// A table that an outer join may leave out. Tables of two schemas may share an alias.
 #[derive(Clone, Debug)]
-pub(super) struct Optional {
+pub(super) struct NullableTable {
     schema: Option<String>,
     alias: String,
     /// NULL exactly if the table is left out.
     pub(super) witness: Col,
 }
 
-impl Optional {
-    pub(super) fn new(table: &ScopeTable, witness: Col) -> Optional {
-        Optional { schema: table.schema.clone(), alias: table.alias.clone(), witness }
+impl NullableTable {
+    pub(super) fn new(table: &ScopeTable, witness: Col) -> NullableTable {
+        NullableTable { schema: table.schema.clone(), alias: table.alias.clone(), witness }
     }
 
     pub(super) fn is_of(&self, table: &ScopeTable) -> bool {
@@ -114,7 +114,7 @@ impl Scope {
 
 /// A query level: its scope, and what its clauses have gathered.
 #[derive(Debug)]
-pub(super) struct Level {
+pub(super) struct QueryLevel {
     pub(super) scope: Scope,
     /// The clause being bound, for messages.
     pub(super) clause: &'static str,
@@ -122,25 +122,25 @@ pub(super) struct Level {
     pub(super) aggregates: Option<Vec<(Col, AggregateCall)>>,
     /// Set-returning functions found in the select list; `None` where they are not allowed.
     pub(super) sets: Option<Vec<(Col, TableFunction, Vec<Expr>)>>,
-    pub(super) windows: Windows,
+    pub(super) windows: QueryWindows,
     /// Arguments before WITHIN GROUP, which must have one value for each group.
     pub(super) per_group: Vec<Expr>,
     /// Values for its aggregates that are computed once for each row. Each may read those before it.
     pub(super) per_row: Vec<(Col, Expr)>,
     /// The hypothetical ranks that have such values, with their results.
-    pub(super) volatile_ranks: Vec<(Hypothetical, Expr)>,
+    pub(super) volatile_ranks: Vec<(HypotheticalCall, Expr)>,
     /// In the outermost level: the shapes of the WITH queries in its subqueries, each with the normalized query.
     pub(super) cte_shapes: Vec<(usize, Query)>,
 }
 
-impl Level {
-    pub(super) fn new(clause: &'static str) -> Level {
-        Level {
+impl QueryLevel {
+    pub(super) fn new(clause: &'static str) -> QueryLevel {
+        QueryLevel {
             scope: Scope::default(),
             clause,
             aggregates: None,
             sets: None,
-            windows: Windows::default(),
+            windows: QueryWindows::default(),
             per_group: Vec::new(),
             per_row: Vec::new(),
             volatile_ranks: Vec::new(),
@@ -148,8 +148,8 @@ impl Level {
         }
     }
 
-    pub(super) fn with_scope(clause: &'static str, scope: Scope) -> Level {
-        Level { scope, ..Level::new(clause) }
+    pub(super) fn with_scope(clause: &'static str, scope: Scope) -> QueryLevel {
+        QueryLevel { scope, ..QueryLevel::new(clause) }
     }
 
     /// Whether a column is made by this level: by its FROM, or as one of its aggregates.
@@ -207,7 +207,7 @@ impl Binder<'_> {
     }
 
     pub(super) fn find_relation(&self, name: &ast::ObjectName) -> Result<Option<Relation>> {
-        if let Some(Name::Target(id, _)) = self.placed(name_span(name)) {
+        if let Some(NameTarget::Target(id, _)) = self.placed(name_span(name)) {
             let found = self.context.catalog.relation(*id);
             return found.iter().try_for_each(|relation| self.refuse_of_other_session(relation)).map(|()| found);
         }

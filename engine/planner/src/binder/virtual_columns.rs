@@ -10,7 +10,7 @@
 //! Invariant: an expression calls nothing that users made (`ddl/generated.rs`), so it is safe to evaluate for any role.
 
 use super::query::select::extended;
-use super::{Binder, Bound};
+use super::{Binder, BoundPlan};
 use crate::catalog::Table;
 use crate::plan::Expr;
 use crate::plan::logical::{Col, ColId, Query, Rel, collect_columns, renumber, subqueries_of};
@@ -70,22 +70,22 @@ impl Binder<'_> {
     }
 
     /// Expands the virtual columns that the queries of a finished statement read.
-    pub(super) fn expand_virtual(&mut self, bound: &mut Bound) -> Result<()> {
+    pub(super) fn expand_virtual(&mut self, bound: &mut BoundPlan) -> Result<()> {
         let mut ctes = std::mem::take(&mut self.cte_queries);
         ctes.iter_mut().try_for_each(|query| self.expand_in(query, 0))?;
         self.cte_queries = ctes;
         self.expand_changes(bound)
     }
 
-    fn expand_changes(&mut self, bound: &mut Bound) -> Result<()> {
+    fn expand_changes(&mut self, bound: &mut BoundPlan) -> Result<()> {
         let changed = match bound {
-            Bound::With(main, changes) => {
+            BoundPlan::With(main, changes) => {
                 changes.iter_mut().try_for_each(|(_, change)| self.expand_changes(change))?;
                 return self.expand_changes(main);
             }
-            Bound::Update(update, _) => Some(&update.table),
-            Bound::Delete(delete, _) => Some(&delete.table),
-            Bound::Merge(merge, _) => Some(&merge.table),
+            BoundPlan::Update(update, _) => Some(&update.table),
+            BoundPlan::Delete(delete, _) => Some(&delete.table),
+            BoundPlan::Merge(merge, _) => Some(&merge.table),
             _ => None,
         };
         let width = changed.filter(|table| table.has_virtual_columns()).map_or(0, |table| table.columns.len());

@@ -8,7 +8,7 @@ use std::sync::{Arc, Mutex, PoisonError};
 
 /// One look-up in the catalog.
 #[derive(Clone, Debug, PartialEq, Eq, PartialOrd, Ord)]
-pub(super) enum Lookup {
+pub(super) enum CatalogLookup {
     /// The descriptor that holds an id.
     Id(u32),
     Name(NameKind, u32, String),
@@ -22,30 +22,30 @@ pub(super) enum Lookup {
 
 /// The look-ups so far. The lock is held for one insertion.
 #[derive(Debug, Default)]
-pub(super) struct Trace(Mutex<BTreeSet<Lookup>>);
+pub(super) struct LookupTrace(Mutex<BTreeSet<CatalogLookup>>);
 
-impl Trace {
-    pub(super) fn note(&self, lookup: Lookup) {
+impl LookupTrace {
+    pub(super) fn note(&self, lookup: CatalogLookup) {
         self.0.lock().unwrap_or_else(PoisonError::into_inner).insert(lookup);
     }
 }
 
 /// The parts of one version of the catalog that were looked at.
 #[derive(Debug)]
-pub struct Basis {
+pub struct CatalogBasis {
     catalog: CatalogView,
-    lookups: BTreeSet<Lookup>,
+    lookups: BTreeSet<CatalogLookup>,
     /// The version that last gave the same answers.
     confirmed: AtomicU64,
 }
 
-impl Basis {
+impl CatalogBasis {
     /// Runs `work` with the catalog and notes its look-ups.
-    pub fn of<T>(catalog: &CatalogView, work: impl FnOnce(&CatalogView) -> T) -> (T, Arc<Basis>) {
-        let trace = Arc::new(Trace::default());
+    pub fn of<T>(catalog: &CatalogView, work: impl FnOnce(&CatalogView) -> T) -> (T, Arc<CatalogBasis>) {
+        let trace = Arc::new(LookupTrace::default());
         let result = work(&catalog.traced(trace.clone()));
         let lookups = std::mem::take(&mut *trace.0.lock().unwrap_or_else(PoisonError::into_inner));
-        (result, Arc::new(Basis { catalog: catalog.clone(), lookups, confirmed: catalog.version().into() }))
+        (result, Arc::new(CatalogBasis { catalog: catalog.clone(), lookups, confirmed: catalog.version().into() }))
     }
 
     /// Whether a committed version of the catalog gives the same answers.
@@ -65,16 +65,16 @@ impl Basis {
         self.lookups.iter().all(|lookup| self.is_answered_alike(lookup, other))
     }
 
-    fn is_answered_alike(&self, lookup: &Lookup, other: &CatalogView) -> bool {
+    fn is_answered_alike(&self, lookup: &CatalogLookup, other: &CatalogView) -> bool {
         let own = &self.catalog;
         match lookup {
-            Lookup::Id(id) => own.holder(*id) == other.holder(*id),
-            Lookup::Name(kind, parent, name) => {
+            CatalogLookup::Id(id) => own.holder(*id) == other.holder(*id),
+            CatalogLookup::Name(kind, parent, name) => {
                 own.id_named(*kind, *parent, name) == other.id_named(*kind, *parent, name)
             }
-            Lookup::Records(first, last) => own.ownerships(*first..=*last).eq(other.ownerships(*first..=*last)),
-            Lookup::Overloads(schema, name) => own.overloads(*schema, name) == other.overloads(*schema, name),
-            Lookup::Everything => false,
+            CatalogLookup::Records(first, last) => own.ownerships(*first..=*last).eq(other.ownerships(*first..=*last)),
+            CatalogLookup::Overloads(schema, name) => own.overloads(*schema, name) == other.overloads(*schema, name),
+            CatalogLookup::Everything => false,
         }
     }
 }
@@ -99,12 +99,12 @@ mod tests {
     fn only_a_change_of_an_answer_outdates_it() {
         let path = SearchPath::new(DatabaseId(0), vec!["first".into(), "second".into()]);
         let t = (20_010, 20_002, "t");
-        let (found, basis) = Basis::of(&catalog(1, &[t]), |catalog| catalog.resolve(&path, None, "t"));
+        let (found, basis) = CatalogBasis::of(&catalog(1, &[t]), |catalog| catalog.resolve(&path, None, "t"));
         assert!(found.is_some());
         assert!(basis.holds_in(&catalog(2, &[t, (20_011, 20_001, "other")])));
         assert!(!basis.holds_in(&catalog(3, &[t, (20_011, 20_001, "t")])), "hidden by a new table");
         assert!(!basis.holds_in(&catalog(4, &[(20_012, 20_002, "t")])), "made anew");
-        let (_, listing) = Basis::of(&catalog(1, &[t]), |catalog| catalog.tables().count());
+        let (_, listing) = CatalogBasis::of(&catalog(1, &[t]), |catalog| catalog.tables().count());
         assert!(!listing.holds_in(&catalog(2, &[t])));
     }
 }

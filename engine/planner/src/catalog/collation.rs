@@ -5,11 +5,11 @@
 use super::acl::ObjectClass;
 use super::codec::tagged;
 use super::{
-    CatalogView, DatabaseId, Dependency, Described, FIRST_USER_OID, Name, NameKind, Object, SchemaId, SearchPath, Tie,
-    quote_ident, system,
+    CatalogObject, CatalogView, DatabaseId, Dependency, DependencyKind, FIRST_USER_OID, NameKind, Object, ObjectName,
+    SchemaId, SearchPath, quote_ident, system,
 };
-use quorate_types::collation::Rules;
-use quorate_types::named::Form;
+use quorate_types::collation::CollationRules;
+use quorate_types::named::NamedKind;
 use quorate_types::{Collation, Type};
 use std::sync::Arc;
 
@@ -24,7 +24,7 @@ pub struct UserCollation {
     pub icu: Option<String>,
     /// `lc_collate` and `lc_ctype`, if the provider is libc.
     pub libc: Option<(String, String)>,
-    /// The number of its [`Rules`].
+    /// The number of its [`CollationRules`].
     pub rules: u64,
 }
 
@@ -33,11 +33,11 @@ tagged! { struct UserCollation { 1 id, 2 schema, 3 name, 4 icu, 5 libc, 6 rules 
 impl UserCollation {
     /// The collation as types and plans hold it.
     pub fn collation(&self) -> Collation {
-        Collation::defined(self.id, Rules(self.rules))
+        Collation::defined(self.id, CollationRules(self.rules))
     }
 }
 
-impl Described for UserCollation {
+impl CatalogObject for UserCollation {
     fn id(&self) -> u32 {
         self.id
     }
@@ -50,11 +50,11 @@ impl Described for UserCollation {
         Some(ObjectClass::Collation)
     }
 
-    fn name(&self) -> Name {
-        Name::new(NameKind::Collation, self.schema.0, &self.name)
+    fn name(&self) -> ObjectName {
+        ObjectName::new(NameKind::Collation, self.schema.0, &self.name)
     }
 
-    fn set_name(&mut self, name: Name) {
+    fn set_name(&mut self, name: ObjectName) {
         (self.schema, self.name) = (SchemaId(name.parent), name.text);
     }
 }
@@ -62,13 +62,13 @@ impl Described for UserCollation {
 impl Object {
     /// The edge to the collation with this OID, if a user has made it.
     pub fn uses_collation(self, oid: u32) -> Option<Dependency> {
-        (oid >= FIRST_USER_OID).then(|| self.uses(Object::whole(oid), Tie::Normal))
+        (oid >= FIRST_USER_OID).then(|| self.uses(Object::whole(oid), DependencyKind::Normal))
     }
 
     /// The edge to the collation that a type or its elements have besides that of their domain.
     pub fn uses_collation_of(self, ty: &Type) -> Option<Dependency> {
         match (ty, ty.form()) {
-            (_, Some(Form::Collated(_, collation))) => self.uses_collation(collation.oid()),
+            (_, Some(NamedKind::Collated(_, collation))) => self.uses_collation(collation.oid()),
             (Type::Array(element), _) => self.uses_collation_of(element),
             _ => None,
         }

@@ -5,7 +5,7 @@
 //!   kept        nextval('tenant_a.numbers'::regclass)           the same for every session, at all times
 //!   shown       nextval('numbers'::regclass)                    as the session that asks would write it
 //! ```
-//! The binder appends the type to each constant whose meaning depends on the session, and [`super::Stored::settled`]
+//! The binder appends the type to each constant whose meaning depends on the session, and [`super::StoredSql::settled`]
 //! fixes their values.
 //!
 //! Bare text has no name references. It is searched for the relations that it names, and [`retold_where_known`] updates
@@ -14,7 +14,7 @@
 
 use super::names::CatalogNames;
 use super::stored::quoted;
-use super::{CatalogView, DatabaseId, NameKind, SchemaId, SearchPath, Stored, parse_qualified, quote_ident};
+use super::{CatalogView, DatabaseId, NameKind, SchemaId, SearchPath, StoredSql, parse_qualified, quote_ident};
 use crate::parser::{Outline, PieceKind};
 use quorate_types::{Type, TypeContext, Value};
 use std::borrow::Cow;
@@ -23,7 +23,7 @@ use std::sync::Arc;
 
 /// A string constant with its type, `'text'::type`, in the text of an expression.
 #[derive(Clone, Debug, PartialEq, Eq)]
-pub(super) struct Constant {
+pub(super) struct TypedConstant {
     /// The bytes of the constant, including its type.
     pub(super) bytes: Range<usize>,
     pub(super) text: String,
@@ -76,7 +76,7 @@ pub fn with_schemas<'t>(text: &'t str, catalog: &CatalogView, home: SchemaId) ->
     if edits.is_empty() {
         Cow::Borrowed(text)
     } else {
-        Cow::Owned(Stored::bare(text).edited(edits).written().to_owned())
+        Cow::Owned(StoredSql::bare(text).edited(edits).written().to_owned())
     }
 }
 
@@ -100,13 +100,13 @@ fn type_at(rest: &str) -> Option<(Type, usize)> {
     Some(if is_array { (Type::array_of(ty), length + 2) } else { (ty, length) })
 }
 
-pub(super) fn constants(text: &str) -> Vec<Constant> {
+pub(super) fn constants(text: &str) -> Vec<TypedConstant> {
     if !text.contains("::") {
         return Vec::new();
     }
     let typed = |(bytes, value): (Range<usize>, String)| {
         let (ty, length) = type_at(text[bytes.end..].strip_prefix("::")?)?;
-        Some(Constant { bytes: bytes.start..bytes.end + 2 + length, text: value, ty })
+        Some(TypedConstant { bytes: bytes.start..bytes.end + 2 + length, text: value, ty })
     };
     strings(text).into_iter().filter_map(typed).collect()
 }
@@ -129,7 +129,7 @@ pub fn retold_where_known(text: &str, from: &TypeContext, to: &TypeContext) -> S
     retold
 }
 
-fn replace(text: &mut String, constant: &Constant, value: &Value, to: &TypeContext) {
+fn replace(text: &mut String, constant: &TypedConstant, value: &Value, to: &TypeContext) {
     let mut written = String::new();
     value.write_text(&constant.ty, to, &mut written);
     text.replace_range(constant.bytes.clone(), &format!("'{}'::{}", written.replace('\'', "''"), constant.ty));
@@ -138,7 +138,7 @@ fn replace(text: &mut String, constant: &Constant, value: &Value, to: &TypeConte
 /// OIDs of the relations that an expression names.
 pub fn relations(text: &str, context: &TypeContext) -> Vec<u32> {
     let named = constants(text).into_iter().filter(|constant| constant.ty == Type::Regclass);
-    let oid = |constant: Constant| Value::parse(&constant.text, &constant.ty, context).ok()?.as_i64();
+    let oid = |constant: TypedConstant| Value::parse(&constant.text, &constant.ty, context).ok()?.as_i64();
     named.filter_map(oid).filter_map(|oid| u32::try_from(oid).ok()).collect()
 }
 
@@ -147,7 +147,7 @@ impl super::Table {
     pub fn rewrite_checks(&mut self, conditions: &[(String, String)]) {
         for check in &mut self.checks {
             if let Some((_, condition)) = conditions.iter().find(|(name, _)| *name == check.name) {
-                check.expression = Stored::bare(condition);
+                check.expression = StoredSql::bare(condition);
             }
         }
     }

@@ -1,4 +1,4 @@
-//! The graph of dependencies. Each descriptor states its edges ([`Described::uses`](super::Described::uses)); the catalog
+//! The graph of dependencies. Each descriptor states its edges ([`CatalogObject::uses`](super::CatalogObject::uses)); the catalog
 //! indexes them by the object that is used.
 //!
 //! ```text
@@ -10,22 +10,22 @@
 
 use super::descriptor::{ForeignKey, Index, Table};
 use super::kind::NameKind;
-use super::object::{Dependency, Object, Part, Tie};
+use super::object::{Dependency, DependencyKind, Object, ObjectPart};
 use super::sequence::Sequence;
-use super::stored::{Stored, Used};
-use super::{CatalogView, ColumnId, IndexId, Shared, definition, parse_qualified};
+use super::stored::{StoredSql, UsedObject};
+use super::{CatalogView, ColumnId, IndexId, SharedDescriptor, definition, parse_qualified};
 use imbl::{OrdMap, OrdSet};
 use quorate_types::Type;
 use std::sync::Arc;
 
 /// All edges, in both directions.
 #[derive(Clone, Debug, Default)]
-pub(super) struct Graph {
+pub(super) struct DependencyGraph {
     by_used: OrdSet<Dependency>,
     by_descriptor: OrdMap<u32, Arc<[Dependency]>>,
 }
 
-impl Graph {
+impl DependencyGraph {
     /// Replaces the edges that a descriptor states.
     pub(super) fn set(&mut self, id: u32, edges: Vec<Dependency>) {
         if self.stated_by(id) == edges {
@@ -45,18 +45,18 @@ impl Graph {
     }
 
     pub(super) fn to(&self, id: u32) -> impl Iterator<Item = Dependency> {
-        let first = Object::whole(0).uses(Object::whole(id), Tie::Normal);
+        let first = Object::whole(0).uses(Object::whole(id), DependencyKind::Normal);
         self.by_used.range(first..).take_while(move |edge| edge.used.id == id).copied()
     }
 }
 
 /// The edges from an object to those that its stored SQL names.
-pub fn uses_of_sql(user: Object, stored: &Stored) -> impl Iterator<Item = Dependency> {
+pub fn uses_of_sql(user: Object, stored: &StoredSql) -> impl Iterator<Item = Dependency> {
     stored.uses().into_iter().map(move |used| match used {
-        Used::Relation(id) | Used::Type(id) | Used::Routine(id) | Used::Collation(id) => {
-            user.uses(Object::whole(id), Tie::Normal)
+        UsedObject::Relation(id) | UsedObject::Type(id) | UsedObject::Routine(id) | UsedObject::Collation(id) => {
+            user.uses(Object::whole(id), DependencyKind::Normal)
         }
-        Used::Column(id, column) => user.uses(Object::column(id, column), Tie::Normal),
+        UsedObject::Column(id, column) => user.uses(Object::column(id, column), DependencyKind::Normal),
     })
 }
 
@@ -74,13 +74,13 @@ fn named_in(text: &str, table: &Table, catalog: &CatalogView) -> Vec<Object> {
 
 pub(super) fn of_table(table: &Table, catalog: &CatalogView) -> Vec<Dependency> {
     let own = |column: ColumnId| Object::column(table.id.0, column);
-    let of_text = |user: Object, text: &Stored| -> Vec<Dependency> {
+    let of_text = |user: Object, text: &StoredSql| -> Vec<Dependency> {
         let named = if text.is_bare() {
             named_in(text.current(catalog, Some(table)).written(), table, catalog)
         } else {
             Vec::new()
         };
-        uses_of_sql(user, text).chain(named.into_iter().map(|used| user.uses(used, Tie::Normal))).collect()
+        uses_of_sql(user, text).chain(named.into_iter().map(|used| user.uses(used, DependencyKind::Normal))).collect()
     };
     let mut edges = table.view.as_ref().map(|view| of_text(Object::whole(table.id.0), &view.query)).unwrap_or_default();
     for (_, column) in table.visible_columns() {
@@ -92,20 +92,25 @@ pub(super) fn of_table(table: &Table, catalog: &CatalogView) -> Vec<Dependency> 
         // A generated column cannot exist without its expression.
         let user = if column.generated { own(column.id) } else { default };
         edges.extend(of_text(user, text));
-        edges.extend(text.columns().into_iter().map(|id| user.uses(own(id), Tie::Normal)));
-        edges.push(default.uses(own(column.id), if column.generated { Tie::Internal } else { Tie::Auto }));
+        edges.extend(text.columns().into_iter().map(|id| user.uses(own(id), DependencyKind::Normal)));
+        edges.push(
+            default
+                .uses(own(column.id), if column.generated { DependencyKind::Internal } else { DependencyKind::Auto }),
+        );
     }
     edges.extend(table.triggers.iter().flat_map(|trigger| trigger.uses(table)));
     for check in &table.checks {
         let user = Object::whole(check.id);
         edges.extend(of_text(user, &check.expression));
-        edges.extend(check.expression.columns().into_iter().map(|id| user.uses(own(id), Tie::Auto)));
+        edges.extend(check.expression.columns().into_iter().map(|id| user.uses(own(id), DependencyKind::Auto)));
     }
     for index in table.all_indexes().skip(usize::from(!table.has_primary_key())) {
         let user = Object::whole(index.id.0);
         // An exclusion constraint goes without CASCADE only with a column that it lists.
         let is_listed = |id| index.columns.iter().any(|key| key.column == id) || index.include.contains(&id);
-        let tie = |id| if index.exclusion.is_empty() || is_listed(id) { Tie::Auto } else { Tie::Normal };
+        let tie = |id| {
+            if index.exclusion.is_empty() || is_listed(id) { DependencyKind::Auto } else { DependencyKind::Normal }
+        };
         edges.extend(index.used_columns().into_iter().map(|id| user.uses(own(id), tie(id))));
         edges.extend(
             index.columns.iter().filter(|key| key.collate).filter_map(|key| user.uses_collation(key.collation)),
@@ -118,8 +123,9 @@ pub(super) fn of_table(table: &Table, catalog: &CatalogView) -> Vec<Dependency> 
     edges.extend(super::partition::uses(table, catalog));
     for key in &table.foreign_keys {
         let (user, parent) = (Object::whole(key.id), key.parent.0);
-        edges.extend(key.parent_columns.iter().map(|id| user.uses(Object::column(parent, *id), Tie::Normal)));
-        edges.extend(key.columns.iter().map(|id| user.uses(own(*id), Tie::Auto)));
+        edges
+            .extend(key.parent_columns.iter().map(|id| user.uses(Object::column(parent, *id), DependencyKind::Normal)));
+        edges.extend(key.columns.iter().map(|id| user.uses(own(*id), DependencyKind::Auto)));
     }
     edges
 }
@@ -127,7 +133,11 @@ pub(super) fn of_table(table: &Table, catalog: &CatalogView) -> Vec<Dependency> 
 pub(super) fn of_sequence(sequence: &Sequence, catalog: &CatalogView) -> Vec<Dependency> {
     let Some((table, column)) = sequence.owned_by else { return Vec::new() };
     let owner = catalog.table(table).and_then(|table| table.column(column));
-    let tie = if owner.is_some_and(|owner| owner.identity.is_some()) { Tie::Internal } else { Tie::Auto };
+    let tie = if owner.is_some_and(|owner| owner.identity.is_some()) {
+        DependencyKind::Internal
+    } else {
+        DependencyKind::Auto
+    };
     vec![Object::whole(sequence.id.0).uses(Object::column(table.0, column), tie)]
 }
 
@@ -135,24 +145,28 @@ impl CatalogView {
     /// The edges from the objects that depend on this one. `is_dropped` is true for the indexes that are dropped too.
     pub fn dependents(&self, object: Object, is_dropped: impl Fn(Object) -> bool) -> Vec<Dependency> {
         let mut edges: Vec<Dependency> = self.users_of(object).collect();
-        if object.part != Part::Whole {
+        if object.part != ObjectPart::Whole {
             return edges;
         }
         let edge = |id, tie| Object::whole(id).uses(object, tie);
         match self.holder(object.id) {
-            Some(Shared::Table(table)) if table.id.0 != object.id => {
+            Some(SharedDescriptor::Table(table)) if table.id.0 != object.id => {
                 let keys = self.keys_relying_on(table, IndexId(object.id), |it| is_dropped(Object::whole(it.id.0)));
-                edges.extend(keys.map(|key| edge(key.id, Tie::Normal)));
+                edges.extend(keys.map(|key| edge(key.id, DependencyKind::Normal)));
                 if table.primary_key().is_some_and(|key| key.id.0 == object.id) {
-                    edges.extend(self.views_needing_key(table).into_iter().map(|view| edge(view, Tie::Normal)));
+                    edges.extend(
+                        self.views_needing_key(table).into_iter().map(|view| edge(view, DependencyKind::Normal)),
+                    );
                 }
             }
-            Some(Shared::Extension(extension)) => edges.extend(extension.users(self)),
+            Some(SharedDescriptor::Extension(extension)) => edges.extend(extension.users(self)),
             Some(holder) if holder.id() == object.id => {
-                edges.extend(holder.members().into_iter().map(|id| edge(id, Tie::Auto)));
-                edges.extend(self.contents(object.id).map(|inner| edge(inner.id(), Tie::Normal)));
-                if let Shared::Table(table) = holder {
-                    edges.extend(self.references_above(table).iter().map(|it| edge(it.foreign_key, Tie::Normal)));
+                edges.extend(holder.members().into_iter().map(|id| edge(id, DependencyKind::Auto)));
+                edges.extend(self.contents(object.id).map(|inner| edge(inner.id(), DependencyKind::Normal)));
+                if let SharedDescriptor::Table(table) = holder {
+                    edges.extend(
+                        self.references_above(table).iter().map(|it| edge(it.foreign_key, DependencyKind::Normal)),
+                    );
                 }
             }
             _ => {}

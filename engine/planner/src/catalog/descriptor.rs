@@ -8,9 +8,9 @@
 //! Invariant: a foreign key is in its table's `foreign_keys` and in the parent's `referenced_by`, or in neither.
 
 use super::codec::tagged;
-use super::index::{Deferral, IndexMethod, KeyExpression};
+use super::index::{Deferrability, IndexMethod, KeyExpression};
 use super::row_stamp::STAMP_COLUMN;
-use super::{Stored, View};
+use super::{StoredSql, View};
 use bincode::{Decode, Encode};
 use quorate_types::Type;
 use std::sync::Arc;
@@ -128,11 +128,11 @@ pub struct Table {
     /// Secondary indexes.
     pub indexes: Vec<Index>,
     /// CHECK constraints.
-    pub checks: Vec<Check>,
+    pub checks: Vec<CheckConstraint>,
     /// Foreign keys of this table.
     pub foreign_keys: Vec<ForeignKey>,
     /// Foreign keys of other tables (or of this one) that point here.
-    pub referenced_by: Vec<Reference>,
+    pub referenced_by: Vec<IncomingForeignKey>,
     /// Writes wait while a schema change scans all rows.
     pub closed: bool,
     pub persistence: Persistence,
@@ -141,23 +141,23 @@ pub struct Table {
     pub partitioning: Option<Arc<super::Partitioning>>,
     /// The partitioned table that this one is a partition of.
     pub partition_of: Option<TableId>,
-    pub links: super::Links,
+    pub links: super::TableLinks,
     /// Set for a view or materialized view.
     pub view: Option<Arc<View>>,
     pub triggers: Vec<super::trigger::Trigger>,
     /// In a partition, the inherited triggers that fire otherwise than in its parent.
-    pub switches: Vec<super::trigger::Switch>,
+    pub switches: Vec<super::trigger::TriggerSwitch>,
     pub options: StorageOptions,
     /// The declared replica identity. [`super::CatalogView::replica_identity`] has the one in effect.
     pub identity: super::ReplicaIdentity,
-    pub provenance: Provenance,
+    pub provenance: IndexProvenance,
     /// The group among whose keys its own lie. That of a partitioned table is passed on to its partitions.
-    pub group: Option<super::Group>,
+    pub group: Option<super::TableGroup>,
 }
 
 /// Why a table has its present primary index. Logical replication tells its consumers different things in each case.
 #[derive(Clone, Copy, Debug, Default, PartialEq, Eq)]
-pub struct Provenance {
+pub struct IndexProvenance {
     /// Counts TRUNCATEs, so any other new primary index is a rewrite.
     pub truncations: u64,
     /// The primary index with which UNDROP last brought the table back under its own name.
@@ -168,7 +168,7 @@ pub struct Provenance {
     pub vacated: Option<IndexId>,
 }
 
-tagged! { struct Provenance { 1 truncations, 2 undropped, 3 leaves, 4 vacated } }
+tagged! { struct IndexProvenance { 1 truncations, 2 undropped, 3 leaves, 4 vacated } }
 
 /// Names and values from WITH (...), in the order of `pg_class.reloptions`. They have no effect.
 pub type StorageOptions = Vec<(String, String)>;
@@ -207,9 +207,9 @@ pub struct Column {
     /// May be NULL.
     pub nullable: bool,
     /// The default, or the expression of a generated column.
-    pub default: Option<Stored>,
+    pub default: Option<StoredSql>,
     /// GENERATED ... AS IDENTITY.
-    pub identity: Option<Identity>,
+    pub identity: Option<IdentityColumn>,
     /// Not shown by `*`, not writable: the row id of a table without primary key, or a [stamp](super::row_stamp).
     pub hidden: bool,
     /// GENERATED ALWAYS AS (...): its value is that of `default` over the row. Each write computes it, unless it is virtual.
@@ -256,14 +256,14 @@ impl Column {
     }
 
     /// Changes the default. A generated column without one is an ordinary column.
-    pub fn set_default(&mut self, default: Option<Stored>) {
+    pub fn set_default(&mut self, default: Option<StoredSql>) {
         self.generated &= default.is_some();
         self.default = default;
     }
 
     /// The default that PostgreSQL's catalog shows. It omits that of an identity column, and a NULL that counts as no
     /// default.
-    pub fn shown_default(&self) -> Option<&Stored> {
+    pub fn shown_default(&self) -> Option<&StoredSql> {
         self.default
             .as_ref()
             .filter(|text| self.identity.is_none() && (self.generated || !text.is_no_default_of(&self.ty)))
@@ -272,14 +272,14 @@ impl Column {
 
 /// GENERATED ... AS IDENTITY.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
-pub enum Identity {
+pub enum IdentityColumn {
     /// Explicit values are refused.
     Always,
     /// Explicit values take precedence.
     ByDefault,
 }
 
-tagged! { enum Identity { 0 Always, 1 ByDefault } }
+tagged! { enum IdentityColumn { 0 Always, 1 ByDefault } }
 
 /// An index.
 #[derive(Clone, Debug, Default, PartialEq, Eq)]
@@ -299,10 +299,10 @@ pub struct Index {
     /// The expressions of the keys whose column is [`IndexColumn::EXPRESSION`], in order.
     pub expressions: Vec<KeyExpression>,
     /// WHERE: only rows for which it is true have entries.
-    pub predicate: Option<Stored>,
+    pub predicate: Option<StoredSql>,
     /// Columns that entries hold beside their keys (INCLUDE).
     pub include: Vec<ColumnId>,
-    pub deferral: Deferral,
+    pub deferral: Deferrability,
     /// The index of a PRIMARY KEY that does not hold the rows, because it is deferrable.
     pub primary_key: bool,
     pub method: IndexMethod,
@@ -314,7 +314,7 @@ pub struct Index {
     /// elements.
     pub has_shapes: bool,
     /// EXCLUDE: an operator for each key. No two rows have keys for which all of them hold.
-    pub exclusion: Vec<super::index::Clash>,
+    pub exclusion: Vec<super::index::ExclusionOperator>,
     pub options: StorageOptions,
     /// REPLICA IDENTITY USING INDEX has named it. The mark counts only while the table has that kind of identity.
     pub is_identity: bool,
@@ -364,18 +364,18 @@ impl IndexColumn {
 
 /// A CHECK constraint.
 #[derive(Clone, Debug, Default, PartialEq, Eq)]
-pub struct Check {
+pub struct CheckConstraint {
     pub id: u32,
     pub name: String,
     /// The condition.
-    pub expression: Stored,
+    pub expression: StoredSql,
     /// Whether the existing rows were checked.
     pub validated: bool,
     /// It stands for NOT NULL ... NOT VALID on the one column that it names (`not_null.rs`).
     pub is_not_null: bool,
 }
 
-tagged! { struct Check { 1 id, 2 name, 3 expression, 4 validated, 5 is_not_null } }
+tagged! { struct CheckConstraint { 1 id, 2 name, 3 expression, 4 validated, 5 is_not_null } }
 
 /// A foreign key, from the child's side.
 #[derive(Clone, Debug, Default, PartialEq, Eq)]
@@ -396,7 +396,7 @@ pub struct ForeignKey {
     pub validated: bool,
     /// The columns that ON DELETE SET NULL and SET DEFAULT change; none given: all of `columns`.
     pub delete_sets: Vec<ColumnId>,
-    pub deferral: Deferral,
+    pub deferral: Deferrability,
     /// MATCH FULL: a key is NULL in all its columns or in none.
     pub match_full: bool,
     /// DISABLE TRIGGER ALL on the child: its new rows are not checked.
@@ -437,7 +437,7 @@ tagged! { enum ForeignKeyRule { 0 NoAction, 1 Restrict, 2 Cascade, 3 SetNull, 4 
 
 /// A foreign key, from the parent's side.
 #[derive(Clone, Debug, PartialEq, Eq)]
-pub struct Reference {
+pub struct IncomingForeignKey {
     /// The table that points here.
     pub child: TableId,
     /// The id of its foreign key.
@@ -446,7 +446,7 @@ pub struct Reference {
     pub suspended: bool,
 }
 
-tagged! { struct Reference { 1 child, 2 foreign_key, 3 suspended } }
+tagged! { struct IncomingForeignKey { 1 child, 2 foreign_key, 3 suspended } }
 
 /// Name of the hidden row id of tables without primary key.
 pub const ROWID: &str = "rowid";

@@ -6,10 +6,10 @@
 use super::acl::ObjectClass;
 use super::codec::tagged;
 use super::routine::{Language, Mode, Parameter, Routine};
-use super::stored::{Name as Named, NameRef};
+use super::stored::{NameRef, NameTarget as Named};
 use super::{
-    CatalogView, ColumnId, DatabaseId, Dependency, Described, Name, NameKind, Object, SchemaId, SearchPath, Stored,
-    Table, Tie, UserType, quote_ident,
+    CatalogObject, CatalogView, ColumnId, DatabaseId, Dependency, DependencyKind, NameKind, Object, ObjectName,
+    SchemaId, SearchPath, StoredSql, Table, UserType, quote_ident,
 };
 use crate::parser::Outline;
 use quorate_function::Param;
@@ -31,7 +31,7 @@ pub struct Extension {
 
 tagged! { struct Extension { 1 id, 2 database, 3 schema, 4 name } }
 
-impl Described for Extension {
+impl CatalogObject for Extension {
     fn id(&self) -> u32 {
         self.id
     }
@@ -44,17 +44,20 @@ impl Described for Extension {
         None
     }
 
-    fn name(&self) -> Name {
-        Name::new(NameKind::Extension, self.database.0, &self.name)
+    fn name(&self) -> ObjectName {
+        ObjectName::new(NameKind::Extension, self.database.0, &self.name)
     }
 
-    fn set_name(&mut self, name: Name) {
+    fn set_name(&mut self, name: ObjectName) {
         (self.database, self.name) = (DatabaseId(name.parent), name.text);
     }
 
     fn uses(&self, _catalog: &CatalogView) -> Vec<Dependency> {
         let own = Object::whole(self.id);
-        vec![own.uses(Object::whole(self.database.0), Tie::Auto), own.uses(Object::whole(self.schema.0), Tie::Normal)]
+        vec![
+            own.uses(Object::whole(self.database.0), DependencyKind::Auto),
+            own.uses(Object::whole(self.schema.0), DependencyKind::Normal),
+        ]
     }
 }
 
@@ -67,7 +70,7 @@ impl Extension {
         users.extend(
             catalog.routines(self.database).filter(|it| self.is_used_by_routine(it)).map(|it| Object::whole(it.id)),
         );
-        users.into_iter().map(|user| user.uses(Object::whole(self.id), Tie::Normal)).collect()
+        users.into_iter().map(|user| user.uses(Object::whole(self.id), DependencyKind::Normal)).collect()
     }
 
     /// Whether a table or view depends on the extension.
@@ -126,7 +129,7 @@ impl Extension {
     }
 
     /// Whether a text calls one of its functions, or casts to one of its types.
-    fn is_named_in(&self, text: &Stored) -> bool {
+    fn is_named_in(&self, text: &StoredSql) -> bool {
         let is_own = |oid: u32| Type::from_oid(oid, -1).is_some_and(|ty| self.has_type(&ty));
         let names_type = |place: &NameRef| matches!(place.name, Named::Type(oid) | Named::Cast(oid) if is_own(oid));
         // A label such as `vector` is no type. Resolved texts have references to theirs, except in the casts that the binder adds.

@@ -24,24 +24,24 @@ const EARLIER_TENANTS: usize = 2;
 
 /// The number of a group. It is no OID, so it is not stored as a `u32`, which RESTORE would renumber.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
-pub struct Group(u64);
-tagged! { wrapper Group }
+pub struct TableGroup(u64);
+tagged! { wrapper TableGroup }
 
-impl Group {
+impl TableGroup {
     /// The group of the tables in a tenant's schema.
-    pub fn of_schema(schema: SchemaId) -> Group {
-        Group::defined_by(&[Value::Oid(schema.0)])
+    pub fn of_schema(schema: SchemaId) -> TableGroup {
+        TableGroup::defined_by(&[Value::Oid(schema.0)])
     }
 
-    fn defined_by(definition: &[Value]) -> Group {
-        Group(TableKey::group_id(hash_of_key(definition)).into())
+    fn defined_by(definition: &[Value]) -> TableGroup {
+        TableGroup(TableKey::group_id(hash_of_key(definition)).into())
     }
 }
 
 impl Table {
     /// The number with which its keys begin.
     pub fn storage_id(&self) -> u32 {
-        self.group.map_or(self.id.0, |Group(number)| TableKey::group_id(number))
+        self.group.map_or(self.id.0, |TableGroup(number)| TableKey::group_id(number))
     }
 
     /// The prefix of the keys of one of its indexes.
@@ -64,13 +64,13 @@ impl CatalogView {
 
     /// The group that the lists and hashes above a partition define, in `database`. Ranges do not count, since the newest
     /// rows of all tables would meet in one group. Nor do defaults, which hold any number of tenants.
-    pub fn group_by_bounds(&self, partition: &Table, database: DatabaseId) -> Option<Group> {
+    pub fn group_by_bounds(&self, partition: &Table, database: DatabaseId) -> Option<TableGroup> {
         let mut definition = Vec::new();
         for table in std::iter::once(partition).chain(self.ancestors(partition).map(Arc::as_ref)) {
             let Some((partitioning, bound)) = self.bound_of(table) else { continue };
             match bound {
                 PartitionBound::List(values) => {
-                    let mut keys = Vec::from_iter(values.iter().map(super::Datum::key));
+                    let mut keys = Vec::from_iter(values.iter().map(super::BoundDatum::key));
                     keys.sort_unstable();
                     definition.push(Value::bytea(keys.concat().as_slice()));
                 }
@@ -83,7 +83,7 @@ impl CatalogView {
         }
         let is_grouped = !definition.is_empty();
         definition.push(Value::Oid(database.0));
-        is_grouped.then(|| Group::defined_by(&definition))
+        is_grouped.then(|| TableGroup::defined_by(&definition))
     }
 }
 

@@ -1,14 +1,14 @@
 //! The parts of an [`Index`] beyond plain columns, and the questions that planner and executor ask of one.
 
 use super::codec::tagged;
-use super::{ColumnId, Index, IndexColumn, Stored, Table};
-use quorate_function::inverted::Class;
+use super::{ColumnId, Index, IndexColumn, StoredSql, Table};
+use quorate_function::inverted::TermClass;
 use quorate_types::{Collation, collation};
 use quorate_vector::{Metric, Precision};
 
 /// When a constraint is checked.
 #[derive(Clone, Copy, Debug, Default, PartialEq, Eq)]
-pub enum Deferral {
+pub enum Deferrability {
     /// NOT DEFERRABLE.
     #[default]
     Never,
@@ -18,20 +18,20 @@ pub enum Deferral {
     Deferred,
 }
 
-tagged! { enum Deferral { 0 Never, 1 Immediate, 2 Deferred } }
+tagged! { enum Deferrability { 0 Never, 1 Immediate, 2 Deferred } }
 
-impl Deferral {
+impl Deferrability {
     /// Whether SET CONSTRAINTS can change the timing.
     pub fn is_deferrable(self) -> bool {
-        self != Deferral::Never
+        self != Deferrability::Never
     }
 
     /// The clause after the definition of a constraint, with a leading blank.
     pub fn clause(self) -> &'static str {
         match self {
-            Deferral::Never => "",
-            Deferral::Immediate => " DEFERRABLE",
-            Deferral::Deferred => " DEFERRABLE INITIALLY DEFERRED",
+            Deferrability::Never => "",
+            Deferrability::Immediate => " DEFERRABLE",
+            Deferrability::Deferred => " DEFERRABLE INITIALLY DEFERRED",
         }
     }
 }
@@ -115,7 +115,7 @@ impl IndexMethod {
 
 /// The operator of a key of an exclusion constraint.
 #[derive(Clone, Copy, Debug, Default, PartialEq, Eq)]
-pub enum Clash {
+pub enum ExclusionOperator {
     #[default]
     Equal,
     Unequal,
@@ -123,29 +123,36 @@ pub enum Clash {
     Adjacent,
 }
 
-tagged! { enum Clash { 0 Equal, 1 Unequal, 2 Overlapping, 3 Adjacent } }
+tagged! { enum ExclusionOperator { 0 Equal, 1 Unequal, 2 Overlapping, 3 Adjacent } }
 
-impl Clash {
+impl ExclusionOperator {
     /// As written in SQL.
     pub fn symbol(self) -> &'static str {
         match self {
-            Clash::Equal => "=",
-            Clash::Unequal => "<>",
-            Clash::Overlapping => "&&",
-            Clash::Adjacent => "-|-",
+            ExclusionOperator::Equal => "=",
+            ExclusionOperator::Unequal => "<>",
+            ExclusionOperator::Overlapping => "&&",
+            ExclusionOperator::Adjacent => "-|-",
         }
     }
 
     /// The operator with this symbol.
-    pub fn of_symbol(symbol: &str) -> Option<Clash> {
-        [Clash::Equal, Clash::Unequal, Clash::Overlapping, Clash::Adjacent].into_iter().find(|it| it.symbol() == symbol)
+    pub fn of_symbol(symbol: &str) -> Option<ExclusionOperator> {
+        [
+            ExclusionOperator::Equal,
+            ExclusionOperator::Unequal,
+            ExclusionOperator::Overlapping,
+            ExclusionOperator::Adjacent,
+        ]
+        .into_iter()
+        .find(|it| it.symbol() == symbol)
     }
 }
 
 /// The keys of the one more entry that a row has in some inverted indexes, by position. It lets a search for the
 /// bookings of one room at one time read neither other rooms nor other times.
 #[derive(Clone, Debug, PartialEq, Eq)]
-pub struct Grouping {
+pub struct GroupingKeys {
     /// Rows with equal values in these keys form a group.
     pub equal: Vec<usize>,
     /// The key whose terms order a group.
@@ -182,7 +189,7 @@ pub(crate) fn integer_option(value: &str) -> Option<i32> {
 pub struct KeyExpression {
     /// The name of the index's column, such as `lower`.
     pub name: String,
-    pub sql: Stored,
+    pub sql: StoredSql,
 }
 
 tagged! { struct KeyExpression { 1 name, 2 sql } }
@@ -193,7 +200,7 @@ impl IndexColumn {
 
     /// The collation whose sort keys stand for the values in entries. The classes for LIKE order by bytes.
     pub fn language(&self) -> Option<Collation> {
-        let defined = || Collation::defined(self.collation, collation::Rules(self.rules));
+        let defined = || Collation::defined(self.collation, collation::CollationRules(self.rules));
         let collation = if self.rules == 0 { Collation::from_oid(self.collation)? } else { defined() };
         Some(collation).filter(|collation| collation.is_linguistic() && self.class == 0)
     }
@@ -206,7 +213,7 @@ impl IndexColumn {
 
     /// Whether strings that differ may have the same key.
     pub fn is_inexact(&self) -> bool {
-        !collation::Rules(self.rules).is_deterministic()
+        !collation::CollationRules(self.rules).is_deterministic()
     }
 
     /// Whether NULLs come before all values.
@@ -225,30 +232,32 @@ impl Index {
     }
 
     /// The expressions and the predicate.
-    pub fn texts(&self) -> impl Iterator<Item = &Stored> {
+    pub fn texts(&self) -> impl Iterator<Item = &StoredSql> {
         self.expressions.iter().map(|key| &key.sql).chain(&self.predicate)
     }
 
     /// Mutable access to the expressions and the predicate.
-    pub fn texts_mut(&mut self) -> impl Iterator<Item = &mut Stored> {
+    pub fn texts_mut(&mut self) -> impl Iterator<Item = &mut StoredSql> {
         self.expressions.iter_mut().map(|key| &mut key.sql).chain(&mut self.predicate)
     }
 
     /// The grouping of an inverted index that excludes rows, or that has both plain keys and intervals.
-    pub fn grouping(&self) -> Option<Grouping> {
+    pub fn grouping(&self) -> Option<GroupingKeys> {
         if !self.method.is_inverted() {
             return None;
         }
         let class = |at: usize| self.columns[at].terms();
         let (all, clash) = (0..self.columns.len(), |at: usize| self.exclusion.get(at).copied());
-        let is_equal = |at: &usize| clash(*at).map_or(class(*at) == Some(Class::Plain), |it| it == Clash::Equal);
+        let is_equal =
+            |at: &usize| clash(*at).map_or(class(*at) == Some(TermClass::Plain), |it| it == ExclusionOperator::Equal);
         let (equal, others): (Vec<usize>, Vec<usize>) = all.partition(is_equal);
         let is_interval = |at: &&usize| {
-            matches!(class(**at), Some(Class::Range | Class::Network)) && clash(**at) != Some(Clash::Unequal)
+            matches!(class(**at), Some(TermClass::Range | TermClass::Network))
+                && clash(**at) != Some(ExclusionOperator::Unequal)
         };
         let interval = others.iter().find(is_interval);
         let is_grouped = !self.exclusion.is_empty() || interval.is_some() && !equal.is_empty();
-        is_grouped.then(|| Grouping { equal, ordering: interval.or(others.first()).copied() })
+        is_grouped.then(|| GroupingKeys { equal, ordering: interval.or(others.first()).copied() })
     }
 
     /// The only key of a vector index; `None` for other indexes.
@@ -288,7 +297,7 @@ impl Index {
     pub fn is_stale(&self) -> bool {
         match self.key_version {
             0 => false,
-            version if self.method.is_inverted() => version != quorate_function::inverted::VERSION,
+            version if self.method.is_inverted() => version != quorate_function::inverted::TERMS_VERSION,
             version if self.method.is_vector() => version != quorate_vector::INDEX_VERSION,
             version => version != collation::KEY_VERSION || !collation::HAS_LOCALES,
         }
@@ -303,7 +312,7 @@ impl Index {
     pub fn used_columns(&self) -> Vec<ColumnId> {
         let keys = self.columns.iter().map(|key| key.column).filter(|column| *column != IndexColumn::EXPRESSION);
         let mut columns: Vec<ColumnId> =
-            keys.chain(self.include.iter().copied()).chain(self.texts().flat_map(Stored::columns)).collect();
+            keys.chain(self.include.iter().copied()).chain(self.texts().flat_map(StoredSql::columns)).collect();
         columns.sort_unstable();
         columns.dedup();
         columns

@@ -7,13 +7,13 @@ use super::collation::UserCollation;
 use super::depend;
 use super::descriptor::{Database, DatabaseId, Schema, SchemaId, Table};
 use super::extension::Extension;
-use super::object::{Dependency, Object, Part};
+use super::object::{Dependency, Object, ObjectPart};
 use super::publication::Publication;
 use super::role::Role;
 use super::routine::Routine;
 use super::sequence::Sequence;
 use super::statistics_object::StatisticsObject;
-use super::stored::Stored;
+use super::stored::StoredSql;
 use super::user_type::UserType;
 use std::ops::{Deref, DerefMut};
 use std::sync::Arc;
@@ -31,61 +31,61 @@ macro_rules! kinds {
 
         /// A descriptor in a [`CatalogView`], which shares it with plans.
         #[derive(Clone, Debug, PartialEq, Eq)]
-        pub enum Shared {
+        pub enum SharedDescriptor {
             $($variant(Arc<$kind>)),+
         }
 
-        impl Shared {
+        impl SharedDescriptor {
             /// The tags of all kinds.
             pub const TAGS: &[u8] = &[$($tag),+];
 
-            pub(super) fn new(descriptor: Descriptor) -> Shared {
+            pub(super) fn new(descriptor: Descriptor) -> SharedDescriptor {
                 match descriptor {
-                    $(Descriptor::$variant(it) => Shared::$variant(Arc::new(it))),+
+                    $(Descriptor::$variant(it) => SharedDescriptor::$variant(Arc::new(it))),+
                 }
             }
 
             /// The tag of its kind.
             pub fn tag(&self) -> u8 {
                 match self {
-                    $(Shared::$variant(_) => $tag),+
+                    $(SharedDescriptor::$variant(_) => $tag),+
                 }
             }
 
             /// All SQL that it keeps.
-            pub fn stored(&self) -> Vec<&Stored> {
+            pub fn stored(&self) -> Vec<&StoredSql> {
                 match self {
-                    $(Shared::$variant(it) => parts_of(it)),+
+                    $(SharedDescriptor::$variant(it) => parts_of(it)),+
                 }
             }
 
-            /// Visits the parts that [`Field::visit`](super::codec::Field::visit) does.
+            /// Visits the parts that [`DescriptorField::visit`](super::codec::DescriptorField::visit) does.
             pub(super) fn visit<'s>(&'s self, see: &mut dyn FnMut(&'s dyn std::any::Any)) {
                 match self {
-                    $(Shared::$variant(it) => super::codec::Field::visit(it, see)),+
+                    $(SharedDescriptor::$variant(it) => super::codec::DescriptorField::visit(it, see)),+
                 }
             }
 
             /// A copy that can be changed.
             pub fn to_descriptor(&self) -> Descriptor {
                 match self {
-                    $(Shared::$variant(it) => Descriptor::$variant(it.as_ref().clone())),+
+                    $(SharedDescriptor::$variant(it) => Descriptor::$variant(it.as_ref().clone())),+
                 }
             }
         }
 
-        impl Deref for Shared {
-            type Target = dyn Described;
+        impl Deref for SharedDescriptor {
+            type Target = dyn CatalogObject;
 
             fn deref(&self) -> &Self::Target {
                 match self {
-                    $(Shared::$variant(it) => it.as_ref()),+
+                    $(SharedDescriptor::$variant(it) => it.as_ref()),+
                 }
             }
         }
 
         impl Deref for Descriptor {
-            type Target = dyn Described;
+            type Target = dyn CatalogObject;
 
             fn deref(&self) -> &Self::Target {
                 match self {
@@ -102,11 +102,11 @@ macro_rules! kinds {
             }
         }
 
-        $(impl Kind for $kind {
+        $(impl DescriptorKind for $kind {
             const TAG: u8 = $tag;
 
-            fn within(shared: &Shared) -> Option<&Arc<Self>> {
-                if let Shared::$variant(it) = shared { Some(it) } else { None }
+            fn within(shared: &SharedDescriptor) -> Option<&Arc<Self>> {
+                if let SharedDescriptor::$variant(it) = shared { Some(it) } else { None }
             }
         })+
     };
@@ -127,16 +127,16 @@ kinds! {
 }
 
 /// The struct of one kind of descriptor, for [`CatalogView::get`] and [`CatalogView::all`].
-pub trait Kind: Described + Sized {
+pub trait DescriptorKind: CatalogObject + Sized {
     /// Its number in stored descriptors.
     const TAG: u8;
 
     /// The descriptor, if it is of this kind.
-    fn within(shared: &Shared) -> Option<&Arc<Self>>;
+    fn within(shared: &SharedDescriptor) -> Option<&Arc<Self>>;
 }
 
 /// An object with a descriptor of its own.
-pub trait Described: 'static {
+pub trait CatalogObject: 'static {
     /// The object's OID.
     fn id(&self) -> u32;
 
@@ -147,13 +147,13 @@ pub trait Described: 'static {
     fn class(&self) -> Option<ObjectClass>;
 
     /// Its name, and where that is unique.
-    fn name(&self) -> Name;
+    fn name(&self) -> ObjectName;
 
     /// Renames it, or moves it to another parent.
-    fn set_name(&mut self, name: Name);
+    fn set_name(&mut self, name: ObjectName);
 
     /// The indexes that are stored within this descriptor, with their ids.
-    fn indexes(&self) -> Vec<(u32, Name)> {
+    fn indexes(&self) -> Vec<(u32, ObjectName)> {
         Vec::new()
     }
 
@@ -191,9 +191,9 @@ pub trait Described: 'static {
     }
 }
 
-impl dyn Described {
+impl dyn CatalogObject {
     /// The names that it and its indexes take, each with the id that it stands for.
-    pub fn names(&self) -> Vec<(Name, u32)> {
+    pub fn names(&self) -> Vec<(ObjectName, u32)> {
         std::iter::once((self.id(), self.name())).chain(self.indexes()).map(|(id, name)| (name, id)).collect()
     }
 
@@ -248,21 +248,21 @@ impl NameKind {
 
 /// A name, which is unique among those of its kind and parent.
 #[derive(Clone, Debug, PartialEq, Eq)]
-pub struct Name {
+pub struct ObjectName {
     pub kind: NameKind,
     /// The id of the schema or database, or 0.
     pub parent: u32,
     pub text: String,
 }
 
-impl Name {
+impl ObjectName {
     /// A name in the schema or database with the id `parent`.
-    pub fn new(kind: NameKind, parent: u32, text: &str) -> Name {
-        Name { kind, parent, text: text.to_owned() }
+    pub fn new(kind: NameKind, parent: u32, text: &str) -> ObjectName {
+        ObjectName { kind, parent, text: text.to_owned() }
     }
 }
 
-impl Described for Database {
+impl CatalogObject for Database {
     fn id(&self) -> u32 {
         self.id.0
     }
@@ -275,16 +275,16 @@ impl Described for Database {
         Some(ObjectClass::Database)
     }
 
-    fn name(&self) -> Name {
-        Name::new(NameKind::Database, 0, &self.name)
+    fn name(&self) -> ObjectName {
+        ObjectName::new(NameKind::Database, 0, &self.name)
     }
 
-    fn set_name(&mut self, name: Name) {
+    fn set_name(&mut self, name: ObjectName) {
         self.name = name.text;
     }
 }
 
-impl Described for Schema {
+impl CatalogObject for Schema {
     fn id(&self) -> u32 {
         self.id.0
     }
@@ -297,16 +297,16 @@ impl Described for Schema {
         Some(ObjectClass::Schema)
     }
 
-    fn name(&self) -> Name {
-        Name::new(NameKind::Schema, self.database.0, &self.name)
+    fn name(&self) -> ObjectName {
+        ObjectName::new(NameKind::Schema, self.database.0, &self.name)
     }
 
-    fn set_name(&mut self, name: Name) {
+    fn set_name(&mut self, name: ObjectName) {
         (self.database, self.name) = (DatabaseId(name.parent), name.text);
     }
 }
 
-impl Described for Table {
+impl CatalogObject for Table {
     fn id(&self) -> u32 {
         self.id.0
     }
@@ -319,18 +319,18 @@ impl Described for Table {
         Some(ObjectClass::Table)
     }
 
-    fn name(&self) -> Name {
-        Name::new(NameKind::Relation, self.schema.0, &self.name)
+    fn name(&self) -> ObjectName {
+        ObjectName::new(NameKind::Relation, self.schema.0, &self.name)
     }
 
-    fn set_name(&mut self, name: Name) {
+    fn set_name(&mut self, name: ObjectName) {
         (self.schema, self.name) = (SchemaId(name.parent), name.text);
     }
 
-    fn indexes(&self) -> Vec<(u32, Name)> {
+    fn indexes(&self) -> Vec<(u32, ObjectName)> {
         // The index over a hidden row id is no relation.
         let indexes = self.all_indexes().skip(usize::from(!self.has_primary_key()));
-        indexes.map(|index| (index.id.0, Name::new(NameKind::Relation, self.schema.0, &index.name))).collect()
+        indexes.map(|index| (index.id.0, ObjectName::new(NameKind::Relation, self.schema.0, &index.name))).collect()
     }
 
     fn constraints(&self) -> Vec<(u32, &str)> {
@@ -348,15 +348,17 @@ impl Described for Table {
 
     fn remove(&mut self, Object { id, part }: Object) {
         match part {
-            Part::Whole => {
+            ObjectPart::Whole => {
                 self.indexes.retain(|index| index.id.0 != id);
                 self.checks.retain(|check| check.id != id);
                 self.triggers.retain(|trigger| trigger.id != id);
                 self.security.policies.retain(|policy| policy.id != id);
                 self.foreign_keys.retain(|key| key.id != id);
             }
-            Part::Column(id) => self.columns.retain(|column| column.id != id),
-            Part::Default(id) => self.columns.iter_mut().filter(|it| it.id == id).for_each(|it| it.default = None),
+            ObjectPart::Column(id) => self.columns.retain(|column| column.id != id),
+            ObjectPart::Default(id) => {
+                self.columns.iter_mut().filter(|it| it.id == id).for_each(|it| it.default = None)
+            }
         }
     }
 
@@ -373,12 +375,12 @@ impl Described for Table {
             .chain(keys)
             .chain(self.triggers.iter().filter_map(|trigger| trigger.condition.as_ref()))
             .chain(self.indexes.iter().flat_map(super::Index::texts))
-            .map(Stored::written)
+            .map(StoredSql::written)
             .collect()
     }
 }
 
-impl Described for Sequence {
+impl CatalogObject for Sequence {
     fn id(&self) -> u32 {
         self.id.0
     }
@@ -391,11 +393,11 @@ impl Described for Sequence {
         Some(ObjectClass::Sequence)
     }
 
-    fn name(&self) -> Name {
-        Name::new(NameKind::Relation, self.schema.0, &self.name)
+    fn name(&self) -> ObjectName {
+        ObjectName::new(NameKind::Relation, self.schema.0, &self.name)
     }
 
-    fn set_name(&mut self, name: Name) {
+    fn set_name(&mut self, name: ObjectName) {
         (self.schema, self.name) = (SchemaId(name.parent), name.text);
     }
 
@@ -404,7 +406,7 @@ impl Described for Sequence {
     }
 }
 
-impl Described for Role {
+impl CatalogObject for Role {
     fn id(&self) -> u32 {
         self.id.0
     }
@@ -417,11 +419,11 @@ impl Described for Role {
         None
     }
 
-    fn name(&self) -> Name {
-        Name::new(NameKind::Role, 0, &self.name)
+    fn name(&self) -> ObjectName {
+        ObjectName::new(NameKind::Role, 0, &self.name)
     }
 
-    fn set_name(&mut self, name: Name) {
+    fn set_name(&mut self, name: ObjectName) {
         self.name = name.text;
     }
 }

@@ -13,14 +13,14 @@
 //! Invariant: in a `CatalogView` the lists are complete. A descriptor that is decoded by itself may lack them.
 
 use super::codec::tagged;
-use super::{Partition, PartitionBound, Reference, Table, TableId};
+use super::{IncomingForeignKey, Partition, PartitionBound, Table, TableId};
 use quorate_sort::IndirectSort;
 use std::collections::{BTreeMap, BTreeSet};
 use std::sync::Arc;
 
 /// The stored state of a table's lists. By default they are stored whole, as in releases up to 0.3.0.
 #[derive(Clone, Debug, Default, PartialEq, Eq)]
-pub struct Links {
+pub struct TableLinks {
     /// Counts the changes of the lists. From the first on, only suspended references are stored.
     pub revision: u64,
     /// The partitions of this table store their own bounds.
@@ -33,7 +33,7 @@ pub struct Links {
     /// lost keys.
     pub bound_changes: u64,
 }
-tagged! { struct Links { 1 revision, 2 has_bounds_below, 3 bound, 4 partition_changes, 5 bound_changes } }
+tagged! { struct TableLinks { 1 revision, 2 has_bounds_below, 3 bound, 4 partition_changes, 5 bound_changes } }
 
 impl Table {
     /// The table as it is stored.
@@ -69,14 +69,14 @@ impl Table {
         self.referenced_by.indirect_sort_by_key(|reference| reference.foreign_key);
         self.partitioning = self.partitioning.map(|all| Arc::new(all.with_partitions(Vec::new())));
         let revision = self.links.revision.saturating_sub(self.links.partition_changes);
-        self.links = Links { revision, has_bounds_below: false, partition_changes: 0, ..self.links };
+        self.links = TableLinks { revision, has_bounds_below: false, partition_changes: 0, ..self.links };
         self
     }
 }
 
 /// The entries that some tables, just read, make in the lists of others.
 #[derive(Default)]
-pub(super) struct Additions {
+pub(super) struct LinkAdditions {
     partitions: Vec<Arc<Partition>>,
     references: Vec<(TableId, u32)>,
 }
@@ -85,8 +85,8 @@ pub(super) struct Additions {
 pub(super) fn additions<'t>(
     gone: impl Iterator<Item = &'t Table>,
     read: impl Iterator<Item = &'t Table>,
-) -> BTreeMap<TableId, Additions> {
-    let mut all: BTreeMap<TableId, Additions> = BTreeMap::new();
+) -> BTreeMap<TableId, LinkAdditions> {
+    let mut all: BTreeMap<TableId, LinkAdditions> = BTreeMap::new();
     for table in gone {
         for parent in table.foreign_keys.iter().map(|key| key.parent).chain(table.partition_of) {
             all.entry(parent).or_default();
@@ -105,7 +105,7 @@ pub(super) fn additions<'t>(
     all
 }
 
-impl Additions {
+impl LinkAdditions {
     /// The table with its lists: these entries, and those of its version `before` that come from tables which were not read again.
     /// `None` if it stores them itself.
     pub(super) fn complete(
@@ -123,8 +123,11 @@ impl Additions {
             let suspended: BTreeSet<u32> = suspended.map(|reference| reference.foreign_key).collect();
             let kept = before.into_iter().flat_map(|before| &before.referenced_by).filter(|it| !was_read(it.child));
             let keys = kept.map(|reference| (reference.child, reference.foreign_key)).chain(self.references);
-            let reference =
-                |(child, foreign_key)| Reference { child, foreign_key, suspended: suspended.contains(&foreign_key) };
+            let reference = |(child, foreign_key)| IncomingForeignKey {
+                child,
+                foreign_key,
+                suspended: suspended.contains(&foreign_key),
+            };
             table.referenced_by = keys.map(reference).collect();
             table.referenced_by.indirect_sort_by_key(|reference| reference.foreign_key);
         }

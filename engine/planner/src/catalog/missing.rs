@@ -2,7 +2,7 @@
 //!
 //! Invariant: a row that is written while its column has such a value holds a NULL there explicitly.
 
-use super::codec::{Field, Unreadable};
+use super::codec::{DescriptorField, UnreadableField};
 use super::{Column, Table};
 use quorate_types::Value;
 use quorate_types::error::Result;
@@ -27,12 +27,12 @@ impl MissingValue {
     }
 }
 
-impl Field for MissingValue {
+impl DescriptorField for MissingValue {
     fn write(&self, out: &mut Vec<u8>) {
         out.extend_from_slice(&self.0);
     }
 
-    fn read(bytes: &[u8]) -> Result<MissingValue, Unreadable> {
+    fn read(bytes: &[u8]) -> Result<MissingValue, UnreadableField> {
         Ok(MissingValue(bytes.to_vec()))
     }
 }

@@ -65,38 +65,39 @@ pub(crate) mod written_type;
 
 pub use crate::parser::PartitionStrategy;
 pub use crate::parser::PolicyCommand;
-pub use basis::Basis;
-pub use catalog_view::{CatalogView, Entries, Relation};
-pub use codec::Record;
+pub use basis::CatalogBasis;
+pub use catalog_view::{CatalogEntries, CatalogView, Relation};
+pub use codec::OwnershipRecord;
 pub use collation::UserCollation;
 pub use descriptor::{
-    Check, Column, ColumnId, Database, DatabaseId, FIRST_USER_OID, ForeignKey, ForeignKeyRule, Identity, Index,
-    IndexColumn, IndexId, Locale, OF_CONSTRAINT, POSTGRES_DATABASE, POSTGRES_ROLE, PUBLIC_SCHEMA, Persistence,
-    ROOT_ROLE, ROWID, Reference, RoleId, Schema, SchemaId, SequenceId, StorageOptions, Table, TableId,
+    CheckConstraint, Column, ColumnId, Database, DatabaseId, FIRST_USER_OID, ForeignKey, ForeignKeyRule,
+    IdentityColumn, IncomingForeignKey, Index, IndexColumn, IndexId, Locale, OF_CONSTRAINT, POSTGRES_DATABASE,
+    POSTGRES_ROLE, PUBLIC_SCHEMA, Persistence, ROOT_ROLE, ROWID, RoleId, Schema, SchemaId, SequenceId, StorageOptions,
+    Table, TableId,
 };
 pub use extension::Extension;
-pub use group::Group;
+pub use group::TableGroup;
 pub(crate) use index::integer_option;
-pub use index::{Clash, Deferral, Grouping, IndexMethod, KeyExpression, VectorKey};
-pub use kind::{Described, Descriptor, Kind, Name, NameKind, Shared};
-pub use links::Links;
+pub use index::{Deferrability, ExclusionOperator, GroupingKeys, IndexMethod, KeyExpression, VectorKey};
+pub use kind::{CatalogObject, Descriptor, DescriptorKind, NameKind, ObjectName, SharedDescriptor};
+pub use links::TableLinks;
 pub use missing::MissingValue;
 pub use names::{CatalogNames, parse_qualified};
-pub use object::{Dependency, Object, Part, Tie};
+pub use object::{Dependency, DependencyKind, Object, ObjectPart};
 pub use operator_class::OperatorClass;
-pub use partition::{Datum, KeyOrder, MAX_PARTITIONS, Partition, PartitionBound, PartitionKey, Partitioning};
+pub use partition::{BoundDatum, KeyOrder, MAX_PARTITIONS, Partition, PartitionBound, PartitionKey, Partitioning};
 pub use path::{SearchPath, TEMPORARY_SCHEMA};
 pub use policy::{Policy, RowSecurity};
 pub use quorate_types::identifier::{closest, quote_ident};
 pub use renumber::{id_within, renumbered_oid};
 pub use replica_identity::ReplicaIdentity;
-pub use rights::Actor;
+pub use rights::ActingRole;
 pub use role::{
-    CREATEROLE_NEEDS_ADMIN, DefaultAcl, Membership, MembershipLimits, Ownership, Role, RoleRecord, Settings,
+    CREATEROLE_NEEDS_ADMIN, DefaultAcl, Membership, MembershipLimits, Ownership, Role, RoleRecord, RoleSettings,
 };
 pub use sequence::{Sequence, SequenceOptions};
 pub use statistics_object::StatisticsObject;
-pub use stored::Stored;
+pub use stored::StoredSql;
 pub use system::VirtualTable;
 pub use template::DEFAULT_TEMPLATE;
 pub use user_type::{DomainCheck, UserType};

@@ -1,12 +1,12 @@
 //! Names of objects in strings, as the `reg*` types read and write them: `'s."T"'::regclass`.
 
 use super::acl::{ObjectClass, Rights};
-use super::rights::Actor;
+use super::rights::ActingRole;
 use super::{CatalogView, SchemaId, SearchPath, system};
 use quorate_types::error::{Error, Result, SqlState};
 use quorate_types::identifier::quote_ident;
 use quorate_types::record_types::RecordTypes;
-use quorate_types::spelling::{Spelling, split_signature};
+use quorate_types::spelling::{TypeSpelling, split_signature};
 use quorate_types::{ObjectKind, ObjectNames, Type, Value};
 use std::sync::Arc;
 
@@ -67,7 +67,7 @@ pub struct CatalogNames {
     /// The session's path.
     pub path: SearchPath,
     /// The role that sent the names as values, if any: objects in schemas that it may not use are not found.
-    pub actor: Option<Arc<Actor>>,
+    pub actor: Option<Arc<ActingRole>>,
     /// The session has `bytea_output = escape`.
     pub escapes_bytea: bool,
     /// The types of the records that the session's routines have returned.
@@ -268,7 +268,8 @@ impl CatalogNames {
     /// The id of a schema, unless the role may not use it.
     fn usable_schema(&self, name: &str) -> Option<SchemaId> {
         let id = self.view.schema_on(&self.path, name)?;
-        let is_usable = |actor: &Arc<Actor>| actor.rights_on(&self.view, ObjectClass::Schema, id.0).has(Rights::USAGE);
+        let is_usable =
+            |actor: &Arc<ActingRole>| actor.rights_on(&self.view, ObjectClass::Schema, id.0).has(Rights::USAGE);
         self.actor.as_ref().is_none_or(is_usable).then_some(id)
     }
 
@@ -277,7 +278,7 @@ impl CatalogNames {
         self.user_type(&self.local_spelling(text)?)
     }
 
-    fn user_type(&self, spelling: &Spelling) -> Option<Type> {
+    fn user_type(&self, spelling: &TypeSpelling) -> Option<Type> {
         let schema = match spelling.qualifiers.as_slice() {
             [] => None,
             [schema] => self.usable_schema(schema).map(|_| Some(schema.as_str()))?,
@@ -299,8 +300,8 @@ impl CatalogNames {
     }
 
     /// The parts of a type's name, without the current database in front.
-    fn local_spelling(&self, text: &str) -> Option<Spelling> {
-        let mut spelling = Spelling::parse(text)?;
+    fn local_spelling(&self, text: &str) -> Option<TypeSpelling> {
+        let mut spelling = TypeSpelling::parse(text)?;
         if matches!(spelling.qualifiers.as_slice(), [database, _] if self.is_current(database)) {
             spelling.qualifiers.remove(0);
         }

@@ -1,15 +1,15 @@
 //! NOT NULL as a constraint with a name, as in PostgreSQL 18.
 //!
 //! ```text
-//!   NOT VALID   a `Check` with `is_not_null`; the column stays nullable, so plans still expect NULLs in it
+//!   NOT VALID   a `CheckConstraint` with `is_not_null`; the column stays nullable, so plans still expect NULLs in it
 //!   valid       `nullable` is false, and the column has the name
 //! ```
 //! Nothing else sets a valid one apart from the NOT NULL of PostgreSQL 15, whose catalogs have no row for it. Its name takes no
 //! place among those of the table's other constraints, and yields to them.
 
-use super::{Check, Column, ColumnId, Table};
+use super::{CheckConstraint, Column, ColumnId, Table};
 
-impl Check {
+impl CheckConstraint {
     /// The column that must not be NULL, if this is a NOT NULL constraint.
     pub fn not_null_column(&self) -> Option<ColumnId> {
         self.is_not_null.then(|| self.expression.columns().pop()).flatten()
@@ -18,7 +18,7 @@ impl Check {
 
 impl Table {
     /// The NOT NULL constraint of a column that has yet to be validated.
-    pub fn pending_not_null(&self, column: ColumnId) -> Option<&Check> {
+    pub fn pending_not_null(&self, column: ColumnId) -> Option<&CheckConstraint> {
         self.checks.iter().find(|check| check.not_null_column() == Some(column))
     }
 

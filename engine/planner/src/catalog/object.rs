@@ -6,12 +6,12 @@ use super::descriptor::ColumnId;
 #[derive(Clone, Copy, Debug, PartialEq, Eq, PartialOrd, Ord)]
 pub struct Object {
     pub id: u32,
-    pub part: Part,
+    pub part: ObjectPart,
 }
 
 /// A part of an object that has no id of its own.
 #[derive(Clone, Copy, Debug, PartialEq, Eq, PartialOrd, Ord)]
-pub enum Part {
+pub enum ObjectPart {
     Whole,
     Column(ColumnId),
     /// The default of a column.
@@ -21,28 +21,28 @@ pub enum Part {
 impl Object {
     /// A table, schema, index, constraint or any other object with an id.
     pub const fn whole(id: u32) -> Object {
-        Object { id, part: Part::Whole }
+        Object { id, part: ObjectPart::Whole }
     }
 
     /// A column of the relation with this id.
     pub const fn column(id: u32, column: ColumnId) -> Object {
-        Object { id, part: Part::Column(column) }
+        Object { id, part: ObjectPart::Column(column) }
     }
 
     /// The default of a column of the relation with this id.
     pub const fn default_of(id: u32, column: ColumnId) -> Object {
-        Object { id, part: Part::Default(column) }
+        Object { id, part: ObjectPart::Default(column) }
     }
 
     /// The edge from this object to one that it uses.
-    pub const fn uses(self, used: Object, tie: Tie) -> Dependency {
+    pub const fn uses(self, used: Object, tie: DependencyKind) -> Dependency {
         Dependency { used, user: self, tie }
     }
 }
 
 /// The effect on an object when the one that it uses is dropped: `pg_depend.deptype`.
 #[derive(Clone, Copy, Debug, PartialEq, Eq, PartialOrd, Ord)]
-pub enum Tie {
+pub enum DependencyKind {
     /// Dropped with CASCADE; otherwise the DROP is refused.
     Normal,
     /// Dropped silently.
@@ -56,5 +56,5 @@ pub enum Tie {
 pub struct Dependency {
     pub used: Object,
     pub user: Object,
-    pub tie: Tie,
+    pub tie: DependencyKind,
 }

@@ -4,7 +4,7 @@
 //! The position of a class in the lists decides its OID, which descriptors store, so new classes are appended.
 
 use super::{IndexColumn, IndexMethod};
-use quorate_function::inverted::Class;
+use quorate_function::inverted::TermClass;
 use quorate_types::named::base::hstore::HSTORE;
 use quorate_types::named::base::ltree::LTREE;
 use quorate_types::named::base::vector::{self, HALFVEC, VECTOR};
@@ -38,7 +38,7 @@ pub struct OperatorClass {
 
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
 enum Purpose {
-    Terms(Class),
+    Terms(TermClass),
     Distance(Precision, Metric),
 }
 
@@ -53,36 +53,36 @@ const SCALARS: &str = "int2 int4 int8 float4 float8 numeric oid bool text bpchar
 static ALL: LazyLock<Vec<OperatorClass>> = LazyLock::new(|| {
     use IndexMethod::{Bloom, Gin, Gist, Spgist};
     let special = [
-        ("array", Gin, ANY_ARRAY, true, None, Class::Array),
-        ("jsonb", Gin, oid::JSONB, true, None, Class::Jsonb),
-        ("jsonb_path", Gin, oid::JSONB, false, None, Class::JsonbPath),
-        ("tsvector", Gin, TSVECTOR, true, None, Class::Vector),
-        ("tsvector", Gist, TSVECTOR, true, None, Class::Vector),
-        ("gin_trgm", Gin, oid::TEXT, false, Some("pg_trgm"), Class::Trigram),
-        ("gist_trgm", Gist, oid::TEXT, false, Some("pg_trgm"), Class::Trigram),
+        ("array", Gin, ANY_ARRAY, true, None, TermClass::Array),
+        ("jsonb", Gin, oid::JSONB, true, None, TermClass::Jsonb),
+        ("jsonb_path", Gin, oid::JSONB, false, None, TermClass::JsonbPath),
+        ("tsvector", Gin, TSVECTOR, true, None, TermClass::Vector),
+        ("tsvector", Gist, TSVECTOR, true, None, TermClass::Vector),
+        ("gin_trgm", Gin, oid::TEXT, false, Some("pg_trgm"), TermClass::Trigram),
+        ("gist_trgm", Gist, oid::TEXT, false, Some("pg_trgm"), TermClass::Trigram),
     ];
     let input = |name: &str| Type::by_name(name).map_or(if name == "enum" { ANY_ENUM } else { 0 }, |ty| ty.oid());
     let plain =
-        PLAIN.split_ascii_whitespace().map(|name| (name, Gin, input(name), true, Some("btree_gin"), Class::Plain));
+        PLAIN.split_ascii_whitespace().map(|name| (name, Gin, input(name), true, Some("btree_gin"), TermClass::Plain));
     let (hstore, ltree) = (HSTORE.ty(), LTREE.ty());
     let later = [
-        ("range", Gist, ANY_RANGE, true, None, Class::Range),
-        ("multirange", Gist, ANY_MULTIRANGE, true, None, Class::Range),
-        ("inet", Gist, INET, false, None, Class::Network),
-        ("range", Spgist, ANY_RANGE, true, None, Class::Range),
-        ("inet", Spgist, INET, true, None, Class::Network),
-        ("text", Spgist, oid::TEXT, true, None, Class::Plain),
-        ("gist_ltree", Gist, ltree.oid(), true, Some("ltree"), Class::Path),
-        ("gist__ltree", Gist, ltree.array_oid(), true, Some("ltree"), Class::Paths),
-        ("gist_hstore", Gist, hstore.oid(), true, Some("hstore"), Class::Hstore),
-        ("gin_hstore", Gin, hstore.oid(), true, Some("hstore"), Class::Hstore),
-        ("int4", Bloom, oid::INT4, true, Some("bloom"), Class::Plain),
-        ("text", Bloom, oid::TEXT, true, Some("bloom"), Class::Plain),
+        ("range", Gist, ANY_RANGE, true, None, TermClass::Range),
+        ("multirange", Gist, ANY_MULTIRANGE, true, None, TermClass::Range),
+        ("inet", Gist, INET, false, None, TermClass::Network),
+        ("range", Spgist, ANY_RANGE, true, None, TermClass::Range),
+        ("inet", Spgist, INET, true, None, TermClass::Network),
+        ("text", Spgist, oid::TEXT, true, None, TermClass::Plain),
+        ("gist_ltree", Gist, ltree.oid(), true, Some("ltree"), TermClass::Path),
+        ("gist__ltree", Gist, ltree.array_oid(), true, Some("ltree"), TermClass::Paths),
+        ("gist_hstore", Gist, hstore.oid(), true, Some("hstore"), TermClass::Hstore),
+        ("gin_hstore", Gin, hstore.oid(), true, Some("hstore"), TermClass::Hstore),
+        ("int4", Bloom, oid::INT4, true, Some("bloom"), TermClass::Plain),
+        ("text", Bloom, oid::TEXT, true, Some("bloom"), TermClass::Plain),
     ];
     let named = |ty: &'static str| (format!("gist_{}", ty.replace("money", "cash").replace("varbit", "vbit")), ty);
     let names = Vec::from_iter(SCALARS.split_ascii_whitespace().map(named));
     let scalars =
-        names.iter().map(|(name, ty)| (name.as_str(), Gist, input(ty), true, Some("btree_gist"), Class::Plain));
+        names.iter().map(|(name, ty)| (name.as_str(), Gist, input(ty), true, Some("btree_gist"), TermClass::Plain));
     let earlier = special.into_iter().chain(plain).chain(later);
     let rows = Vec::from_iter(earlier).into_iter().chain(scalars);
     let inverted = rows.map(|(name, method, input, is_default, extension, class)| OperatorClass {
@@ -126,7 +126,7 @@ impl OperatorClass {
     }
 
     /// The way in which a class of an inverted index takes values apart.
-    pub fn terms(&self) -> Option<Class> {
+    pub fn terms(&self) -> Option<TermClass> {
         match self.purpose {
             Purpose::Terms(class) => Some(class),
             Purpose::Distance(..) => None,
@@ -151,9 +151,11 @@ impl OperatorClass {
             (ANY_ENUM, ty) => ty.labels().is_some(),
             (ANY_RANGE, ty) => ty.is_range(),
             (ANY_MULTIRANGE, ty) => ty.is_multirange(),
-            (INET, ty) if ty.oid() == CIDR => self.terms() == Some(Class::Network) || self.method == IndexMethod::Gist,
+            (INET, ty) if ty.oid() == CIDR => {
+                self.terms() == Some(TermClass::Network) || self.method == IndexMethod::Gist
+            }
             (oid::TEXT, Type::Varchar(_)) => true,
-            (oid::TEXT, ty) if ty.is_citext() => self.terms() == Some(Class::Trigram),
+            (oid::TEXT, ty) if ty.is_citext() => self.terms() == Some(TermClass::Trigram),
             (input, ty) => input == ty.oid(),
         }
     }
@@ -161,7 +163,7 @@ impl OperatorClass {
 
 impl IndexColumn {
     /// The way in which a key of an inverted index is taken apart.
-    pub fn terms(&self) -> Option<Class> {
+    pub fn terms(&self) -> Option<TermClass> {
         self.operator_class()?.terms()
     }
 

@@ -13,11 +13,14 @@
 
 use super::codec::tagged;
 use super::depend::uses_of_sql;
-use super::{CatalogView, ColumnId, Dependency, ForeignKey, Index, Object, Reference, Stored, Table, TableId, Tie};
+use super::{
+    CatalogView, ColumnId, Dependency, DependencyKind, ForeignKey, IncomingForeignKey, Index, Object, StoredSql, Table,
+    TableId,
+};
 use crate::parser::PartitionStrategy;
 use quorate_function::partition::{hash_of_key, hash_of_spellings};
 use quorate_sort::IndirectSort;
-use quorate_types::collation::{HAS_LOCALES, KEY_VERSION, Rules};
+use quorate_types::collation::{CollationRules, HAS_LOCALES, KEY_VERSION};
 use quorate_types::error::Result;
 use quorate_types::{Collation, Type, Value, row};
 use std::collections::BTreeSet;
@@ -72,7 +75,7 @@ impl Eq for Listed {}
 pub struct PartitionKey {
     /// Zero for an expression.
     pub column: ColumnId,
-    pub expression: Option<Stored>,
+    pub expression: Option<StoredSql>,
     pub ty: Type,
     /// The order of the strings in ranges; `None` is that of their bytes, which all keys had before cluster version 6.
     pub order: Option<KeyOrder>,
@@ -103,7 +106,7 @@ impl KeyOrder {
 impl PartitionKey {
     /// The collation of its ranges, unless they go by bytes.
     pub fn collation(&self) -> Option<Collation> {
-        self.order.map(|it| Collation::from_oid(it.oid).unwrap_or(Collation::defined(it.oid, Rules(it.rules))))
+        self.order.map(|it| Collation::from_oid(it.oid).unwrap_or(Collation::defined(it.oid, CollationRules(it.rules))))
     }
 
     fn encode(&self, value: &Value, is_exact: bool, out: &mut Vec<u8>) {
@@ -125,9 +128,9 @@ tagged! { struct Partition { 1 table, 2 bound } }
 pub enum PartitionBound {
     /// The keys that no other partition has.
     Default,
-    List(Vec<Datum>),
+    List(Vec<BoundDatum>),
     /// From the first key, up to but excluding the second.
-    Range(Vec<Datum>, Vec<Datum>),
+    Range(Vec<BoundDatum>, Vec<BoundDatum>),
     Hash {
         modulus: u64,
         remainder: u64,
@@ -137,26 +140,26 @@ tagged! { enum PartitionBound { 0 Default, 1 List(values), 2 Range(from, to), 3 
 
 /// A value in a bound, or MINVALUE or MAXVALUE.
 #[derive(Clone, Debug, PartialEq, Eq, PartialOrd, Ord)]
-pub struct Datum {
+pub struct BoundDatum {
     /// The value encoded as a key, by which it is compared.
     key: Vec<u8>,
     /// The value as a stored row of one column; empty for MINVALUE and MAXVALUE.
     row: Vec<u8>,
 }
-tagged! { struct Datum { 1 key, 2 row } }
+tagged! { struct BoundDatum { 1 key, 2 row } }
 
-impl Datum {
+impl BoundDatum {
     /// A value, which may be NULL, for the part of a partitioning's key at `place`.
-    pub fn new(value: &Value, partitioning: &Partitioning, place: usize) -> Datum {
-        let mut datum = Datum { key: Vec::new(), row: Vec::new() };
+    pub fn new(value: &Value, partitioning: &Partitioning, place: usize) -> BoundDatum {
+        let mut datum = BoundDatum { key: Vec::new(), row: Vec::new() };
         partitioning.keys[place].encode(value, partitioning.is_exact, &mut datum.key);
         row::encode_row([(1, value), (2, &Value::Bool(true))], &mut datum.row);
         datum
     }
 
     /// MAXVALUE, or MINVALUE. No value's key begins with either byte.
-    pub fn extreme(greatest: bool) -> Datum {
-        Datum { key: vec![if greatest { u8::MAX } else { 0 }], row: Vec::new() }
+    pub fn extreme(greatest: bool) -> BoundDatum {
+        BoundDatum { key: vec![if greatest { u8::MAX } else { 0 }], row: Vec::new() }
     }
 
     /// The bytes by which it is compared.
@@ -180,7 +183,7 @@ impl Datum {
     }
 }
 
-fn bytes(datums: &[Datum]) -> impl Iterator<Item = u8> {
+fn bytes(datums: &[BoundDatum]) -> impl Iterator<Item = u8> {
     datums.iter().flat_map(|datum| datum.key.iter().copied())
 }
 
@@ -286,7 +289,7 @@ impl Partitioning {
             PartitionStrategy::Range if key.iter().any(Value::is_null) => None,
             PartitionStrategy::Range => {
                 let wanted = self.encoded(key);
-                let reaches = |bound: &[Datum]| bytes(bound).le(wanted.iter().copied());
+                let reaches = |bound: &[BoundDatum]| bytes(bound).le(wanted.iter().copied());
                 let at = bounded.partition_point(|it| matches!(&it.bound, PartitionBound::Range(_, to) if reaches(to)));
                 bounded
                     .get(at)
@@ -337,7 +340,7 @@ impl Partitioning {
         let [PartitionKey { ty: ty @ (Type::Int2 | Type::Int4 | Type::Int8), .. }] = &self.keys[..] else {
             return None;
         };
-        let number = |datum: &Datum| datum.value(ty).ok().map(|value| value?.as_i64());
+        let number = |datum: &BoundDatum| datum.value(ty).ok().map(|value| value?.as_i64());
         let mut intervals = Vec::new();
         for (place, partition) in self.partitions.iter().enumerate() {
             match &partition.bound {
@@ -363,7 +366,7 @@ impl Partitioning {
     pub fn columns(&self) -> Vec<ColumnId> {
         self.keys
             .iter()
-            .flat_map(|key| key.expression.as_ref().map_or_else(|| vec![key.column], Stored::columns))
+            .flat_map(|key| key.expression.as_ref().map_or_else(|| vec![key.column], StoredSql::columns))
             .collect()
     }
 }
@@ -459,7 +462,7 @@ impl CatalogView {
     }
 
     /// The foreign keys that point to the tables above a partition, and so to its rows.
-    pub fn references_above(&self, table: &Table) -> Vec<Reference> {
+    pub fn references_above(&self, table: &Table) -> Vec<IncomingForeignKey> {
         self.ancestors(table).flat_map(|above| above.referenced_by.iter().cloned()).collect()
     }
 
@@ -528,23 +531,25 @@ impl Table {
 pub(super) fn uses(table: &Table, catalog: &CatalogView) -> Vec<Dependency> {
     let (whole, mut edges) = (Object::whole(table.id.0), Vec::new());
     if let Some(partitioning) = &table.partitioning {
-        let column = |id| whole.uses(Object::column(table.id.0, id), Tie::Normal);
+        let column = |id| whole.uses(Object::column(table.id.0, id), DependencyKind::Normal);
         edges.extend(partitioning.columns().into_iter().map(column));
         let texts = partitioning.keys.iter().filter_map(|key| key.expression.as_ref());
         edges.extend(texts.flat_map(|text| uses_of_sql(whole, text)));
         edges.extend(partitioning.keys.iter().filter_map(|key| whole.uses_collation(key.order?.oid)));
     }
     let Some(parent) = catalog.parent_of(table) else { return edges };
-    edges.push(whole.uses(Object::whole(parent.id.0), Tie::Auto));
+    edges.push(whole.uses(Object::whole(parent.id.0), DependencyKind::Auto));
     for (_, column) in table.visible_columns() {
         let above = Object::column(parent.id.0, parent.same_column(table, column.id));
-        edges.push(Object::column(table.id.0, column.id).uses(above, Tie::Auto));
+        edges.push(Object::column(table.id.0, column.id).uses(above, DependencyKind::Auto));
     }
     let indexes = table.all_indexes().filter_map(|index| Some((index.id.0, index.parent?.0)));
     let checks = table.checks.iter().map(|check| (check.id, &check.name));
     let named = checks.chain(table.foreign_keys.iter().map(|key| (key.id, &key.name)));
     let named = named.filter_map(|(id, name)| Some((id, catalog.inherited_constraint(table, name)?)));
-    edges.extend(indexes.chain(named).map(|(own, above)| Object::whole(own).uses(Object::whole(above), Tie::Auto)));
+    edges.extend(
+        indexes.chain(named).map(|(own, above)| Object::whole(own).uses(Object::whole(above), DependencyKind::Auto)),
+    );
     edges
 }
 
@@ -571,7 +576,7 @@ mod tests {
     fn integers_find_their_lists() {
         let mut lists = partitioning(PartitionStrategy::List);
         for (table, values) in [(1, [Value::Int8(7), Value::Int8(-3)]), (2, [Value::Null, Value::Int8(5)])] {
-            let bound = PartitionBound::List(values.iter().map(|value| Datum::new(value, &lists, 0)).collect());
+            let bound = PartitionBound::List(values.iter().map(|value| BoundDatum::new(value, &lists, 0)).collect());
             add(&mut lists, table, bound);
         }
         assert_eq!([-4, -3, 0, 5, 6, 7, 8].map(|key| table_of(&lists, Value::Int4(key))), [0, 1, 0, 2, 0, 1, 0]);
@@ -582,8 +587,8 @@ mod tests {
     #[test]
     fn integers_find_their_ranges() {
         let mut ranges = partitioning(PartitionStrategy::Range);
-        let [zero, ten, twenty] = [0, 10, 20].map(|number| Datum::new(&Value::Int8(number), &ranges, 0));
-        let (least, greatest) = (Datum::extreme(false), Datum::extreme(true));
+        let [zero, ten, twenty] = [0, 10, 20].map(|number| BoundDatum::new(&Value::Int8(number), &ranges, 0));
+        let (least, greatest) = (BoundDatum::extreme(false), BoundDatum::extreme(true));
         for (table, from, to) in [(3, twenty, greatest), (1, least, zero.clone()), (2, zero, ten)] {
             add(&mut ranges, table, PartitionBound::Range(vec![from], vec![to]));
         }

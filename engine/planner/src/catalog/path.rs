@@ -3,7 +3,9 @@
 //! The session's temporary schema comes first and `pg_catalog` second, unless the path names them; then the schemas of the path.
 
 use super::acl::{ObjectClass, Rights};
-use super::{Actor, CatalogView, DatabaseId, Persistence, Relation, RoleId, SchemaId, Shared, Table, system};
+use super::{
+    ActingRole, CatalogView, DatabaseId, Persistence, Relation, RoleId, SchemaId, SharedDescriptor, Table, system,
+};
 use std::sync::Arc;
 
 /// The name by which each session calls its own temporary schema.
@@ -47,7 +49,8 @@ impl CatalogView {
 
     /// The tables of a temporary schema that a commit drops or empties.
     pub fn ending_with_commit(&self, schema: SchemaId) -> impl Iterator<Item = &Arc<Table>> {
-        let tables = self.contents(schema.0).filter_map(|it| if let Shared::Table(it) = it { Some(it) } else { None });
+        let tables =
+            self.contents(schema.0).filter_map(|it| if let SharedDescriptor::Table(it) = it { Some(it) } else { None });
         tables.filter(|table| matches!(table.persistence, Persistence::DeleteRows | Persistence::Drop))
     }
 
@@ -74,7 +77,7 @@ impl CatalogView {
     }
 
     /// The names of the setting `search_path` for a role: `$user` is replaced, and schemas that it may not use are left out.
-    pub fn usable_schemas(&self, actor: &Actor, database: DatabaseId, names: &[String]) -> Vec<String> {
+    pub fn usable_schemas(&self, actor: &ActingRole, database: DatabaseId, names: &[String]) -> Vec<String> {
         let is_usable = |name: &String| {
             let schema = self.schema_named(database, name).filter(|_| !actor.superuser);
             schema.is_none_or(|id| actor.rights_on(self, ObjectClass::Schema, id.0).has(Rights::USAGE))

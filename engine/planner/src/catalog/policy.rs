@@ -6,7 +6,7 @@
 use super::acl::{ObjectClass, PUBLIC};
 use super::codec::tagged;
 use super::depend::uses_of_sql;
-use super::{Actor, CatalogView, Dependency, Object, RoleId, Stored, Table};
+use super::{ActingRole, CatalogView, Dependency, Object, RoleId, StoredSql, Table};
 use crate::parser::PolicyCommand;
 
 /// The row security of one table.
@@ -30,16 +30,16 @@ pub struct Policy {
     pub restrictive: bool,
     pub roles: Vec<RoleId>,
     /// USING: the condition on existing rows.
-    pub using: Option<Stored>,
+    pub using: Option<StoredSql>,
     /// WITH CHECK: the condition on new rows, if that is another one.
-    pub check: Option<Stored>,
+    pub check: Option<StoredSql>,
 }
 tagged! { struct Policy { 1 id, 2 name, 3 command, 4 restrictive, 5 roles, 6 using, 7 check } }
 tagged! { enum PolicyCommand { 0 All, 1 Select, 2 Insert, 3 Update, 4 Delete } }
 
 impl Policy {
     /// The USING and WITH CHECK conditions.
-    pub fn texts(&self) -> impl Iterator<Item = &Stored> {
+    pub fn texts(&self) -> impl Iterator<Item = &StoredSql> {
         self.using.iter().chain(&self.check)
     }
 }
@@ -64,7 +64,7 @@ impl RowSecurity {
 impl CatalogView {
     /// Whether row security may hide rows of a table from a role. Code that shows rows, or values taken from them, without a
     /// plan must ask this of the newest catalog, and refuse if so.
-    pub fn hides_rows(&self, actor: &Actor, table: &Table) -> bool {
+    pub fn hides_rows(&self, actor: &ActingRole, table: &Table) -> bool {
         table.security.enabled
             && !actor.superuser
             && !self.role(actor.role).is_some_and(|role| role.record.bypass_rls)
@@ -72,15 +72,15 @@ impl CatalogView {
     }
 
     /// The policies that apply to a role; `None` if it bypasses row security. Without a policy it gets no rows.
-    pub fn policies_for<'t>(&self, actor: &Actor, table: &'t Table) -> Option<Vec<&'t Policy>> {
+    pub fn policies_for<'t>(&self, actor: &ActingRole, table: &'t Table) -> Option<Vec<&'t Policy>> {
         let binds = |policy: &&Policy| policy.roles.iter().any(|role| *role == PUBLIC || actor.holds(*role));
         self.hides_rows(actor, table).then(|| table.security.policies.iter().filter(binds).collect())
     }
 
     /// The owner of a relation, as an actor in its database. A relation that is gone has no owner, and so no rights.
-    pub fn owner_of_relation(&self, id: super::TableId) -> Actor {
+    pub fn owner_of_relation(&self, id: super::TableId) -> ActingRole {
         let schema = self.table(id).and_then(|table| self.schema(table.schema));
         let owner = schema.zip(self.owner(ObjectClass::Table, id.0));
-        owner.map_or_else(Actor::public, |(schema, owner)| Actor::new(self, schema.database, owner))
+        owner.map_or_else(ActingRole::public, |(schema, owner)| ActingRole::new(self, schema.database, owner))
     }
 }

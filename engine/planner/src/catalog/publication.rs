@@ -9,8 +9,8 @@
 use super::acl::ObjectClass;
 use super::codec::tagged;
 use super::{
-    CatalogView, Column, ColumnId, DatabaseId, Dependency, Described, Name, NameKind, Object, Persistence, SchemaId,
-    Shared, Stored, Table, TableId, Tie,
+    CatalogObject, CatalogView, Column, ColumnId, DatabaseId, Dependency, DependencyKind, NameKind, Object, ObjectName,
+    Persistence, SchemaId, SharedDescriptor, StoredSql, Table, TableId,
 };
 use quorate_types::error::{Error, Result};
 use std::sync::Arc;
@@ -24,7 +24,7 @@ pub struct Publication {
     pub name: String,
     /// FOR ALL TABLES; it has no entries then.
     pub all_tables: bool,
-    pub operations: Vec<Operation>,
+    pub operations: Vec<PublishedOperation>,
     /// `publish_via_partition_root`: the rows of partitions are sent as those of the highest table that it includes.
     pub via_root: bool,
     pub tables: Vec<ListedTable>,
@@ -37,25 +37,30 @@ tagged! {
 
 /// A kind of change.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
-pub enum Operation {
+pub enum PublishedOperation {
     Insert,
     Update,
     Delete,
     Truncate,
 }
 
-tagged! { enum Operation { 0 Insert, 1 Update, 2 Delete, 3 Truncate } }
+tagged! { enum PublishedOperation { 0 Insert, 1 Update, 2 Delete, 3 Truncate } }
 
-impl Operation {
-    pub const ALL: [Operation; 4] = [Operation::Insert, Operation::Update, Operation::Delete, Operation::Truncate];
+impl PublishedOperation {
+    pub const ALL: [PublishedOperation; 4] = [
+        PublishedOperation::Insert,
+        PublishedOperation::Update,
+        PublishedOperation::Delete,
+        PublishedOperation::Truncate,
+    ];
 
     /// The operation's word in the option `publish`.
     pub fn name(self) -> &'static str {
         match self {
-            Operation::Insert => "insert",
-            Operation::Update => "update",
-            Operation::Delete => "delete",
-            Operation::Truncate => "truncate",
+            PublishedOperation::Insert => "insert",
+            PublishedOperation::Update => "update",
+            PublishedOperation::Delete => "delete",
+            PublishedOperation::Truncate => "truncate",
         }
     }
 }
@@ -68,7 +73,7 @@ pub struct ListedTable {
     /// The column list, ascending; empty without one.
     pub columns: Vec<ColumnId>,
     /// The row filter, over the columns of `table`. It names nothing else that users made.
-    pub filter: Option<Stored>,
+    pub filter: Option<StoredSql>,
 }
 
 tagged! { struct ListedTable { 1 id, 2 table, 3 columns, 4 filter } }
@@ -82,7 +87,7 @@ pub struct ListedSchema {
 
 tagged! { struct ListedSchema { 1 id, 2 schema } }
 
-impl Described for Publication {
+impl CatalogObject for Publication {
     fn id(&self) -> u32 {
         self.id
     }
@@ -95,11 +100,11 @@ impl Described for Publication {
         Some(ObjectClass::Publication)
     }
 
-    fn name(&self) -> Name {
-        Name::new(NameKind::Publication, self.database.0, &self.name)
+    fn name(&self) -> ObjectName {
+        ObjectName::new(NameKind::Publication, self.database.0, &self.name)
     }
 
-    fn set_name(&mut self, name: Name) {
+    fn set_name(&mut self, name: ObjectName) {
         (self.database, self.name) = (DatabaseId(name.parent), name.text);
     }
 
@@ -113,18 +118,19 @@ impl Described for Publication {
     }
 
     fn texts(&self) -> Vec<&str> {
-        self.tables.iter().flat_map(|entry| &entry.filter).map(Stored::written).collect()
+        self.tables.iter().flat_map(|entry| &entry.filter).map(StoredSql::written).collect()
     }
 
     fn uses(&self, _catalog: &CatalogView) -> Vec<Dependency> {
-        let auto = |user, used| Object::whole(user).uses(Object::whole(used), Tie::Auto);
+        let auto = |user, used| Object::whole(user).uses(Object::whole(used), DependencyKind::Auto);
         let mut edges = vec![auto(self.id, self.database.0)];
         edges.extend(self.schemas.iter().map(|entry| auto(entry.id, entry.schema.0)));
         for entry in &self.tables {
-            let mut columns = entry.filter.as_ref().map(Stored::columns).unwrap_or_default();
+            let mut columns = entry.filter.as_ref().map(StoredSql::columns).unwrap_or_default();
             columns.retain(|column| !entry.columns.contains(column));
             columns.extend(&entry.columns);
-            let uses = |column| Object::whole(entry.id).uses(Object::column(entry.table.0, column), Tie::Normal);
+            let uses =
+                |column| Object::whole(entry.id).uses(Object::column(entry.table.0, column), DependencyKind::Normal);
             edges.push(auto(entry.id, entry.table.0));
             edges.extend(columns.into_iter().map(uses));
         }
@@ -134,13 +140,13 @@ impl Described for Publication {
 
 /// The table under which a publication sends rows.
 #[derive(Clone, Copy, Debug)]
-pub struct Source<'c> {
+pub struct PublishedAs<'c> {
     pub table: &'c Arc<Table>,
     /// The table's entry, unless all its rows and columns are published for another reason.
     pub entry: Option<&'c ListedTable>,
 }
 
-impl Source<'_> {
+impl PublishedAs<'_> {
     /// Whether a column of the table is sent. As in PostgreSQL, the subscriber computes generated ones itself.
     pub fn sends(&self, column: &Column) -> bool {
         let is_listed = |entry: &ListedTable| entry.columns.is_empty() || entry.columns.contains(&column.id);
@@ -161,11 +167,13 @@ impl Publication {
 
     /// Whether it sends changes that must find a row.
     pub fn needs_identity(&self) -> bool {
-        self.operations.iter().any(|operation| matches!(operation, Operation::Update | Operation::Delete))
+        self.operations
+            .iter()
+            .any(|operation| matches!(operation, PublishedOperation::Update | PublishedOperation::Delete))
     }
 
     /// The table under which it sends the rows of `table`; `None` if it does not send them.
-    pub fn source<'c>(&'c self, catalog: &'c CatalogView, table: &'c Arc<Table>) -> Option<Source<'c>> {
+    pub fn source<'c>(&'c self, catalog: &'c CatalogView, table: &'c Arc<Table>) -> Option<PublishedAs<'c>> {
         if !catalog.is_publishable(table) || !catalog.is_in(table.schema, self.database) {
             return None;
         }
@@ -174,11 +182,11 @@ impl Publication {
             |it: &&Arc<Table>| catalog.is_publishable(it) && (is_whole(it) || self.entry_of(it.id).is_some());
         let highest = std::iter::once(table).chain(catalog.ancestors(table)).filter(is_included).last()?;
         let table = if self.via_root { highest } else { table };
-        Some(Source { table, entry: self.entry_of(table.id).filter(|_| !is_whole(table)) })
+        Some(PublishedAs { table, entry: self.entry_of(table.id).filter(|_| !is_whole(table)) })
     }
 
     /// Like [`Publication::source`], if rows are sent under the name of this very table.
-    pub fn own_source<'c>(&'c self, catalog: &'c CatalogView, table: &'c Arc<Table>) -> Option<Source<'c>> {
+    pub fn own_source<'c>(&'c self, catalog: &'c CatalogView, table: &'c Arc<Table>) -> Option<PublishedAs<'c>> {
         let has_rows = self.via_root || table.partitioning.is_none();
         self.source(catalog, table).filter(|source| has_rows && source.table.id == table.id)
     }
@@ -186,7 +194,7 @@ impl Publication {
 
 /// How a set of publications sends the changes of a table that stores rows.
 #[derive(Clone, Debug)]
-pub struct Published {
+pub struct PublicationRules {
     /// The table under which they are sent: itself, or one above it.
     pub table: Arc<Table>,
     /// The columns that are sent, in order.
@@ -194,13 +202,13 @@ pub struct Published {
     /// The letter of the replica identity, as in `pg_class.relreplident`.
     pub identity: char,
     /// The operations that are sent, each with its row filters.
-    operations: Vec<(Operation, Vec<Stored>)>,
+    operations: Vec<(PublishedOperation, Vec<StoredSql>)>,
 }
 
 /// A column that is sent.
 #[derive(Clone, Debug)]
 pub struct PublishedColumn {
-    /// The column of [`Published::table`].
+    /// The column of [`PublicationRules::table`].
     pub column: Column,
     /// The column's position in the table that stores the rows.
     pub place: usize,
@@ -208,14 +216,14 @@ pub struct PublishedColumn {
     pub is_key: bool,
 }
 
-impl Published {
+impl PublicationRules {
     /// Whether changes of this kind are sent.
-    pub fn publishes(&self, operation: Operation) -> bool {
+    pub fn publishes(&self, operation: PublishedOperation) -> bool {
         self.operations.iter().any(|(own, _)| *own == operation)
     }
 
     /// Conditions over a row of the table that stores the rows. A row is sent if there is none, or one is true.
-    pub fn filters(&self, operation: Operation) -> &[Stored] {
+    pub fn filters(&self, operation: PublishedOperation) -> &[StoredSql] {
         self.operations.iter().find(|(own, _)| *own == operation).map_or(&[], |(_, filters)| filters)
     }
 }
@@ -234,7 +242,7 @@ impl CatalogView {
     /// The publication that has an entry with this id.
     pub fn publication_of_entry(&self, id: u32) -> Option<&Arc<Publication>> {
         match self.holder(id)? {
-            Shared::Publication(publication) if publication.id != id => Some(publication),
+            SharedDescriptor::Publication(publication) if publication.id != id => Some(publication),
             _ => None,
         }
     }
@@ -251,7 +259,7 @@ impl CatalogView {
     }
 
     /// The tables under whose names a publication sends rows, by id.
-    pub fn tables_sent<'c>(&'c self, publication: &'c Publication) -> impl Iterator<Item = Source<'c>> {
+    pub fn tables_sent<'c>(&'c self, publication: &'c Publication) -> impl Iterator<Item = PublishedAs<'c>> {
         self.tables().filter_map(move |table| publication.own_source(self, table))
     }
 
@@ -262,8 +270,8 @@ impl CatalogView {
     ///
     /// # Errors
     /// 0A000 if their column lists differ.
-    pub fn published(&self, publications: &[Arc<Publication>], table: &Arc<Table>) -> Result<Option<Published>> {
-        let all: Vec<(&Publication, Source<'_>)> =
+    pub fn published(&self, publications: &[Arc<Publication>], table: &Arc<Table>) -> Result<Option<PublicationRules>> {
+        let all: Vec<(&Publication, PublishedAs<'_>)> =
             publications.iter().filter_map(|it| Some((it.as_ref(), it.source(self, table)?))).collect();
         let highest = all.iter().map(|(_, source)| *source).min_by_key(|it| self.ancestors(it.table).count());
         let Some(source) = highest else { return Ok(None) };
@@ -274,14 +282,14 @@ impl CatalogView {
             let message = format!("cannot use different column lists for table \"{name}\" in different publications");
             return Err(Error::unsupported(message, "Give it the same columns in each."));
         }
-        let filters = |operation: Operation| {
+        let filters = |operation: PublishedOperation| {
             let sending = deciding().filter(|(publication, _)| publication.operations.contains(&operation));
-            let own = |filter: &Stored| filter.with_columns(&|id| table.same_column(shown, id));
-            let filters: Option<Vec<Stored>> = sending.map(|(_, it)| it.entry?.filter.as_ref().map(own)).collect();
-            (operation, filters.filter(|_| operation != Operation::Truncate).unwrap_or_default())
+            let own = |filter: &StoredSql| filter.with_columns(&|id| table.same_column(shown, id));
+            let filters: Option<Vec<StoredSql>> = sending.map(|(_, it)| it.entry?.filter.as_ref().map(own)).collect();
+            (operation, filters.filter(|_| operation != PublishedOperation::Truncate).unwrap_or_default())
         };
-        let is_sent = |operation: &Operation| all.iter().any(|(it, _)| it.operations.contains(operation));
-        let operations = Operation::ALL.into_iter().filter(is_sent).map(filters).collect();
+        let is_sent = |operation: &PublishedOperation| all.iter().any(|(it, _)| it.operations.contains(operation));
+        let operations = PublishedOperation::ALL.into_iter().filter(is_sent).map(filters).collect();
 
         // A publication of a lower table can add operations to a table whose own publications need no identity.
         let is_lacking = all.iter().any(|(it, _)| it.needs_identity()) && !source.has_identity();
@@ -295,6 +303,6 @@ impl CatalogView {
             Ok(PublishedColumn { column: column.clone(), place, is_key })
         };
         let columns = shown.columns.iter().filter(|it| source.sends(it)).map(published).collect::<Result<_>>()?;
-        Ok(Some(Published { table: shown.clone(), columns, identity: identity.letter(), operations }))
+        Ok(Some(PublicationRules { table: shown.clone(), columns, identity: identity.letter(), operations }))
     }
 }

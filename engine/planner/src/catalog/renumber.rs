@@ -1,24 +1,24 @@
-//! Copies of descriptors under other ids, for RESTORE. [`Field::renumber`] reaches every id, so no kind needs code of its own.
+//! Copies of descriptors under other ids, for RESTORE. [`DescriptorField::renumber`] reaches every id, so no kind needs code of its own.
 
 use super::Descriptor;
-use super::codec::Field;
+use super::codec::DescriptorField;
 use quorate_types::Type;
 use quorate_types::error::Result;
-use quorate_types::named::Form;
+use quorate_types::named::NamedKind;
 use std::collections::BTreeSet;
 use std::sync::Arc;
 
 /// The bits that make the OIDs of row types, arrays and composite classes out of an id.
-const DERIVED: u32 = 0xe000_0000;
+const DERIVED_OID_BITS: u32 = 0xe000_0000;
 
 /// The id that an OID is, or is made of.
 pub fn id_within(oid: u32) -> u32 {
-    oid & !DERIVED
+    oid & !DERIVED_OID_BITS
 }
 
 /// The OID that is made of the new id as `oid` is made of the old one.
 pub fn renumbered_oid(oid: u32, new_id: &mut dyn FnMut(u32) -> u32) -> u32 {
-    oid & DERIVED | new_id(id_within(oid))
+    oid & DERIVED_OID_BITS | new_id(id_within(oid))
 }
 
 impl Descriptor {
@@ -41,7 +41,7 @@ impl Descriptor {
     }
 }
 
-/// [`Field::renumber`] of a type, which holds the whole definitions of the types inside it.
+/// [`DescriptorField::renumber`] of a type, which holds the whole definitions of the types inside it.
 pub(super) fn renumber_type(ty: &mut Type, new_oid: &mut dyn FnMut(u32) -> u32) {
     match ty {
         Type::Array(element) => renumber_type(element, new_oid),
@@ -55,15 +55,15 @@ pub(super) fn renumber_type(ty: &mut Type, new_oid: &mut dyn FnMut(u32) -> u32) 
             named.oid.renumber(new_oid);
             named.array_oid.renumber(new_oid);
             match &mut named.form {
-                Form::Enum(labels) => labels.oids_mut().for_each(|oid| oid.renumber(new_oid)),
-                Form::Domain(base) => renumber_type(base, new_oid),
-                Form::Collated(base, collation) => {
+                NamedKind::Enum(labels) => labels.oids_mut().for_each(|oid| oid.renumber(new_oid)),
+                NamedKind::Domain(base) => renumber_type(base, new_oid),
+                NamedKind::Collated(base, collation) => {
                     if !collation.is_built_in() {
                         *collation = quorate_types::Collation::defined(new_oid(collation.oid()), collation.rules());
                     }
                     renumber_type(base, new_oid);
                 }
-                Form::Base(..) => {}
+                NamedKind::Base(..) => {}
             }
         }
         _ => {}

@@ -6,7 +6,7 @@
 //! Invariant: no write is refused because of an identity or a publication, and none does more work because of an identity.
 
 use super::codec::tagged;
-use super::publication::Source;
+use super::publication::PublishedAs;
 use super::{CatalogView, Index, Table};
 use std::sync::Arc;
 
@@ -58,7 +58,7 @@ impl Table {
     }
 }
 
-impl Source<'_> {
+impl PublishedAs<'_> {
     /// Whether the table's declared identity is an index, all of whose keys are sent.
     pub(super) fn has_identity(&self) -> bool {
         let is_sent = |id| self.table.column(id).is_some_and(|column| self.sends(column));

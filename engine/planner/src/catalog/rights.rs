@@ -7,7 +7,7 @@
 //! Before any GRANT or REVOKE an object has PostgreSQL's default rights: its owner may do everything, and PUBLIC may
 //! connect to databases and read most system tables.
 //!
-//! Invariant: an [`Actor`] belongs to one version of the catalog, and is rebuilt for the next.
+//! Invariant: an [`ActingRole`] belongs to one version of the catalog, and is rebuilt for the next.
 //! Invariant: an object that does not exist has no owner and gives no rights; a role that does not exist has those of PUBLIC.
 
 use super::acl::{Acl, AclItem, ObjectClass, PUBLIC, Rights};
@@ -47,7 +47,7 @@ pub fn record_id(class: ObjectClass, id: u32) -> u32 {
 
 /// A role with everything needed to check its rights.
 #[derive(Clone, Debug, PartialEq, Eq)]
-pub struct Actor {
+pub struct ActingRole {
     /// The role.
     pub role: RoleId,
     /// The role's name.
@@ -58,11 +58,11 @@ pub struct Actor {
     roles: BTreeSet<RoleId>,
 }
 
-impl Actor {
+impl ActingRole {
     /// A role in a session of a database. One that was dropped meanwhile has no rights of its own.
-    pub fn new(view: &CatalogView, database: DatabaseId, role: RoleId) -> Actor {
+    pub fn new(view: &CatalogView, database: DatabaseId, role: RoleId) -> ActingRole {
         let known = view.role(role);
-        Actor {
+        ActingRole {
             role,
             name: known.map_or_else(|| role.to_string(), |role| role.name.clone()).into(),
             superuser: known.is_some_and(|role| role.superuser),
@@ -71,8 +71,8 @@ impl Actor {
     }
 
     /// An actor with the rights of PUBLIC only.
-    pub fn public() -> Actor {
-        Actor { role: PUBLIC, name: "public".into(), superuser: false, roles: BTreeSet::new() }
+    pub fn public() -> ActingRole {
+        ActingRole { role: PUBLIC, name: "public".into(), superuser: false, roles: BTreeSet::new() }
     }
 
     /// Whether it has the rights of a role.

@@ -61,13 +61,13 @@ pub struct RoleRecord {
     /// The roles that it is a member of.
     pub member_of: Vec<Membership>,
     /// The initial settings of its sessions, in all databases (`None`) or in one.
-    pub settings: Vec<(Option<DatabaseId>, Settings)>,
+    pub settings: Vec<(Option<DatabaseId>, RoleSettings)>,
     /// The default privileges on the objects that it will create.
     pub defaults: Vec<DefaultAcl>,
 }
 
 /// Names of settings in lower case, and values as SET takes them.
-pub type Settings = Vec<(String, String)>;
+pub type RoleSettings = Vec<(String, String)>;
 
 impl Default for RoleRecord {
     /// The defaults of CREATE ROLE.
@@ -191,7 +191,7 @@ pub struct Ownership {
     /// The rights on single columns.
     pub columns: Vec<(ColumnId, Acl)>,
     /// The initial settings of all sessions in a database.
-    pub settings: Settings,
+    pub settings: RoleSettings,
 }
 
 impl Default for Ownership {

@@ -9,8 +9,8 @@ use super::acl::ObjectClass;
 use super::codec::tagged;
 use super::user_type::definer;
 use super::{
-    CatalogView, DatabaseId, Dependency, Described, FIRST_USER_OID, Name, NameKind, Object, SchemaId, SearchPath,
-    Stored, Tie, quote_ident, system,
+    CatalogObject, CatalogView, DatabaseId, Dependency, DependencyKind, FIRST_USER_OID, NameKind, Object, ObjectName,
+    SchemaId, SearchPath, StoredSql, quote_ident, system,
 };
 use quorate_function::Volatility;
 use quorate_types::Type;
@@ -25,17 +25,17 @@ pub const ANYENUM: u32 = 3_500;
 
 /// A type of parameters that each call decides.
 #[derive(Clone, Copy, Debug)]
-pub struct Polymorphic {
+pub struct PolymorphicType {
     pub oid: u32,
     pub name: &'static str,
     /// Arguments are cast to a common type, and need not have the same.
     pub is_compatible: bool,
-    pub shape: Shape,
+    pub shape: PolymorphicShape,
 }
 
 /// How a polymorphic type follows from the element type of its family.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
-pub enum Shape {
+pub enum PolymorphicShape {
     Element,
     /// The element type, which must not be an array.
     NonArray,
@@ -44,29 +44,39 @@ pub enum Shape {
     Multirange,
 }
 
-impl Shape {
+impl PolymorphicShape {
     /// Whether it is that of a range or multirange.
     pub fn is_ranged(self) -> bool {
-        matches!(self, Shape::Range | Shape::Multirange)
+        matches!(self, PolymorphicShape::Range | PolymorphicShape::Multirange)
     }
 }
 
-const POLYMORPHIC: [Polymorphic; 11] = [
-    Polymorphic { oid: 2_283, name: "anyelement", is_compatible: false, shape: Shape::Element },
-    Polymorphic { oid: 2_277, name: "anyarray", is_compatible: false, shape: Shape::Array },
-    Polymorphic { oid: 2_776, name: "anynonarray", is_compatible: false, shape: Shape::NonArray },
-    Polymorphic { oid: ANYENUM, name: "anyenum", is_compatible: false, shape: Shape::NonArray },
-    Polymorphic { oid: 3_831, name: "anyrange", is_compatible: false, shape: Shape::Range },
-    Polymorphic { oid: 4_537, name: "anymultirange", is_compatible: false, shape: Shape::Multirange },
-    Polymorphic { oid: 5_077, name: "anycompatible", is_compatible: true, shape: Shape::Element },
-    Polymorphic { oid: 5_078, name: "anycompatiblearray", is_compatible: true, shape: Shape::Array },
-    Polymorphic { oid: 5_079, name: "anycompatiblenonarray", is_compatible: true, shape: Shape::NonArray },
-    Polymorphic { oid: 5_080, name: "anycompatiblerange", is_compatible: true, shape: Shape::Range },
-    Polymorphic { oid: 4_538, name: "anycompatiblemultirange", is_compatible: true, shape: Shape::Multirange },
+const POLYMORPHIC: [PolymorphicType; 11] = [
+    PolymorphicType { oid: 2_283, name: "anyelement", is_compatible: false, shape: PolymorphicShape::Element },
+    PolymorphicType { oid: 2_277, name: "anyarray", is_compatible: false, shape: PolymorphicShape::Array },
+    PolymorphicType { oid: 2_776, name: "anynonarray", is_compatible: false, shape: PolymorphicShape::NonArray },
+    PolymorphicType { oid: ANYENUM, name: "anyenum", is_compatible: false, shape: PolymorphicShape::NonArray },
+    PolymorphicType { oid: 3_831, name: "anyrange", is_compatible: false, shape: PolymorphicShape::Range },
+    PolymorphicType { oid: 4_537, name: "anymultirange", is_compatible: false, shape: PolymorphicShape::Multirange },
+    PolymorphicType { oid: 5_077, name: "anycompatible", is_compatible: true, shape: PolymorphicShape::Element },
+    PolymorphicType { oid: 5_078, name: "anycompatiblearray", is_compatible: true, shape: PolymorphicShape::Array },
+    PolymorphicType {
+        oid: 5_079,
+        name: "anycompatiblenonarray",
+        is_compatible: true,
+        shape: PolymorphicShape::NonArray,
+    },
+    PolymorphicType { oid: 5_080, name: "anycompatiblerange", is_compatible: true, shape: PolymorphicShape::Range },
+    PolymorphicType {
+        oid: 4_538,
+        name: "anycompatiblemultirange",
+        is_compatible: true,
+        shape: PolymorphicShape::Multirange,
+    },
 ];
 
 /// The polymorphic type with this OID.
-pub fn polymorphic(oid: u32) -> Option<Polymorphic> {
+pub fn polymorphic(oid: u32) -> Option<PolymorphicType> {
     POLYMORPHIC.into_iter().find(|known| known.oid == oid)
 }
 
@@ -92,7 +102,7 @@ pub struct Routine {
     /// The body is `RETURN ...` or `BEGIN ATOMIC ... END`, not a string.
     pub is_standard: bool,
     /// The statements of a standard body with their name references; empty if these could not be stored.
-    pub statements: Vec<Stored>,
+    pub statements: Vec<StoredSql>,
     pub volatility: Volatility,
     /// A NULL argument gives NULL without a call.
     pub is_strict: bool,
@@ -108,7 +118,7 @@ pub struct Routine {
     /// Long names in its body are cut to 63 bytes. Before cluster version 5 they were not, and such a body keeps its meaning.
     pub cuts_names: bool,
     /// An aggregate has this in place of a body.
-    pub aggregate: Option<Aggregate>,
+    pub aggregate: Option<AggregateDefinition>,
 }
 
 tagged! {
@@ -121,7 +131,7 @@ tagged! {
 
 /// The definition of an aggregate. Its functions are OIDs in `pg_proc`, of users or built in; 0 is none.
 #[derive(Clone, Debug, PartialEq, Eq)]
-pub struct Aggregate {
+pub struct AggregateDefinition {
     /// Gives the next state from a state and the arguments of a row.
     pub transition: u32,
     /// The OID of the type of the state.
@@ -139,10 +149,10 @@ pub struct Aggregate {
 }
 
 tagged! {
-    struct Aggregate { 1 transition, 2 state, 3 initial, 4 finish, 5 has_extra, 6 modifies, 7 combine, 8 space }
+    struct AggregateDefinition { 1 transition, 2 state, 3 initial, 4 finish, 5 has_extra, 6 modifies, 7 combine, 8 space }
 }
 
-impl Aggregate {
+impl AggregateDefinition {
     /// The OIDs of its functions.
     pub fn functions(&self) -> impl Iterator<Item = u32> {
         [self.transition, self.finish, self.combine].into_iter().filter(|id| *id != 0)
@@ -175,7 +185,7 @@ pub struct Parameter {
     pub mode: Mode,
     /// The OID of its type.
     pub ty: u32,
-    pub default: Option<Stored>,
+    pub default: Option<StoredSql>,
 }
 
 tagged! { struct Parameter { 1 name, 2 mode, 3 ty, 4 default } }
@@ -269,7 +279,7 @@ impl Routine {
     }
 }
 
-impl Described for Routine {
+impl CatalogObject for Routine {
     fn id(&self) -> u32 {
         self.id
     }
@@ -282,24 +292,29 @@ impl Described for Routine {
         Some(ObjectClass::Function)
     }
 
-    fn name(&self) -> Name {
+    fn name(&self) -> ObjectName {
         let types: Vec<String> = self.inputs().map(|parameter| parameter.ty.to_string()).collect();
-        Name { kind: NameKind::Routine, parent: self.schema.0, text: format!("{}\0{}", self.name, types.join(",")) }
+        ObjectName {
+            kind: NameKind::Routine,
+            parent: self.schema.0,
+            text: format!("{}\0{}", self.name, types.join(",")),
+        }
     }
 
-    fn set_name(&mut self, name: Name) {
+    fn set_name(&mut self, name: ObjectName) {
         (self.schema, self.name) = (SchemaId(name.parent), name.shown().to_owned());
     }
 
     fn texts(&self) -> Vec<&str> {
-        self.parameters.iter().filter_map(|parameter| parameter.default.as_ref()).map(Stored::written).collect()
+        self.parameters.iter().filter_map(|parameter| parameter.default.as_ref()).map(StoredSql::written).collect()
     }
 
     fn uses(&self, _catalog: &CatalogView) -> Vec<Dependency> {
         let whole = Object::whole(self.id);
-        let functions = self.aggregate.iter().flat_map(Aggregate::functions).filter(|id| *id >= FIRST_USER_OID);
+        let functions =
+            self.aggregate.iter().flat_map(AggregateDefinition::functions).filter(|id| *id >= FIRST_USER_OID);
         let used = self.types().filter_map(definer).chain(functions);
-        let mut uses: Vec<Dependency> = used.map(|id| whole.uses(Object::whole(id), Tie::Normal)).collect();
+        let mut uses: Vec<Dependency> = used.map(|id| whole.uses(Object::whole(id), DependencyKind::Normal)).collect();
         for text in self.parameters.iter().filter_map(|parameter| parameter.default.as_ref()).chain(&self.statements) {
             uses.extend(super::depend::uses_of_sql(whole, text).filter(|edge| edge.used != whole));
         }
@@ -309,7 +324,7 @@ impl Described for Routine {
     }
 }
 
-impl Name {
+impl ObjectName {
     /// The name as messages show it: that of a routine without its types.
     pub fn shown(&self) -> &str {
         self.text.split('\0').next().unwrap_or_default()

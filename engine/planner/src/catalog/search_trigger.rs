@@ -5,7 +5,7 @@ use super::routine::{Language, Routine, TRIGGER};
 use super::trigger::{Events, Timing, Trigger};
 use super::{Table, quote_ident, system};
 use quorate_types::error::{Error, Result, SqlState};
-use quorate_types::search::Configuration;
+use quorate_types::search::TsConfiguration;
 
 const BY_NAME: u32 = 3_752;
 const SUPPRESS: u32 = 1_291;
@@ -58,7 +58,7 @@ impl Trigger {
             None => Err(Error::new(SqlState::UNDEFINED_COLUMN, format!("column \"{column}\" does not exist"))),
         };
         let configuration = match self.function {
-            BY_NAME => match Configuration::named(configuration) {
+            BY_NAME => match TsConfiguration::named(configuration) {
                 Some(known) => format!("'{}'", known.name()),
                 None => {
                     let message = format!("text search configuration \"{configuration}\" does not exist");

@@ -12,10 +12,10 @@
 use super::extension::overloading;
 use super::names::spelled_name;
 use super::routine::{Mode, Routine};
-use super::stored::{Name, NameRef, quoted};
+use super::stored::{NameRef, NameTarget, quoted};
 use super::{
-    CatalogView, ColumnId, DatabaseId, RoleId, SchemaId, SearchPath, Stored, Table, TableId, definition, quote_ident,
-    system,
+    CatalogView, ColumnId, DatabaseId, RoleId, SchemaId, SearchPath, StoredSql, Table, TableId, definition,
+    quote_ident, system,
 };
 use crate::parser::Outline;
 use quorate_sort::IndirectSort;
@@ -24,12 +24,12 @@ use std::borrow::Cow;
 use std::ops::Range;
 
 /// New texts for some bytes of a text.
-pub type Edits = Vec<(Range<usize>, String)>;
+pub type TextEdits = Vec<(Range<usize>, String)>;
 
 /// Stars inside each other multiply a text: beyond this many bytes they stay stars.
 const MAX_LISTED: usize = 16 << 20;
 
-impl Stored {
+impl StoredSql {
     /// The text with the current names and their schemas. `table` is the table that stores it.
     pub fn sql(&self, catalog: &CatalogView, database: DatabaseId, table: Option<&Table>) -> Cow<'_, str> {
         if self.is_bare() {
@@ -42,12 +42,12 @@ impl Stored {
     }
 
     /// The text for the binder, which resolves all names by their references, except those of the table that stores it.
-    pub fn current(&self, catalog: &CatalogView, table: Option<&Table>) -> Cow<'_, Stored> {
+    pub fn current(&self, catalog: &CatalogView, table: Option<&Table>) -> Cow<'_, StoredSql> {
         if let Cow::Owned(text) = self.with_schemas(catalog, table) {
-            return Cow::Owned(Stored::bare(text));
+            return Cow::Owned(StoredSql::bare(text));
         }
         let is_new = |(bytes, name): &(Range<usize>, String)| self.written()[bytes.clone()] != *name;
-        let edits: Edits = table.into_iter().flat_map(|table| self.own_names(table)).filter(is_new).collect();
+        let edits: TextEdits = table.into_iter().flat_map(|table| self.own_names(table)).filter(is_new).collect();
         if edits.is_empty() { Cow::Borrowed(self) } else { Cow::Owned(self.edited(edits)) }
     }
 
@@ -60,22 +60,22 @@ impl Stored {
 
     fn own_names<'s>(&'s self, table: &'s Table) -> impl Iterator<Item = (Range<usize>, String)> + 's {
         self.places().iter().filter_map(|place| match place.name {
-            Name::Column(id) => Some((place.bytes.clone(), quote_ident(&table.column(id)?.name))),
-            Name::OwnRow => Some((place.bytes.clone(), quote_ident(&table.name))),
+            NameTarget::Column(id) => Some((place.bytes.clone(), quote_ident(&table.column(id)?.name))),
+            NameTarget::OwnRow => Some((place.bytes.clone(), quote_ident(&table.name))),
             _ => None,
         })
     }
 
     /// The edits for its types, routines, attributes and constants, in no order. Schemas are left out where `path` needs none.
-    pub fn respelling(&self, catalog: &CatalogView, database: DatabaseId, path: Option<&SearchPath>) -> Edits {
+    pub fn respelling(&self, catalog: &CatalogView, database: DatabaseId, path: Option<&SearchPath>) -> TextEdits {
         let (mut edits, mut outline) = (self.extension_calls(catalog, database, path.is_none()), None);
         let empty = SearchPath::new(database, Vec::new());
         for NameRef { bytes, name } in self.places() {
-            let is_of_extension = matches!(name, Name::Type(oid) | Name::Cast(oid)
+            let is_of_extension = matches!(name, NameTarget::Type(oid) | NameTarget::Cast(oid)
                 if Type::from_oid(*oid, -1).is_some_and(|ty| ty.extension().is_some()));
             let spelled = name.spelled(catalog, path.or(is_of_extension.then_some(&empty)));
             edits.extend(spelled.map(|text| (bytes.clone(), text)));
-            if let Name::Routine(id) = name
+            if let NameTarget::Routine(id) = name
                 && let Some(routine) = catalog.routine(*id).filter(|routine| catalog.has_rivals(path, routine))
             {
                 let outline = outline.get_or_insert_with(|| Outline::of(self.written()));
@@ -87,9 +87,9 @@ impl Stored {
 
     /// The edits that put its extension's current schema before a call that has a schema. In an expression, which has no aliases that
     /// look like calls, also before one that a user's routine could capture.
-    fn extension_calls(&self, catalog: &CatalogView, database: DatabaseId, is_expression: bool) -> Edits {
+    fn extension_calls(&self, catalog: &CatalogView, database: DatabaseId, is_expression: bool) -> TextEdits {
         if self.is_bare() || catalog.extensions(database).next().is_none() {
-            return Edits::new();
+            return TextEdits::new();
         }
         let (outline, places) = (Outline::of(self.written()), self.places());
         let edit = |at: usize| {
@@ -119,42 +119,48 @@ fn is_call(outline: &Outline<'_>, at: usize) -> bool {
     outline.is(at + 1, "(") && ![".", ")", "as", ":"].iter().any(|it| outline.follows(at, it))
 }
 
-impl Name {
+impl NameTarget {
     /// The current text for a name that means the same in any context.
     fn spelled(&self, catalog: &CatalogView, path: Option<&SearchPath>) -> Option<String> {
         match self {
-            Name::Constant(oid) => spelled_name(catalog, path, ObjectKind::Relation, *oid).map(|name| quoted(&name)),
-            Name::Labels(ty, value) => catalog.spelled_labels(*ty, value).map(|text| quoted(&text)),
-            Name::Objects(ty, oids) => {
+            NameTarget::Constant(oid) => {
+                spelled_name(catalog, path, ObjectKind::Relation, *oid).map(|name| quoted(&name))
+            }
+            NameTarget::Labels(ty, value) => catalog.spelled_labels(*ty, value).map(|text| quoted(&text)),
+            NameTarget::Objects(ty, oids) => {
                 let ty = Type::from_oid(*ty, -1)?;
                 let names = oids.iter().map(|oid| catalog.spelled_object(path, ty.element().unwrap_or(&ty), *oid));
                 Some(quoted(&constant_of(&ty, names.collect::<Option<_>>()?)))
             }
             // Without a path, only the written schema tells a built-in type from a user's of the same name.
-            Name::Cast(oid)
+            NameTarget::Cast(oid)
                 if path.is_none() && Type::from_oid(*oid, -1).is_some_and(|ty| ty.extension().is_none()) =>
             {
                 None
             }
-            Name::Type(oid) | Name::Cast(oid) => spelled_name(catalog, path, ObjectKind::Type, *oid),
-            Name::Collation(id) => catalog.spelled_collation(path, *id),
-            Name::Routine(id) => catalog.routine(*id).map(|routine| catalog.spelled_call(path, routine)),
-            Name::Attribute(holder, id) => catalog.attribute_name(*holder, *id).map(quote_ident),
-            Name::RowEnd(holder, count) => {
+            NameTarget::Type(oid) | NameTarget::Cast(oid) => spelled_name(catalog, path, ObjectKind::Type, *oid),
+            NameTarget::Collation(id) => catalog.spelled_collation(path, *id),
+            NameTarget::Routine(id) => catalog.routine(*id).map(|routine| catalog.spelled_call(path, routine)),
+            NameTarget::Attribute(holder, id) => catalog.attribute_name(*holder, *id).map(quote_ident),
+            NameTarget::RowEnd(holder, count) => {
                 let added = ", NULL".repeat(catalog.attributes_of(*holder).len().saturating_sub(*count));
                 Some(format!("{})", if *count == 0 { added.trim_start_matches(", ") } else { &added }))
             }
-            Name::Column(_) | Name::OwnRow | Name::Source(_) | Name::Field(..) | Name::Attributes(..) => None,
-            Name::Variable(_) | Name::Target(..) | Name::Unsettled(_) => None,
+            NameTarget::Column(_)
+            | NameTarget::OwnRow
+            | NameTarget::Source(_)
+            | NameTarget::Field(..)
+            | NameTarget::Attributes(..) => None,
+            NameTarget::Variable(_) | NameTarget::Target(..) | NameTarget::Unsettled(_) => None,
         }
     }
 
     /// The current value of the string at this reference, for the binder.
     pub fn string(&self, catalog: &CatalogView) -> Option<String> {
         match self {
-            Name::Constant(oid) => spelled_name(catalog, None, ObjectKind::Relation, *oid),
-            Name::Labels(ty, value) => catalog.spelled_labels(*ty, value),
-            Name::Objects(ty, oids) => {
+            NameTarget::Constant(oid) => spelled_name(catalog, None, ObjectKind::Relation, *oid),
+            NameTarget::Labels(ty, value) => catalog.spelled_labels(*ty, value),
+            NameTarget::Objects(ty, oids) => {
                 Some(constant_of(&Type::from_oid(*ty, -1)?, oids.iter().map(u32::to_string).collect()))
             }
             _ => None,
@@ -178,9 +184,9 @@ fn casts(
     routine: &Routine,
     outline: &Outline<'_>,
     open: usize,
-) -> Edits {
+) -> TextEdits {
     let taking: Vec<_> = routine.parameters.iter().filter(|it| it.mode.is_input() || routine.is_procedure).collect();
-    let mut edits = Edits::new();
+    let mut edits = TextEdits::new();
     for (place, mut pieces) in outline.arguments(open).into_iter().enumerate() {
         let is_spread = outline.is(pieces.start, "variadic") && pieces.len() > 1;
         pieces.start += usize::from(is_spread);
@@ -229,19 +235,19 @@ impl CatalogView {
             name.is_some_and(|name| !self.routines_named(path, None, &name).is_empty())
         };
         let starts = (0..outline.pieces.len()).filter(is_taken).map(|at| outline.pieces[at].bytes.start);
-        let edits: Edits = starts.map(|start| (start..start, format!("{}.", system::PG_CATALOG))).collect();
+        let edits: TextEdits = starts.map(|start| (start..start, format!("{}.", system::PG_CATALOG))).collect();
         if edits.is_empty() {
             Cow::Borrowed(text)
         } else {
-            Cow::Owned(Stored::bare(text).edited(edits).written().to_owned())
+            Cow::Owned(StoredSql::bare(text).edited(edits).written().to_owned())
         }
     }
 
     /// The text with each `(row).*` spelled out whose type has other attributes than it had.
-    pub fn with_stars_listed(&self, stored: &Stored) -> String {
+    pub fn with_stars_listed(&self, stored: &StoredSql) -> String {
         let (mut text, mut grown) = (stored.written().to_owned(), 0);
         for NameRef { bytes, name } in stored.places() {
-            let Name::Attributes(holder, kept) = name else { continue };
+            let NameTarget::Attributes(holder, kept) = name else { continue };
             if self.attributes_of(*holder).into_iter().eq(kept.iter().map(|(id, name)| (*id, name.as_str()))) {
                 continue;
             }

@@ -5,8 +5,8 @@ use super::acl::ObjectClass;
 use super::codec::tagged;
 use super::depend::uses_of_sql;
 use super::{
-    CatalogView, ColumnId, DatabaseId, Dependency, Described, Name, NameKind, Object, SchemaId, SearchPath, Stored,
-    TableId, Tie,
+    CatalogObject, CatalogView, ColumnId, DatabaseId, Dependency, DependencyKind, NameKind, Object, ObjectName,
+    SchemaId, SearchPath, StoredSql, TableId,
 };
 use std::sync::Arc;
 
@@ -23,7 +23,7 @@ pub struct StatisticsObject {
     pub table: TableId,
     /// The plain columns, in ascending order.
     pub columns: Vec<ColumnId>,
-    pub expressions: Vec<Stored>,
+    pub expressions: Vec<StoredSql>,
     /// The letters of its [`KINDS`], in their order.
     pub kinds: String,
     /// The number after SET STATISTICS; `None` is the default.
@@ -34,7 +34,7 @@ tagged! {
     struct StatisticsObject { 1 id, 2 schema, 3 name, 4 table, 5 columns, 6 expressions, 7 kinds, 8 target }
 }
 
-impl Described for StatisticsObject {
+impl CatalogObject for StatisticsObject {
     fn id(&self) -> u32 {
         self.id
     }
@@ -47,20 +47,20 @@ impl Described for StatisticsObject {
         Some(ObjectClass::Statistics)
     }
 
-    fn name(&self) -> Name {
-        Name::new(NameKind::Statistics, self.schema.0, &self.name)
+    fn name(&self) -> ObjectName {
+        ObjectName::new(NameKind::Statistics, self.schema.0, &self.name)
     }
 
-    fn set_name(&mut self, name: Name) {
+    fn set_name(&mut self, name: ObjectName) {
         (self.schema, self.name) = (SchemaId(name.parent), name.text);
     }
 
     fn uses(&self, _catalog: &CatalogView) -> Vec<Dependency> {
         let own = Object::whole(self.id);
-        let columns = self.columns.iter().copied().chain(self.expressions.iter().flat_map(Stored::columns));
+        let columns = self.columns.iter().copied().chain(self.expressions.iter().flat_map(StoredSql::columns));
         let parts = columns.map(|column| Object::column(self.table.0, column));
         let whole = self.columns.is_empty().then(|| Object::whole(self.table.0));
-        let of_table = parts.chain(whole).map(|used| own.uses(used, Tie::Auto));
+        let of_table = parts.chain(whole).map(|used| own.uses(used, DependencyKind::Auto));
         of_table.chain(self.expressions.iter().flat_map(|text| uses_of_sql(own, text))).collect()
     }
 }

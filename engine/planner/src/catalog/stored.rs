@@ -9,19 +9,19 @@
 //! and neither a search path nor a newer object can change the meaning. `spelling` gives the text the current names,
 //! for people and dumps.
 //!
-//! A query also stores each relation of its FROM clauses as it was ([`Source`]). It is bound against those columns
+//! A query also stores each relation of its FROM clauses as it was ([`FromRelation`]). It is bound against those columns
 //! under those names, so `*`, NATURAL and bare names keep their meaning, whatever is added to a table or renamed in it.
 //!
 //! ```text
 //!   written under        first byte   has
 //!   cluster version 5    fe           all references
-//!   cluster version 4    ff           those up to `Name::Routine`; the rest before a rename (`binder::resolve_again`)
+//!   cluster version 4    ff           those up to `NameTarget::Routine`; the rest before a rename (`binder::resolve_again`)
 //!   earlier versions     text         none: it is searched for names, and rewritten by a rename (`definition`)
 //! ```
 //!
 //! Invariant: name references are in order and do not overlap.
 
-use super::codec::{Field, Unreadable, tagged};
+use super::codec::{DescriptorField, UnreadableField, tagged};
 use super::user_type::definer;
 use super::written_type::built_in_type;
 use super::{ColumnId, FIRST_USER_OID, definition, id_within};
@@ -35,19 +35,19 @@ use std::ops::Range;
 
 /// An expression or query of the catalog.
 #[derive(Clone, Debug, Default)]
-pub struct Stored {
+pub struct StoredSql {
     sql: String,
     /// The name references; `None` for bare text.
     places: Option<Vec<NameRef>>,
-    /// The attributes that it means by their positions, as `ROW(1, 2)::pair` does. `None` in the forms before version 5.
+    /// The attributes that it means by their positions, as `ROW_COST(1, 2)::pair` does. `None` in the forms before version 5.
     positional: Option<Vec<(u32, ColumnId)>>,
     /// Only a text that was just bound knows this: it is not stored.
-    addition: Addition,
+    addition: SyntaxVersion,
 }
 
 /// The newest built-in type, function or syntax in a text, by the first cluster version whose nodes can bind it.
 #[derive(Clone, Copy, Debug, Default, PartialEq, Eq, PartialOrd, Ord)]
-pub enum Addition {
+pub enum SyntaxVersion {
     #[default]
     None,
     OfVersion5,
@@ -55,19 +55,19 @@ pub enum Addition {
 }
 
 /// Texts with the same meanings are equal, in whichever form they are stored.
-impl PartialEq for Stored {
-    fn eq(&self, other: &Stored) -> bool {
+impl PartialEq for StoredSql {
+    fn eq(&self, other: &StoredSql) -> bool {
         self.sql == other.sql && self.places == other.places && self.positional() == other.positional()
     }
 }
 
-impl Eq for Stored {}
+impl Eq for StoredSql {}
 
 /// The first byte of a stored text with name references. Bare text is stored as a string, and no UTF-8 begins with it.
 const PLACED: u8 = 0xff;
 const RESOLVED: u8 = 0xfe;
 
-impl Field for Stored {
+impl DescriptorField for StoredSql {
     fn write(&self, out: &mut Vec<u8>) {
         let Some(places) = &self.places else { return self.sql.write(out) };
         let text = (self.sql.clone(), places.clone());
@@ -78,14 +78,14 @@ impl Field for Stored {
         }
     }
 
-    fn read(bytes: &[u8]) -> Result<Stored, Unreadable> {
+    fn read(bytes: &[u8]) -> Result<StoredSql, UnreadableField> {
         let ((sql, places), positional): ((String, Vec<NameRef>), _) = match bytes {
-            [RESOLVED, rest @ ..] => Field::read(rest).map(|(text, positional)| (text, Some(positional)))?,
-            [PLACED, rest @ ..] => (Field::read(rest)?, None),
-            _ => return String::read(bytes).map(Stored::bare),
+            [RESOLVED, rest @ ..] => DescriptorField::read(rest).map(|(text, positional)| (text, Some(positional)))?,
+            [PLACED, rest @ ..] => (DescriptorField::read(rest)?, None),
+            _ => return String::read(bytes).map(StoredSql::bare),
         };
         let are_within = places.iter().all(|place| sql.get(place.bytes.clone()).is_some());
-        if are_within { Ok(Stored { positional, ..Stored::new(sql, places) }) } else { Err(Unreadable) }
+        if are_within { Ok(StoredSql { positional, ..StoredSql::new(sql, places) }) } else { Err(UnreadableField) }
     }
 
     fn renumber(&mut self, new_oid: &mut dyn FnMut(u32) -> u32) {
@@ -108,14 +108,14 @@ pub struct NameRef {
     /// The bytes of the name in the text.
     pub bytes: Range<usize>,
     /// The meaning of the name.
-    pub name: Name,
+    pub name: NameTarget,
 }
 
 tagged! { struct NameRef { 1 bytes, 2 name } }
 
 /// The meaning of a name.
 #[derive(Clone, Debug, PartialEq, Eq)]
-pub enum Name {
+pub enum NameTarget {
     /// A column of the table that keeps the expression.
     Column(ColumnId),
     /// A relation, as the string of a `regclass` constant.
@@ -126,12 +126,12 @@ pub enum Name {
     /// stored row.
     Labels(u32, Vec<u8>),
     /// A relation in FROM, without its alias.
-    Source(Source),
-    /// A column of a [`Source`]: the number of that among the sources of the text, and the column.
+    Source(FromRelation),
+    /// A column of a [`FromRelation`]: the number of that among the sources of the text, and the column.
     Field(usize, ColumnId),
     /// A function that a user made.
     Routine(u32),
-    /// An attribute of a composite type, counted from 1, or a column of a relation that is no [`Source`].
+    /// An attribute of a composite type, counted from 1, or a column of a relation that is no [`FromRelation`].
     Attribute(u32, ColumnId),
     /// The star of `(row).*`: the composite type or relation, and its attributes with the names that they had.
     Attributes(u32, Vec<(ColumnId, String)>),
@@ -147,40 +147,40 @@ pub enum Name {
     Target(u32, Option<String>),
     /// The closing parenthesis of a ROW that is cast to a composite type: the type or relation, and the number of its fields.
     RowEnd(u32, usize),
-    /// A string that the session has yet to read as this type: see [`Stored::settled`].
+    /// A string that the session has yet to read as this type: see [`StoredSql::settled`].
     Unsettled(Type),
     /// A collation that a user made.
     Collation(u32),
 }
 
 tagged! {
-    enum Name {
+    enum NameTarget {
         0 Column(id), 1 Constant(id), 2 Type(id), 3 Source(source), 4 Field(source, id), 10 Labels(ty, value), 20 Routine(id),
         30 Attribute(holder, id), 31 Attributes(holder, all), 32 Objects(ty, ids), 33 OwnRow, 34 Cast(ty), 35 Variable(slot),
         36 Target(id, alias), 37 Unsettled(ty), 38 RowEnd(holder, count), 39 Collation(id),
     }
 }
 
-impl Name {
+impl NameTarget {
     fn is_of_version_4(&self) -> bool {
-        use Name::{Column, Constant, Field, Labels, Routine, Source, Type};
+        use NameTarget::{Column, Constant, Field, Labels, Routine, Source, Type};
         matches!(self, Column(_) | Constant(_) | Type(_) | Source(_) | Field(..) | Labels(..) | Routine(_))
     }
 
     /// The meaning of a constant, if it names anything.
-    fn of_constant(value: &Value, ty: &Type) -> Option<Name> {
+    fn of_constant(value: &Value, ty: &Type) -> Option<NameTarget> {
         let element = ty.element().unwrap_or(ty).base();
         let values = if let Value::Array(array) = value { array.values() } else { std::slice::from_ref(value) };
         let is_list = !matches!(value, Value::Array(array) if array.dimensions().iter().any(|it| it.lower != 1) || array.dimensions().len() > 1);
         let oid = |value: &Value| if let Value::Oid(oid) = value { Some(*oid) } else { None };
         if *ty == Type::Regclass {
-            oid(value).map(Name::Constant)
+            oid(value).map(NameTarget::Constant)
         } else if element.labels().is_some() || element.is_composite() {
             let mut stored = Vec::new();
             row::encode_row([(0, value)], &mut stored);
-            Some(Name::Labels(ty.oid(), stored))
+            Some(NameTarget::Labels(ty.oid(), stored))
         } else if definition::names_object(element) && is_list {
-            values.iter().map(oid).collect::<Option<_>>().map(|oids| Name::Objects(ty.oid(), oids))
+            values.iter().map(oid).collect::<Option<_>>().map(|oids| NameTarget::Objects(ty.oid(), oids))
         } else {
             None
         }
@@ -189,7 +189,7 @@ impl Name {
 
 /// A relation in FROM as the query saw it.
 #[derive(Clone, Debug, PartialEq, Eq)]
-pub struct Source {
+pub struct FromRelation {
     /// Its id in `pg_class`.
     pub relation: u32,
     /// The name by which the query calls it.
@@ -204,11 +204,11 @@ pub struct Source {
     pub by_key: bool,
 }
 
-tagged! { struct Source { 1 relation, 2 alias, 3 schema, 4 columns, 5 read, 6 by_key } }
+tagged! { struct FromRelation { 1 relation, 2 alias, 3 schema, 4 columns, 5 read, 6 by_key } }
 
 /// Another object that a text depends on.
 #[derive(Clone, Copy, Debug, PartialEq, Eq, PartialOrd, Ord)]
-pub enum Used {
+pub enum UsedObject {
     /// A relation as a whole.
     Relation(u32),
     /// A column of a relation, or an attribute of a composite type.
@@ -221,37 +221,37 @@ pub enum Used {
     Collation(u32),
 }
 
-impl Used {
+impl UsedObject {
     /// The object that a constant of a `reg*` type or array depends on. Schemas and roles may be dropped: the constant
     /// is then a number.
-    fn named_by(ty: u32, oid: u32) -> Option<Used> {
+    fn named_by(ty: u32, oid: u32) -> Option<UsedObject> {
         let ty = Type::from_oid(ty, -1).filter(|_| id_within(oid) >= FIRST_USER_OID)?;
         match ty.element().unwrap_or(&ty) {
-            Type::Regclass => Some(Used::Relation(oid)),
-            Type::Regtype => definer(oid).map(Used::Type),
+            Type::Regclass => Some(UsedObject::Relation(oid)),
+            Type::Regtype => definer(oid).map(UsedObject::Type),
             Type::Regnamespace | Type::Regrole => None,
-            _ => Some(Used::Routine(oid)),
+            _ => Some(UsedObject::Routine(oid)),
         }
     }
 
     /// The id of the relation or type.
     pub fn id(self) -> u32 {
-        let (Used::Relation(id) | Used::Column(id, _) | Used::Type(id) | Used::Routine(id) | Used::Collation(id)) =
-            self;
+        let (UsedObject::Relation(id)
+        | UsedObject::Column(id, _)
+        | UsedObject::Type(id)
+        | UsedObject::Routine(id)
+        | UsedObject::Collation(id)) = self;
         id
     }
 }
 
-impl Stored {
+impl StoredSql {
     /// The text with `0` for each column, relation, type and function that users made, so that only built-in names remain.
     pub(super) fn without_references(&self) -> String {
         let (mut text, mut done) = (String::new(), 0);
-        for place in self
-            .places
-            .iter()
-            .flatten()
-            .filter(|place| !matches!(place.name, Name::Type(oid) | Name::Cast(oid) if oid < FIRST_USER_OID))
-        {
+        for place in self.places.iter().flatten().filter(
+            |place| !matches!(place.name, NameTarget::Type(oid) | NameTarget::Cast(oid) if oid < FIRST_USER_OID),
+        ) {
             text.extend([self.sql.get(done..place.bytes.start).unwrap_or_default(), " 0 "]);
             done = place.bytes.end;
         }
@@ -259,23 +259,23 @@ impl Stored {
     }
 
     /// A text with the meanings of its names.
-    pub fn new(sql: String, mut places: Vec<NameRef>) -> Stored {
+    pub fn new(sql: String, mut places: Vec<NameRef>) -> StoredSql {
         places.indirect_sort_by_key(|place| place.bytes.start);
         places.dedup_by(|next, first| next.bytes.start < first.bytes.end);
-        Stored { sql, places: Some(places), positional: Some(Vec::new()), addition: Addition::None }
+        StoredSql { sql, places: Some(places), positional: Some(Vec::new()), addition: SyntaxVersion::None }
     }
 
     /// The text with the attributes that it means by their positions.
-    pub fn with_positional(self, positional: Vec<(u32, ColumnId)>) -> Stored {
-        Stored { positional: Some(positional), ..self }
+    pub fn with_positional(self, positional: Vec<(u32, ColumnId)>) -> StoredSql {
+        StoredSql { positional: Some(positional), ..self }
     }
 
     /// The text with the mark that older nodes cannot bind it.
-    pub fn with_addition(self, addition: Addition) -> Stored {
-        Stored { addition, ..self }
+    pub fn with_addition(self, addition: SyntaxVersion) -> StoredSql {
+        StoredSql { addition, ..self }
     }
 
-    pub(super) fn addition(&self) -> Addition {
+    pub(super) fn addition(&self) -> SyntaxVersion {
         self.addition
     }
 
@@ -295,8 +295,8 @@ impl Stored {
     }
 
     /// A text whose names are looked up each time.
-    pub fn bare(sql: impl Into<String>) -> Stored {
-        Stored { sql: sql.into(), places: None, positional: None, addition: Addition::None }
+    pub fn bare(sql: impl Into<String>) -> StoredSql {
+        StoredSql { sql: sql.into(), places: None, positional: None, addition: SyntaxVersion::None }
     }
 
     /// Whether the text has no name references.
@@ -337,17 +337,17 @@ impl Stored {
         match built_in_type(written) {
             Some(named) => named.same_base(ty) && named.typmod() < 0,
             None if self.places().is_empty() => written.to_string().eq_ignore_ascii_case(&ty.to_string()),
-            None => self.places().iter().all(|place| place.name == Name::Type(ty.oid())),
+            None => self.places().iter().all(|place| place.name == NameTarget::Type(ty.oid())),
         }
     }
 
-    /// The name references into [`Stored::written`].
+    /// The name references into [`StoredSql::written`].
     pub fn places(&self) -> &[NameRef] {
         self.places.as_deref().unwrap_or_default()
     }
 
     /// The text with parts replaced. Each edit covers a whole name reference or touches none. Edits are in order.
-    pub fn edited(&self, edits: impl IntoIterator<Item = (Range<usize>, String)>) -> Stored {
+    pub fn edited(&self, edits: impl IntoIterator<Item = (Range<usize>, String)>) -> StoredSql {
         let (mut sql, mut copied) = (String::with_capacity(self.sql.len()), 0);
         let mut places = self.places.clone();
         let mut waiting = places.iter_mut().flatten().peekable();
@@ -370,7 +370,7 @@ impl Stored {
             sql.push_str(&text);
             copied = bytes.end;
         }
-        Stored { sql, places, positional: self.positional.clone(), addition: self.addition }
+        StoredSql { sql, places, positional: self.positional.clone(), addition: self.addition }
     }
 
     /// The text with its constants fixed: parsed as the session does, and printed independently of it. Constants that
@@ -378,20 +378,23 @@ impl Stored {
     ///
     /// # Errors
     /// A constant means nothing in the session, such as the name of a relation that does not exist.
-    pub fn settled(&self, session: &TypeContext, for_all: &TypeContext) -> Result<Stored, Error> {
+    pub fn settled(&self, session: &TypeContext, for_all: &TypeContext) -> Result<StoredSql, Error> {
         let (mut placed, mut edits) = (self.clone(), Vec::new());
         for place in placed.places.iter_mut().flatten() {
-            let Name::Unsettled(ty) = &place.name else { continue };
+            let NameTarget::Unsettled(ty) = &place.name else { continue };
             let text = self.sql.get(place.bytes.start + 1..place.bytes.end - 1).unwrap_or_default().replace("''", "'");
             let (value, mut written) = (Value::parse(&text, ty, session)?, String::new());
             value.write_text(ty, for_all, &mut written);
             edits.push((place.bytes.clone(), quoted(&written)));
-            if let Some(name) = Name::of_constant(&value, ty) {
+            if let Some(name) = NameTarget::of_constant(&value, ty) {
                 place.name = name;
             }
         }
         let mut settled = placed.edited(edits);
-        settled.places.iter_mut().for_each(|places| places.retain(|place| !matches!(place.name, Name::Unsettled(_))));
+        settled
+            .places
+            .iter_mut()
+            .for_each(|places| places.retain(|place| !matches!(place.name, NameTarget::Unsettled(_))));
         Ok(settled)
     }
 
@@ -399,8 +402,8 @@ impl Stored {
     pub fn move_attributes(&mut self, composite: u32, moved: &dyn Fn(ColumnId) -> ColumnId) {
         for place in self.places.iter_mut().flatten() {
             match &mut place.name {
-                Name::Attribute(holder, id) if *holder == composite => *id = moved(*id),
-                Name::Attributes(holder, all) if *holder == composite => {
+                NameTarget::Attribute(holder, id) if *holder == composite => *id = moved(*id),
+                NameTarget::Attributes(holder, all) if *holder == composite => {
                     all.iter_mut().for_each(|it| it.0 = moved(it.0))
                 }
                 _ => {}
@@ -413,7 +416,7 @@ impl Stored {
     pub fn columns(&self) -> Vec<ColumnId> {
         let mut columns = Vec::new();
         for place in self.places() {
-            if let Name::Column(column) = place.name
+            if let NameTarget::Column(column) = place.name
                 && !columns.contains(&column)
             {
                 columns.push(column);
@@ -425,27 +428,29 @@ impl Stored {
     /// The relations that its `regclass` constants name; those of bare text are looked up in `context`.
     pub fn relations(&self, context: &TypeContext) -> Vec<u32> {
         let Some(places) = &self.places else { return definition::relations(&self.sql, context) };
-        let constant = |place: &NameRef| if let Name::Constant(oid) = place.name { Some(oid) } else { None };
+        let constant = |place: &NameRef| if let NameTarget::Constant(oid) = place.name { Some(oid) } else { None };
         places.iter().filter_map(constant).collect()
     }
 
     /// The text as the value of a cast.
-    pub fn cast(&self, ty: &Type) -> Stored {
+    pub fn cast(&self, ty: &Type) -> StoredSql {
         let end = self.sql.len();
         let mut cast = self.edited([(0..0, "(".to_owned()), (end..end, format!(")::{ty}"))]);
         let element = ty.element().filter(|_| matches!(ty, Type::Array(_))).unwrap_or(ty);
         if let (Some(places), Some(_)) = (&mut cast.places, definer(ty.oid())) {
-            places
-                .push(NameRef { bytes: end + 4..end + 4 + element.to_string().len(), name: Name::Type(element.oid()) });
+            places.push(NameRef {
+                bytes: end + 4..end + 4 + element.to_string().len(),
+                name: NameTarget::Type(element.oid()),
+            });
         }
         cast
     }
 
     /// The text for a table that has the same columns under other ids.
-    pub fn with_columns(&self, id_of: &dyn Fn(ColumnId) -> ColumnId) -> Stored {
+    pub fn with_columns(&self, id_of: &dyn Fn(ColumnId) -> ColumnId) -> StoredSql {
         let mut moved = self.clone();
         for place in moved.places.iter_mut().flatten() {
-            if let Name::Column(id) = &mut place.name {
+            if let NameTarget::Column(id) = &mut place.name {
                 *id = id_of(*id);
             }
         }
@@ -453,29 +458,38 @@ impl Stored {
     }
 
     /// The relations in its FROM clauses, in order.
-    pub fn sources(&self) -> impl Iterator<Item = &Source> {
+    pub fn sources(&self) -> impl Iterator<Item = &FromRelation> {
         self.places().iter().filter_map(|place| match &place.name {
-            Name::Source(source) => Some(source),
+            NameTarget::Source(source) => Some(source),
             _ => None,
         })
     }
 
     /// The other objects that it names, each once. A relation whose columns are read is used through them alone.
-    pub fn uses(&self) -> Vec<Used> {
-        let mut used: Vec<Used> = self.positional().iter().map(|(holder, id)| Used::Column(*holder, *id)).collect();
+    pub fn uses(&self) -> Vec<UsedObject> {
+        let mut used: Vec<UsedObject> =
+            self.positional().iter().map(|(holder, id)| UsedObject::Column(*holder, *id)).collect();
         for place in self.places() {
             match &place.name {
-                Name::Constant(oid) | Name::Target(oid, _) => used.push(Used::Relation(*oid)),
-                Name::Collation(id) => used.push(Used::Collation(*id)),
-                Name::Routine(id) => used.push(Used::Routine(*id)),
-                Name::Type(oid) | Name::Cast(oid) => used.extend(definer(*oid).map(Used::Type)),
-                Name::Attribute(holder, id) => used.push(Used::Column(*holder, *id)),
-                Name::Attributes(holder, all) => used.extend(all.iter().map(|(id, _)| Used::Column(*holder, *id))),
-                Name::Objects(ty, oids) => used.extend(oids.iter().filter_map(|oid| Used::named_by(*ty, *oid))),
-                Name::Source(source) if source.read.is_empty() => used.push(Used::Relation(source.relation)),
-                Name::Source(source) => used.extend(source.read.iter().map(|id| Used::Column(source.relation, *id))),
-                Name::Column(_) | Name::Field(..) | Name::Labels(..) => {}
-                Name::OwnRow | Name::RowEnd(..) | Name::Variable(_) | Name::Unsettled(_) => {}
+                NameTarget::Constant(oid) | NameTarget::Target(oid, _) => used.push(UsedObject::Relation(*oid)),
+                NameTarget::Collation(id) => used.push(UsedObject::Collation(*id)),
+                NameTarget::Routine(id) => used.push(UsedObject::Routine(*id)),
+                NameTarget::Type(oid) | NameTarget::Cast(oid) => used.extend(definer(*oid).map(UsedObject::Type)),
+                NameTarget::Attribute(holder, id) => used.push(UsedObject::Column(*holder, *id)),
+                NameTarget::Attributes(holder, all) => {
+                    used.extend(all.iter().map(|(id, _)| UsedObject::Column(*holder, *id)))
+                }
+                NameTarget::Objects(ty, oids) => {
+                    used.extend(oids.iter().filter_map(|oid| UsedObject::named_by(*ty, *oid)))
+                }
+                NameTarget::Source(source) if source.read.is_empty() => {
+                    used.push(UsedObject::Relation(source.relation))
+                }
+                NameTarget::Source(source) => {
+                    used.extend(source.read.iter().map(|id| UsedObject::Column(source.relation, *id)))
+                }
+                NameTarget::Column(_) | NameTarget::Field(..) | NameTarget::Labels(..) => {}
+                NameTarget::OwnRow | NameTarget::RowEnd(..) | NameTarget::Variable(_) | NameTarget::Unsettled(_) => {}
             }
         }
         used.sort_unstable();
@@ -495,12 +509,12 @@ mod tests {
     use crate::catalog::codec::fields::bytes_of;
 
     fn column(bytes: Range<usize>, id: u32) -> NameRef {
-        NameRef { bytes, name: Name::Column(ColumnId(id)) }
+        NameRef { bytes, name: NameTarget::Column(ColumnId(id)) }
     }
 
     #[test]
     fn places_follow_edits() {
-        let stored = Stored::new("a < b + a".to_owned(), vec![column(8..9, 1), column(0..1, 1), column(4..5, 2)]);
+        let stored = StoredSql::new("a < b + a".to_owned(), vec![column(8..9, 1), column(0..1, 1), column(4..5, 2)]);
         let edited = stored.edited([(0..0, "(".to_owned()), (4..5, "long".to_owned()), (9..9, ")".to_owned())]);
         assert_eq!(edited.written(), "(a < long + a)");
         let names: Vec<&str> = edited.places().iter().map(|place| &edited.written()[place.bytes.clone()]).collect();
@@ -511,22 +525,22 @@ mod tests {
     #[test]
     fn constants_are_fixed_when_they_are_stored() {
         let session = TypeContext { now: 3_600_000_000, ..TypeContext::default() };
-        let now = NameRef { bytes: 0..5, name: Name::Unsettled(Type::TIMESTAMPTZ) };
-        let stored = Stored::new("'now' > a".to_owned(), vec![now, column(8..9, 1)]);
+        let now = NameRef { bytes: 0..5, name: NameTarget::Unsettled(Type::TIMESTAMPTZ) };
+        let stored = StoredSql::new("'now' > a".to_owned(), vec![now, column(8..9, 1)]);
         let settled = stored.settled(&session, &TypeContext::default()).unwrap();
-        assert_eq!(settled, Stored::new("'2000-01-01 01:00:00+00' > a".to_owned(), vec![column(27..28, 1)]));
+        assert_eq!(settled, StoredSql::new("'2000-01-01 01:00:00+00' > a".to_owned(), vec![column(27..28, 1)]));
     }
 
     #[test]
     fn version_4_gets_the_bytes_that_it_knows() {
-        let attribute = NameRef { bytes: 4..5, name: Name::Attribute(20_000, ColumnId(2)) };
-        let mut stored = Stored::new("(a).b".to_owned(), vec![column(1..2, 1), attribute]);
-        assert_eq!(Stored::read(&bytes_of(&stored)), Ok(stored.clone()));
+        let attribute = NameRef { bytes: 4..5, name: NameTarget::Attribute(20_000, ColumnId(2)) };
+        let mut stored = StoredSql::new("(a).b".to_owned(), vec![column(1..2, 1), attribute]);
+        assert_eq!(StoredSql::read(&bytes_of(&stored)), Ok(stored.clone()));
         stored.limit_to_version_4();
         assert_eq!(
             bytes_of(&stored),
             b"\xff\x01\x05(a).b\x02\x0f\x0e\x01\x06\x01\x01\x01\x02\x01\x02\x02\x04\x00\x01\x01\x01"
         );
-        assert!(!Stored::read(&bytes_of(&stored)).unwrap().is_resolved());
+        assert!(!StoredSql::read(&bytes_of(&stored)).unwrap().is_resolved());
     }
 }

@@ -8,10 +8,11 @@ use super::acl::ObjectClass;
 use super::codec::tagged;
 use super::codec::version4::knows_type;
 use super::{
-    CatalogView, Column, ColumnId, DatabaseId, Dependency, Described, FIRST_USER_OID, IndexColumn, Name, NameKind,
-    Object, Part, Relation, SchemaId, SearchPath, Stored, Table, TableId, Tie, quote_ident, system,
+    CatalogObject, CatalogView, Column, ColumnId, DatabaseId, Dependency, DependencyKind, FIRST_USER_OID, IndexColumn,
+    NameKind, Object, ObjectName, ObjectPart, Relation, SchemaId, SearchPath, StoredSql, Table, TableId, quote_ident,
+    system,
 };
-use quorate_types::named::{Form, NamedType};
+use quorate_types::named::{NamedKind, NamedType};
 use quorate_types::row::decode_row;
 use quorate_types::{RowType, Type, TypeContext, Value};
 use std::sync::Arc;
@@ -28,7 +29,7 @@ pub struct UserType {
     /// NOT NULL of a domain.
     pub not_null: bool,
     /// The default of a domain.
-    pub default: Option<Stored>,
+    pub default: Option<StoredSql>,
     /// The CHECK constraints of a domain, by name.
     pub checks: Vec<DomainCheck>,
     /// Rises whenever a composite type loses an attribute. Under one number, a position means one attribute, whatever
@@ -45,7 +46,7 @@ pub struct DomainCheck {
     pub id: u32,
     pub name: String,
     /// A condition over a row of [`UserType::value_table`].
-    pub condition: Stored,
+    pub condition: StoredSql,
     /// Whether the existing values were checked.
     pub validated: bool,
 }
@@ -65,7 +66,7 @@ impl UserType {
     }
 
     /// The definition of an enum or domain that has no name yet.
-    pub fn unnamed(form: Form) -> Type {
+    pub fn unnamed(form: NamedKind) -> Type {
         Type::Named(Arc::new(NamedType { oid: 0, array_oid: 0, name: String::new(), form }))
     }
 
@@ -96,13 +97,13 @@ impl UserType {
     /// The type right below a domain.
     pub fn domain_base(&self) -> Option<&Type> {
         match self.ty.form()? {
-            Form::Domain(base) => Some(base),
+            NamedKind::Domain(base) => Some(base),
             _ => None,
         }
     }
 
     /// The default of a domain as PostgreSQL's catalog shows it.
-    pub fn shown_default(&self) -> Option<&Stored> {
+    pub fn shown_default(&self) -> Option<&StoredSql> {
         let base = self.domain_base()?;
         self.default.as_ref().filter(|text| !text.is_no_default_of(base))
     }
@@ -139,7 +140,7 @@ impl UserType {
     }
 }
 
-impl Described for UserType {
+impl CatalogObject for UserType {
     fn id(&self) -> u32 {
         self.id
     }
@@ -152,11 +153,11 @@ impl Described for UserType {
         Some(ObjectClass::Type)
     }
 
-    fn name(&self) -> Name {
-        Name::new(NameKind::Type, self.schema.0, &self.name)
+    fn name(&self) -> ObjectName {
+        ObjectName::new(NameKind::Type, self.schema.0, &self.name)
     }
 
-    fn set_name(&mut self, name: Name) {
+    fn set_name(&mut self, name: ObjectName) {
         (self.schema, self.name) = (SchemaId(name.parent), name.text);
         self.stamp();
     }
@@ -167,7 +168,7 @@ impl Described for UserType {
 
     fn remove(&mut self, part: Object) {
         self.checks.retain(|check| check.id != part.id);
-        if let (Part::Column(ColumnId(number)), Some(attributes)) = (part.part, self.attributes()) {
+        if let (ObjectPart::Column(ColumnId(number)), Some(attributes)) = (part.part, self.attributes()) {
             let others = attributes.iter().zip(1..).filter(|(_, own)| *own != number);
             self.redefine(UserType::composite(others.map(|(attribute, _)| attribute.clone()).collect()));
             self.layout += u64::from(self.layout > 0);
@@ -175,7 +176,7 @@ impl Described for UserType {
     }
 
     fn texts(&self) -> Vec<&str> {
-        self.default.iter().chain(self.checks.iter().map(|check| &check.condition)).map(Stored::written).collect()
+        self.default.iter().chain(self.checks.iter().map(|check| &check.condition)).map(StoredSql::written).collect()
     }
 
     fn uses(&self, _catalog: &CatalogView) -> Vec<Dependency> {
@@ -197,7 +198,7 @@ impl Described for UserType {
 impl Object {
     /// The edge to the type or table that defines `ty` or its elements; `None` for a built-in type.
     pub fn uses_type(self, ty: &Type) -> Option<Dependency> {
-        Some(self.uses(Object::whole(definer(ty.oid())?), Tie::Normal))
+        Some(self.uses(Object::whole(definer(ty.oid())?), DependencyKind::Normal))
     }
 }
 
@@ -252,7 +253,7 @@ impl CatalogView {
     pub fn current_type(&self, ty: &Type) -> Type {
         let found = definer(ty.oid()).and_then(|_| self.type_by_oid(ty.oid(), ty.typmod()));
         match (found, ty.form()) {
-            (Some(found), Some(Form::Collated(_, collation))) => found.collated(*collation),
+            (Some(found), Some(NamedKind::Collated(_, collation))) => found.collated(*collation),
             (found, _) => found.unwrap_or_else(|| ty.clone()),
         }
     }

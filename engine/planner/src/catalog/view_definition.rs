@@ -4,12 +4,12 @@
 //! the binder replaces it by its query. A materialized view stores the rows that its query gave at the last REFRESH.
 
 use super::codec::tagged;
-use super::{Stored, Table};
+use super::{StoredSql, Table};
 
 /// The query of a view, and its options.
 #[derive(Clone, Debug, Default, PartialEq, Eq)]
 pub struct View {
-    pub query: Stored,
+    pub query: StoredSql,
     /// The names that the query gives its columns. The view may have others.
     pub names: Vec<String>,
     pub materialized: bool,

@@ -3,9 +3,9 @@
 //! A condition on keys that are plain columns holds for whole groups, and is pushed below the aggregation. A lone MIN
 //! or MAX of a column reads one row, if an index gives the rows in its order.
 
-use super::build::{Built, Planner, Want};
-use super::scan::access::{self, Order};
-use crate::plan::choices::Rule;
+use super::build::{BuiltNode, Planner, Requirements};
+use super::scan::access::{self, ScanOrder};
+use crate::plan::choices::OptimizerRule;
 use crate::plan::logical::{Col, ColId, Rel, columns_of};
 use crate::plan::safety::has_subquery;
 use crate::plan::{AggregateCall, AggregateFunction, Expr, Node, NodeKind};
@@ -21,13 +21,13 @@ impl Planner {
         sets: Vec<Vec<usize>>,
         aggregates: Vec<(Col, AggregateCall)>,
         conjuncts: Vec<Expr>,
-        want: &Want,
-    ) -> Result<Built> {
+        want: &Requirements,
+    ) -> Result<BuiltNode> {
         if groups.is_empty()
             && sets.is_empty()
             && let Some(apart) = self.extremes_apart(&input, &aggregates)
         {
-            return self.build(apart, conjuncts, &Want::columns(want.columns.clone()));
+            return self.build(apart, conjuncts, &Requirements::columns(want.columns.clone()));
         }
         // A condition on keys that are plain columns holds for whole groups, so it is pushed down. Not so with several
         // grouping sets, where a key may be NULL for all rows.
@@ -47,7 +47,7 @@ impl Planner {
                 && !conjunct.is_volatile()
         };
         let (down, here): (Vec<Expr>, Vec<Expr>) = conjuncts.into_iter().partition(goes_down);
-        let kept = Want::columns(want.columns.clone()).and_exprs(&here).columns;
+        let kept = Requirements::columns(want.columns.clone()).and_exprs(&here).columns;
         let (mut groups, mut aggregates) = (groups, aggregates);
         let input = self.volatile_first(input, &mut groups, &mut aggregates);
         aggregates.retain(|(col, _)| kept.contains(&col.id));
@@ -55,8 +55,9 @@ impl Planner {
             call.args.iter().chain(&call.filter).chain(call.order_by.iter().map(|key| &key.expr)).cloned().collect()
         };
         let read: Vec<Expr> = aggregates.iter().flat_map(|(_, call)| parts(call)).collect();
-        let mut below = Want::default().and_exprs(groups.iter().map(|(_, expr)| expr)).and_exprs(&read);
-        let extreme = if groups.is_empty() && self.allows(Rule::MinMax) { extreme_order(&aggregates) } else { None };
+        let mut below = Requirements::default().and_exprs(groups.iter().map(|(_, expr)| expr)).and_exprs(&read);
+        let extreme =
+            if groups.is_empty() && self.allows(OptimizerRule::MinMax) { extreme_order(&aggregates) } else { None };
         let mut down = down;
         if let Some((order, not_null)) = extreme {
             below.order = order;
@@ -69,7 +70,7 @@ impl Planner {
         let keys: Vec<Expr> = groups.iter().map(|(_, expr)| expr.clone()).chain(read).collect();
         let needs_no_repeats = aggregates.iter().all(is_set) && below.order.is_empty();
         if let Some(skipping) = needs_no_repeats.then(|| self.skipping(&input, &down, &keys, 1.0)).flatten() {
-            let mut built = self.build(input, down, &Want { columns: below.columns, ..skipping })?;
+            let mut built = self.build(input, down, &Requirements { columns: below.columns, ..skipping })?;
             self.skip(&mut built, &keys, None);
             return self.aggregate_node(built, groups, sets, aggregates).and_then(|built| self.filter(built, here));
         }
@@ -112,24 +113,24 @@ impl Planner {
     }
 
     /// MIN and MAX read one row if the rows come in the right order.
-    fn first_of_order(&mut self, built: Built, want: &Want) -> Built {
+    fn first_of_order(&mut self, built: BuiltNode, want: &Requirements) -> BuiltNode {
         if want.order.is_empty() || !access::satisfied(&built.order, &want.order) {
             return built;
         }
-        self.fire(Rule::MinMax);
+        self.fire(OptimizerRule::MinMax);
         let types = built.node.types.clone();
         let kind =
             NodeKind::Limit { input: Box::new(built.node), limit: want.limit.clone(), offset: None, ties: Vec::new() };
-        Built { node: Node { kind, types, rows: 1.0 }, layout: built.layout, order: built.order }
+        BuiltNode { node: Node { kind, types, rows: 1.0 }, layout: built.layout, order: built.order }
     }
 
     fn aggregate_node(
         &mut self,
-        mut built: Built,
+        mut built: BuiltNode,
         groups: Vec<(Col, Expr)>,
         sets: Vec<Vec<usize>>,
         aggregates: Vec<(Col, AggregateCall)>,
-    ) -> Result<Built> {
+    ) -> Result<BuiltNode> {
         let mut layout = Vec::with_capacity(groups.len() + aggregates.len());
         let mut types = Vec::with_capacity(groups.len() + aggregates.len());
         let mut keys = Vec::with_capacity(groups.len());
@@ -160,12 +161,12 @@ impl Planner {
         }
         let keys = self.all_slots(keys, &built.layout)?;
         let kind = NodeKind::Aggregate { input: Box::new(built.node), groups: keys, aggregates: calls, sets };
-        Ok(Built { node: Node { kind, types, rows }, layout, order: Order::new() })
+        Ok(BuiltNode { node: Node { kind, types, rows }, layout, order: ScanOrder::new() })
     }
 }
 
 /// The order in which the first row is the result of the only aggregate, MIN or MAX of a column.
-fn extreme_order(aggregates: &[(Col, AggregateCall)]) -> Option<(Order, Expr)> {
+fn extreme_order(aggregates: &[(Col, AggregateCall)]) -> Option<(ScanOrder, Expr)> {
     let [(_, call)] = aggregates else { return None };
     let descending = match call.function {
         AggregateFunction::Min => false,

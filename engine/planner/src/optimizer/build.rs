@@ -5,43 +5,43 @@
 //! spans, filters or join keys where all their columns are present. Then ids become slots of the layout, or slots of
 //! outer rows.
 //!
-//! Invariant: the rows of a `Built` satisfy all conjuncts that were passed in.
+//! Invariant: the rows of a `BuiltNode` satisfy all conjuncts that were passed in.
 //! Invariant: a layout holds every wanted column that the relation makes.
 
-use super::Options;
+use super::OptimizerOptions;
 use super::estimate::Estimator;
 use super::rewrite::conjuncts_of;
-use super::scan::access::{self, Order};
+use super::scan::access::{self, ScanOrder};
 use super::scan::relaid;
-use crate::plan::choices::{Rule, RuleSet};
+use crate::plan::choices::{OptimizerRule, RuleSet};
 use crate::plan::cost;
 use crate::plan::logical::{Col, ColId, Query, Rel, collect_columns, columns_of};
 use crate::plan::node::SetOperation;
 use crate::plan::safety::has_subquery;
 use crate::plan::{Expr, InitPlan, JoinKind, Node, NodeKind, SortKey, TableFunction};
 use quorate_types::error::{Error, Result};
-use quorate_types::stack::Room;
+use quorate_types::stack::StackAllowance;
 use quorate_types::{CastKind, Type, Value, meter};
 use std::collections::BTreeSet;
 
 /// Maximum nodes of an expression that is merged into another: each step would copy a larger one.
-const MOST_MERGED: usize = 64;
+const MAX_MERGED: usize = 64;
 /// Rows of joins keep up to this many columns that nothing reads any more.
-const MOST_UNREAD: usize = 64;
+const MAX_UNREAD: usize = 64;
 
 /// An operator and the columns of its rows.
-pub(super) struct Built {
+pub(super) struct BuiltNode {
     pub(super) node: Node,
     pub(super) layout: Vec<ColId>,
-    pub(super) order: Order,
+    pub(super) order: ScanOrder,
 }
 
 /// The requirements that the operators above place on a relation.
 #[derive(Clone, Default)]
-pub(super) struct Want {
+pub(super) struct Requirements {
     pub(super) columns: BTreeSet<ColId>,
     /// An order that would save a sort.
-    pub(super) order: Order,
+    pub(super) order: ScanOrder,
     /// At most so many rows will be read.
     pub(super) limit: Option<Expr>,
     /// About so many rows will be read, if they come in that order. Unlike `limit`, it promises nothing.
@@ -50,12 +50,12 @@ pub(super) struct Want {
     pub(super) skipped: f64,
 }
 
-impl Want {
-    pub(super) fn columns(columns: BTreeSet<ColId>) -> Want {
-        Want { columns, ..Want::default() }
+impl Requirements {
+    pub(super) fn columns(columns: BTreeSet<ColId>) -> Requirements {
+        Requirements { columns, ..Requirements::default() }
     }
 
-    pub(super) fn and_exprs<'e>(mut self, exprs: impl IntoIterator<Item = &'e Expr>) -> Want {
+    pub(super) fn and_exprs<'e>(mut self, exprs: impl IntoIterator<Item = &'e Expr>) -> Requirements {
         exprs.into_iter().for_each(|expr| collect_columns(expr, &mut self.columns));
         self
     }
@@ -63,22 +63,22 @@ impl Want {
 
 /// The state of planning one statement.
 pub(super) struct Planner {
-    pub(super) options: Options,
+    pub(super) options: OptimizerOptions,
     /// The stack that any tree of the statement may take.
-    pub(super) room: Room,
+    pub(super) room: StackAllowance,
     pub(super) next_col: ColId,
     /// Layouts of the rows outside, the nearest last.
     pub(super) outer: Vec<Vec<ColId>>,
     /// Projections that guards may still add. Each makes the plan deeper, and the stack is reserved only for subqueries.
     pub(super) spare_projections: usize,
     pub(super) init: Vec<InitPlan>,
-    pub(super) indexes: super::scan::computed::Indexes,
+    pub(super) indexes: super::scan::computed::ExpressionIndexes,
     pub(super) nearest_sorts: Vec<super::scan::nearest::NearestSort>,
     /// The page that the limit which is being planned asks of its sort.
-    pub(super) page: Option<super::scan::nearest_page::Page>,
+    pub(super) page: Option<super::scan::nearest_page::LimitOffset>,
     /// The page whose rows are being ranked, until the sort below the rank takes it.
-    pub(super) page_below_rank: Option<super::scan::nearest_page::Page>,
-    pub(super) splits: crate::plan::partition::Splits,
+    pub(super) page_below_rank: Option<super::scan::nearest_page::LimitOffset>,
+    pub(super) splits: crate::plan::partition::PartitionedTables,
     pub(super) cte_queries: Vec<Option<Query>>,
     /// The WITH queries that are not inlined, and have been rewritten.
     pub(super) cte_rewritten: BTreeSet<usize>,
@@ -96,7 +96,7 @@ pub(super) struct Planner {
 }
 
 impl Planner {
-    pub(super) fn new(next_col: ColId, ctes: Vec<Query>, options: Options, room: Room) -> Planner {
+    pub(super) fn new(next_col: ColId, ctes: Vec<Query>, options: OptimizerOptions, room: StackAllowance) -> Planner {
         let cte_nodes = ctes.iter().map(|_| None).collect();
         Planner {
             options,
@@ -126,12 +126,12 @@ impl Planner {
         (self.init, self.cte_nodes.into_iter().map(|node| node.unwrap_or_else(nothing)).collect())
     }
 
-    pub(super) fn allows(&self, rule: Rule) -> bool {
+    pub(super) fn allows(&self, rule: OptimizerRule) -> bool {
         self.options.optimizer && !self.options.rules_off.has(rule)
     }
 
     /// Notes for EXPLAIN that a rule has shaped the plan.
-    pub(super) fn fire(&mut self, rule: Rule) {
+    pub(super) fn fire(&mut self, rule: OptimizerRule) {
         self.fired = self.fired.with(rule);
     }
 
@@ -143,7 +143,7 @@ impl Planner {
     }
 
     /// The number of rows that the operators above will read, if they read only the first ones.
-    pub(super) fn rows_read(&self, want: &Want) -> Option<f64> {
+    pub(super) fn rows_read(&self, want: &Requirements) -> Option<f64> {
         want.expected.or_else(|| want.limit.as_ref().map(|limit| self.estimator.limit_rows(limit)))
     }
 
@@ -153,15 +153,15 @@ impl Planner {
     }
 
     /// A query: its columns in order.
-    pub(super) fn query(&mut self, query: Query, limit: Option<Expr>) -> Result<Built> {
+    pub(super) fn query(&mut self, query: Query, limit: Option<Expr>) -> Result<BuiltNode> {
         let columns = query.columns.iter().map(|col| col.id).collect();
-        let want = Want { limit, ..Want::columns(columns) };
+        let want = Requirements { limit, ..Requirements::columns(columns) };
         let built = self.build(query.rel, Vec::new(), &want)?;
         self.project_to(built, &query.columns)
     }
 
     /// Rows of exactly these columns, in order.
-    pub(super) fn project_to(&mut self, built: Built, columns: &[Col]) -> Result<Built> {
+    pub(super) fn project_to(&mut self, built: BuiltNode, columns: &[Col]) -> Result<BuiltNode> {
         let ids: Vec<ColId> = columns.iter().map(|col| col.id).collect();
         if built.layout == ids {
             return Ok(built);
@@ -180,8 +180,14 @@ impl Planner {
         Ok(self.project(built, exprs, types, ids))
     }
 
-    pub(super) fn project(&mut self, built: Built, exprs: Vec<Expr>, types: Vec<Type>, layout: Vec<ColId>) -> Built {
-        let Built { mut node, order, .. } = built;
+    pub(super) fn project(
+        &mut self,
+        built: BuiltNode,
+        exprs: Vec<Expr>,
+        types: Vec<Type>,
+        layout: Vec<ColId>,
+    ) -> BuiltNode {
+        let BuiltNode { mut node, order, .. } = built;
         let mut exprs = exprs;
         if let NodeKind::Project { input, exprs: inner } = &mut node.kind
             && may_merge(&exprs, inner)
@@ -190,7 +196,11 @@ impl Planner {
             node = std::mem::replace(&mut **input, nothing());
         }
         let rows = node.rows;
-        Built { node: Node { kind: NodeKind::Project { input: Box::new(node), exprs }, types, rows }, layout, order }
+        BuiltNode {
+            node: Node { kind: NodeKind::Project { input: Box::new(node), exprs }, types, rows },
+            layout,
+            order,
+        }
     }
 
     /// Replaces column ids by slots, of the current row or of an outer row.
@@ -222,7 +232,7 @@ impl Planner {
         exprs.into_iter().map(|expr| self.slots(expr, layout)).collect()
     }
 
-    pub(super) fn build(&mut self, rel: Rel, conjuncts: Vec<Expr>, want: &Want) -> Result<Built> {
+    pub(super) fn build(&mut self, rel: Rel, conjuncts: Vec<Expr>, want: &Requirements) -> Result<BuiltNode> {
         meter::spend(conjuncts.len())?;
         meter::keep(want.columns.len() * size_of::<ColId>());
         let built = self.room.descend(|| self.build_relation(rel, conjuncts, want))?;
@@ -231,13 +241,13 @@ impl Planner {
     }
 
     /// Drops the columns that are not wanted, if they are many: in a chain of joins, each operator would carry all of those below.
-    fn narrowed(&mut self, built: Built, want: &Want) -> Built {
-        if built.layout.len() <= MOST_UNREAD {
+    fn narrowed(&mut self, built: BuiltNode, want: &Requirements) -> BuiltNode {
+        if built.layout.len() <= MAX_UNREAD {
             return built;
         }
         let wanted = built.layout.iter().enumerate().filter(|(_, id)| want.columns.contains(id));
         let (slots, layout): (Vec<usize>, Vec<ColId>) = wanted.map(|(slot, id)| (slot, *id)).unzip();
-        if built.layout.len() - layout.len() <= MOST_UNREAD {
+        if built.layout.len() - layout.len() <= MAX_UNREAD {
             return built;
         }
         let types: Vec<Type> = slots.iter().map(|slot| built.node.types[*slot].clone()).collect();
@@ -245,7 +255,7 @@ impl Planner {
         self.project(built, exprs, types, layout)
     }
 
-    fn build_relation(&mut self, rel: Rel, conjuncts: Vec<Expr>, want: &Want) -> Result<Built> {
+    fn build_relation(&mut self, rel: Rel, conjuncts: Vec<Expr>, want: &Requirements) -> Result<BuiltNode> {
         match rel {
             Rel::Filter { input, predicate } => {
                 let mut all = conjuncts_of(predicate);
@@ -253,7 +263,7 @@ impl Planner {
                 if self.options.optimizer || matches!(*input, Rel::Table { lock: Some(_), .. }) {
                     return self.build(*input, all, want);
                 }
-                let below = Want::columns(want.columns.clone()).and_exprs(&all);
+                let below = Requirements::columns(want.columns.clone()).and_exprs(&all);
                 let built = self.build(*input, Vec::new(), &below)?;
                 self.filter(built, all)
             }
@@ -272,7 +282,7 @@ impl Planner {
             Rel::Limit { input, limit, offset, ties } => self.limit(*input, limit, offset, ties, conjuncts, want),
             Rel::Distinct { input, columns, on } => self.distinct(*input, columns, on, conjuncts, want),
             Rel::SetOp { operation, all, mut left, mut right, columns } => {
-                let is_append = operation == SetOperation::Union && all && self.allows(Rule::UnionPushdown);
+                let is_append = operation == SetOperation::Union && all && self.allows(OptimizerRule::UnionPushdown);
                 let mut conjuncts = conjuncts;
                 if is_append {
                     self.push_into_branches(&mut conjuncts, &columns, [&mut *left, &mut *right]);
@@ -327,16 +337,22 @@ impl Planner {
     }
 
     /// Like [`Planner::filter`], for rows of which those above may read only the first.
-    pub(super) fn filter_for(&mut self, built: Built, conjuncts: Vec<Expr>, want: &Want) -> Result<Built> {
+    pub(super) fn filter_for(
+        &mut self,
+        built: BuiltNode,
+        conjuncts: Vec<Expr>,
+        want: &Requirements,
+    ) -> Result<BuiltNode> {
         let first = self.rows_read(want).filter(|_| access::satisfied(&built.order, &want.order));
-        let before = std::mem::replace(&mut self.rows_filtered, first.map(|first| first / cost::FILTERED));
+        let before =
+            std::mem::replace(&mut self.rows_filtered, first.map(|first| first / cost::DEFAULT_FILTER_SELECTIVITY));
         let filtered = self.filter(built, conjuncts);
         self.rows_filtered = before;
         filtered
     }
 
     /// Keeps rows that satisfy all conjuncts; subqueries in them become Apply operators first.
-    pub(super) fn filter(&mut self, mut built: Built, conjuncts: Vec<Expr>) -> Result<Built> {
+    pub(super) fn filter(&mut self, mut built: BuiltNode, conjuncts: Vec<Expr>) -> Result<BuiltNode> {
         // Conditions without subqueries go first.
         let (later, mut first): (Vec<Expr>, Vec<Expr>) = conjuncts.into_iter().partition(has_subquery);
         cost::cheapest_first(&mut first);
@@ -365,7 +381,7 @@ impl Planner {
         Ok(built)
     }
 
-    fn values(&mut self, rows: Vec<Vec<Expr>>, columns: &[Col]) -> Result<Built> {
+    fn values(&mut self, rows: Vec<Vec<Expr>>, columns: &[Col]) -> Result<BuiltNode> {
         let count = rows.len() as f64;
         if !rows.iter().flatten().any(has_subquery) {
             let mut slotted = Vec::with_capacity(rows.len());
@@ -388,16 +404,16 @@ impl Planner {
             inputs.push(self.project(built, exprs, types, columns.iter().map(|col| col.id).collect()).node);
         }
         match inputs.len() {
-            1 => Ok(Built {
+            1 => Ok(BuiltNode {
                 node: inputs.remove(0),
                 layout: columns.iter().map(|col| col.id).collect(),
-                order: Order::new(),
+                order: ScanOrder::new(),
             }),
             _ => Ok(leaf(NodeKind::Append { inputs, selector: None }, columns, count)),
         }
     }
 
-    fn cte(&mut self, index: usize, name: String, columns: Vec<Col>) -> Result<Built> {
+    fn cte(&mut self, index: usize, name: String, columns: Vec<Col>) -> Result<BuiltNode> {
         if let Some(query) = self.cte_queries.get_mut(index).and_then(Option::take) {
             if !query.free().is_empty() {
                 return Err(Error::unsupported(
@@ -413,7 +429,13 @@ impl Planner {
         Ok(leaf(NodeKind::CteScan { cte: crate::plan::CteId(index), name }, &columns, rows))
     }
 
-    fn sort(&mut self, mut input: Rel, keys: Vec<SortKey>, conjuncts: Vec<Expr>, want: &Want) -> Result<Built> {
+    fn sort(
+        &mut self,
+        mut input: Rel,
+        keys: Vec<SortKey>,
+        conjuncts: Vec<Expr>,
+        want: &Requirements,
+    ) -> Result<BuiltNode> {
         let order = self.index_order(&keys, &input).filter(|_| self.options.optimizer);
         // The first rows in another order may be any rows of this one.
         let fits = want.order.is_empty() || order.as_ref().is_some_and(|order| access::satisfied(order, &want.order));
@@ -423,7 +445,7 @@ impl Planner {
         let page = self.take_page(&keys, limit.as_ref());
         if let (Some(distance), Some(page)) = (ranked, &page) {
             let built = self.ranked_page(input, page.clone(), distance, want)?;
-            return Ok(Built { order: order.unwrap_or_default(), ..built });
+            return Ok(BuiltNode { order: order.unwrap_or_default(), ..built });
         }
         let nearest = match &limit {
             Some(limit) => self.nearest_order(&keys, &mut input, limit, page.as_ref().map_or(limit, |it| &it.size))?,
@@ -434,9 +456,9 @@ impl Planner {
             Some(order) => {
                 // Each page has the plan of the first.
                 let expected = page.as_ref().map(|it| self.estimator.limit_rows(&it.size)).or(self.rows_read(want));
-                Want { columns, order, limit: limit.clone(), expected, skipped: 0.0 }
+                Requirements { columns, order, limit: limit.clone(), expected, skipped: 0.0 }
             }
-            None => Want {
+            None => Requirements {
                 columns,
                 order: order.clone().unwrap_or_default(),
                 limit: limit.clone().filter(|_| order.is_some()),
@@ -468,7 +490,7 @@ impl Planner {
         let types = built.node.types.clone();
         let rows = built.node.rows;
         let kind = NodeKind::Sort { input: Box::new(built.node), keys: slotted, limit };
-        Ok(Built { node: Node { kind, types, rows }, layout: built.layout, order: order.unwrap_or_default() })
+        Ok(BuiltNode { node: Node { kind, types, rows }, layout: built.layout, order: order.unwrap_or_default() })
     }
 }
 
@@ -493,7 +515,7 @@ fn may_merge(exprs: &[Expr], inner: &[Expr]) -> bool {
     inner
         .iter()
         .zip(uses)
-        .all(|(expr, uses)| is_free(expr) || (uses <= 1 && expr.has_at_most(MOST_MERGED) && !expr.is_volatile()))
+        .all(|(expr, uses)| is_free(expr) || (uses <= 1 && expr.has_at_most(MAX_MERGED) && !expr.is_volatile()))
 }
 
 /// Replaces slots by the expressions of the projection below.
@@ -511,15 +533,15 @@ pub(super) fn put_in(expr: &mut Expr, inner: &[Expr]) {
     });
 }
 
-pub(super) fn leaf(kind: NodeKind, columns: &[Col], rows: f64) -> Built {
-    Built {
+pub(super) fn leaf(kind: NodeKind, columns: &[Col], rows: f64) -> BuiltNode {
+    BuiltNode {
         node: Node { kind, types: columns.iter().map(|col| col.ty.clone()).collect(), rows },
         layout: columns.iter().map(|col| col.id).collect(),
-        order: Order::new(),
+        order: ScanOrder::new(),
     }
 }
 
 /// One row without columns, for expressions that see none.
-pub(super) fn no_row() -> Built {
+pub(super) fn no_row() -> BuiltNode {
     leaf(NodeKind::Values { rows: vec![Vec::new()].into() }, &[], 1.0)
 }

@@ -3,7 +3,7 @@
 //! An init plan raises an error of its data only where its value is read, as the expression would.
 
 use super::build::Planner;
-use crate::plan::choices::Rule;
+use crate::plan::choices::OptimizerRule;
 use crate::plan::{ApplyKind, Expr, InitPlan, Node, NodeKind};
 use quorate_function::{Body, syntax};
 use quorate_types::named::base::search::REGCONFIG;
@@ -13,12 +13,12 @@ use std::borrow::Cow;
 /// Up to this many rows, constants are computed for each row.
 const MANY_ROWS: f64 = 64.0;
 /// Each init plan costs an execution a little, so a long list keeps its expressions.
-const MOST_INIT_PLANS: usize = 64;
+const MAX_INIT_PLANS: usize = 64;
 
 impl Planner {
     /// Takes the constants out of a tree that is complete. Their init plans come before any that has the tree.
     pub(super) fn compute_once(&mut self, node: &mut Node) {
-        if !self.allows(Rule::ConstantsOnce) {
+        if !self.allows(OptimizerRule::ConstantsOnce) {
             return;
         }
         let sees_many = match &node.kind {
@@ -45,10 +45,10 @@ impl Planner {
         // Names of objects are looked up in the catalog, whose errors do not wait until the value is read.
         let is_bound = |part: &Expr| matches!(part, Expr::Column { .. } | Expr::Shared { .. }) || part.ty().is_oid();
         let is_constant = |expr: &Expr| !expr.any(&mut |part| is_bound(part)) && expr.is_harmless();
-        if !is_work || self.init.len() >= MOST_INIT_PLANS || !is_constant(&without_options(expr)) {
+        if !is_work || self.init.len() >= MAX_INIT_PLANS || !is_constant(&without_options(expr)) {
             return expr.children_mut(&mut |child| self.take_constants(child));
         }
-        self.fire(Rule::ConstantsOnce);
+        self.fire(OptimizerRule::ConstantsOnce);
         *expr = self.init_value(std::mem::replace(expr, Expr::bool(true)));
     }
 

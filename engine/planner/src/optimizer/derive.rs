@@ -11,7 +11,7 @@ use crate::plan::safety::has_subquery;
 use crate::plan::{CompareOp, Expr};
 
 /// Alternatives with more terms are left alone: comparing the terms takes quadratic time.
-const MOST_TERMS: usize = 32;
+const MAX_TERMS: usize = 32;
 
 /// The condition with those that follow from it, and whether any do.
 pub(super) fn with_derived(condition: Expr) -> (Expr, bool) {
@@ -36,7 +36,7 @@ pub(super) fn with_derived(condition: Expr) -> (Expr, bool) {
 fn factored(parts: Vec<Expr>) -> Vec<Expr> {
     let mut alternatives: Vec<Vec<Expr>> = parts.into_iter().map(conjuncts_of).collect();
     let mut found = Vec::new();
-    if alternatives.iter().all(|terms| terms.len() <= MOST_TERMS) {
+    if alternatives.iter().all(|terms| terms.len() <= MAX_TERMS) {
         let is_common = |term: &&Expr| {
             !term.is_volatile() && !has_subquery(term) && alternatives.iter().all(|it| it.contains(term))
         };

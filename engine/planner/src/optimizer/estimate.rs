@@ -4,13 +4,13 @@
 //! Conditions on one column are estimated together, different columns count as independent, and the sample rows correct
 //! that for a table's own conditions. Without statistics, estimates are guessed from the table's keys.
 
-use super::Options;
+use super::OptimizerOptions;
 use crate::catalog::{Index, Table, TableId};
-use crate::plan::choices::{Choices, RuleSet, Varying};
-use crate::plan::cost::{self, Prices};
+use crate::plan::choices::{PlanChoices, RuleSet, VaryingEstimate};
+use crate::plan::cost::{self, ScanCosts};
 use crate::plan::logical::{Col, ColId, columns_of, renumber};
 use crate::plan::{CompareOp, Expr};
-use crate::statistics::{ColumnStatistics, ColumnTests, Knowledge, TableStatistics, Test, constant};
+use crate::statistics::{ColumnStatistics, ColumnTest, ColumnTests, EstimateInputs, TableStatistics, constant};
 use quorate_sort::IndirectSort;
 use quorate_types::{Category, Type, Value, row};
 use std::cell::{Cell, RefCell};
@@ -26,16 +26,16 @@ const COMPUTED_VALUES: f64 = 200.0;
 
 /// A table as estimates see it.
 #[derive(Clone)]
-pub(super) struct Profile {
+pub(super) struct TableProfile {
     pub rows: f64,
     pub statistics: Option<Arc<TableStatistics>>,
 }
 
-impl Profile {
-    pub(super) fn prices(&self) -> Prices {
+impl TableProfile {
+    pub(super) fn prices(&self) -> ScanCosts {
         self.statistics
             .as_ref()
-            .map_or(Prices::GUESSED, |statistics| Prices::measured(statistics.rows, statistics.width))
+            .map_or(ScanCosts::GUESSED, |statistics| ScanCosts::measured(statistics.rows, statistics.width))
     }
 
     /// The number of distinct values of the first `count` columns of an index.
@@ -56,7 +56,7 @@ struct Origin {
 /// The estimates of one statement.
 #[derive(Default)]
 pub(super) struct Estimator {
-    knowledge: Knowledge,
+    knowledge: EstimateInputs,
     seed: u32,
     /// Some table of the statement has statistics.
     is_informed: bool,
@@ -64,9 +64,9 @@ pub(super) struct Estimator {
     hides_values: bool,
     /// The version of the source before the first table was asked for.
     version: u64,
-    tables: RefCell<BTreeMap<TableId, (Arc<Table>, u64, Profile)>>,
+    tables: RefCell<BTreeMap<TableId, (Arc<Table>, u64, TableProfile)>>,
     origins: RefCell<BTreeMap<ColId, Origin>>,
-    varying: RefCell<Vec<Varying>>,
+    varying: RefCell<Vec<VaryingEstimate>>,
     /// Whether anything other than a unique key is read.
     pub scans: Cell<bool>,
     /// Estimates decide between indexes, or about a join.
@@ -75,7 +75,7 @@ pub(super) struct Estimator {
 
 impl Estimator {
     /// For a statement that names these tables.
-    pub(super) fn new(knowledge: Knowledge, options: Options, tables: &[Arc<Table>]) -> Estimator {
+    pub(super) fn new(knowledge: EstimateInputs, options: OptimizerOptions, tables: &[Arc<Table>]) -> Estimator {
         let source = knowledge.source.as_deref();
         let version = source.map_or(0, |source| source.version());
         let is_informed = source.is_some_and(|it| tables.iter().any(|table| it.known(table).statistics.is_some()));
@@ -90,10 +90,10 @@ impl Estimator {
         }
     }
 
-    pub(super) fn into_choices(self, rules: RuleSet, allows_point: bool) -> Choices {
+    pub(super) fn into_choices(self, rules: RuleSet, allows_point: bool) -> PlanChoices {
         let (scans, chooses) = (self.scans.get(), self.chooses.get());
         let tables = self.tables.into_inner().into_values().filter(|_| scans);
-        Choices {
+        PlanChoices {
             rules,
             allows_point,
             tables: tables.map(|(table, epoch, _)| (table, epoch)).collect(),
@@ -102,7 +102,7 @@ impl Estimator {
         }
     }
 
-    pub(super) fn profile(&self, table: &Arc<Table>) -> Profile {
+    pub(super) fn profile(&self, table: &Arc<Table>) -> TableProfile {
         let mut tables = self.tables.borrow_mut();
         let (_, _, profile) = tables.entry(table.id).or_insert_with(|| {
             let known = self.knowledge.source.as_ref().map(|source| source.known(table)).unwrap_or_default();
@@ -116,13 +116,13 @@ impl Estimator {
                 None if self.is_informed => known.growth.max(FEW_ROWS),
                 None => cost::TABLE_ROWS,
             };
-            (table.clone(), known.epoch, Profile { rows, statistics })
+            (table.clone(), known.epoch, TableProfile { rows, statistics })
         });
         profile.clone()
     }
 
     /// Notes that these ids stand for the columns of a table.
-    pub(super) fn note_table(&self, table: &Table, columns: &[Col], profile: &Profile) {
+    pub(super) fn note_table(&self, table: &Table, columns: &[Col], profile: &TableProfile) {
         let mut origins = self.origins.borrow_mut();
         for (col, column) in columns.iter().zip(&table.columns) {
             let statistics = profile.statistics.as_ref().and_then(|it| it.columns.get(&column.id)).cloned();
@@ -201,8 +201,8 @@ impl Estimator {
 
     /// The value of LIMIT or OFFSET, if it is known.
     pub(super) fn count(&self, count: &Expr) -> Option<f64> {
-        if self.is_informed && !count.is_immutable() && Test::value(count).is_some() {
-            self.note_varying(Varying::Count(count.clone()));
+        if self.is_informed && !count.is_immutable() && ColumnTest::value(count).is_some() {
+            self.note_varying(VaryingEstimate::Count(count.clone()));
         }
         let evaluator = self.knowledge.evaluator.as_deref().filter(|_| self.is_informed);
         constant(count, evaluator)?.as_f64().map(|count| count.max(0.0))
@@ -210,19 +210,19 @@ impl Estimator {
 
     /// The rows that a LIMIT asks for.
     pub(super) fn limit_rows(&self, limit: &Expr) -> f64 {
-        self.count(limit).map_or(cost::WANTED, |rows| rows.max(1.0))
+        self.count(limit).map_or(cost::DEFAULT_LIMIT_ROWS, |rows| rows.max(1.0))
     }
 
-    fn note_varying(&self, new: Varying) {
+    fn note_varying(&self, new: VaryingEstimate) {
         let mut varying = self.varying.borrow_mut();
-        let is_known = |known: &Varying| match (known, &new) {
-            (Varying::Rows(known), Varying::Rows(new)) => {
+        let is_known = |known: &VaryingEstimate| match (known, &new) {
+            (VaryingEstimate::Rows(known), VaryingEstimate::Rows(new)) => {
                 Arc::ptr_eq(&known.column, &new.column) && known.tests == new.tests
             }
-            (Varying::Count(known), Varying::Count(new)) => known == new,
+            (VaryingEstimate::Count(known), VaryingEstimate::Count(new)) => known == new,
             _ => false,
         };
-        if varying.len() < Choices::MOST_VARYING && !varying.iter().any(is_known) {
+        if varying.len() < PlanChoices::MOST_VARYING && !varying.iter().any(is_known) {
             varying.push(new);
         }
     }
@@ -247,7 +247,7 @@ impl Estimator {
         for tests in by_column.into_values() {
             share *= tests.share(self.knowledge.evaluator.as_deref());
             if tests.varies() {
-                self.note_varying(Varying::Rows(tests));
+                self.note_varying(VaryingEstimate::Rows(tests));
             }
         }
         share
@@ -257,9 +257,9 @@ impl Estimator {
     fn test(&self, conjunct: &Expr, local: &BTreeSet<ColId>) -> Option<(ColId, ColumnTests)> {
         let is_value = |expr: &Expr| columns_of(expr).is_disjoint(local);
         let compared = |op: CompareOp, value: &Expr| match op {
-            CompareOp::Eq => Some(Test::one_of(std::slice::from_ref(value))),
+            CompareOp::Eq => Some(ColumnTest::one_of(std::slice::from_ref(value))),
             CompareOp::Ne => None,
-            _ => Some(Test::Bound(op, Test::value(value))),
+            _ => Some(ColumnTest::Bound(op, ColumnTest::value(value))),
         };
         let subject = |expr: &Expr| {
             let (id, origin) = (column_of(expr).filter(|id| local.contains(id))?, self.origin(expr)?);
@@ -268,15 +268,15 @@ impl Estimator {
         let ((id, mut tests), test) = match conjunct {
             Expr::Compare { op, left, right } if is_value(right) => (subject(left)?, compared(*op, right)?),
             Expr::Compare { op, left, right } if is_value(left) => (subject(right)?, compared(op.flip(), left)?),
-            Expr::InList { input, list, negated: false } => (subject(input)?, Test::one_of(list)),
+            Expr::InList { input, list, negated: false } => (subject(input)?, ColumnTest::one_of(list)),
             Expr::Quantified { op: CompareOp::Eq, left, array, all: false } if is_value(array) => {
-                (subject(left)?, Test::Any(Test::value(array)))
+                (subject(left)?, ColumnTest::Any(ColumnTest::value(array)))
             }
             Expr::Like { input, pattern, case_insensitive: false, negated: false, .. } => {
-                (subject(input)?, Test::Like(Test::value(pattern)))
+                (subject(input)?, ColumnTest::Like(ColumnTest::value(pattern)))
             }
-            Expr::IsNull { input, negated: false } => (subject(input)?, Test::Null),
-            Expr::Column { .. } => (subject(conjunct)?, Test::one_of(&[Expr::bool(true)])),
+            Expr::IsNull { input, negated: false } => (subject(input)?, ColumnTest::Null),
+            Expr::Column { .. } => (subject(conjunct)?, ColumnTest::one_of(&[Expr::bool(true)])),
             _ => return None,
         };
         tests.tests.push(test);

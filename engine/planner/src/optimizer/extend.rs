@@ -1,6 +1,6 @@
 //! Computed columns and set-returning functions of the select list.
 
-use super::build::{Built, Planner, Want};
+use super::build::{BuiltNode, Planner, Requirements};
 use super::limit::first_rows;
 use crate::plan::cost;
 use crate::plan::logical::{Col, ColId, Rel, columns_of};
@@ -17,19 +17,19 @@ impl Planner {
         input: Rel,
         columns: Vec<(Col, Expr)>,
         conjuncts: Vec<Expr>,
-        want: &Want,
-    ) -> Result<Built> {
+        want: &Requirements,
+    ) -> Result<BuiltNode> {
         let own: BTreeSet<ColId> = columns.iter().map(|(col, _)| col.id).collect();
         let (mut down, mut here) = (Vec::new(), Vec::new());
         for mut conjunct in conjuncts {
             repeat_cheap(&mut conjunct, &columns);
             if columns_of(&conjunct).is_disjoint(&own) { down.push(conjunct) } else { here.push(conjunct) }
         }
-        let used = Want::columns(want.columns.clone()).and_exprs(&here).columns;
+        let used = Requirements::columns(want.columns.clone()).and_exprs(&here).columns;
         // A volatile expression runs even if its value is not read.
         let is_needed = |(col, expr): &(Col, Expr)| used.contains(&col.id) || has_effects(expr);
         let columns: Vec<(Col, Expr)> = columns.into_iter().filter(is_needed).collect();
-        let mut below = Want {
+        let mut below = Requirements {
             columns: used.iter().filter(|id| !own.contains(id)).copied().collect(),
             order: want.order.iter().map(|(id, descending)| (renamed(*id, &columns), *descending)).collect(),
             limit: want.limit.clone().filter(|_| here.is_empty()),
@@ -85,13 +85,13 @@ impl Planner {
         input: Rel,
         functions: Vec<(Col, TableFunction, Vec<Expr>)>,
         conjuncts: Vec<Expr>,
-        want: &Want,
-    ) -> Result<Built> {
+        want: &Requirements,
+    ) -> Result<BuiltNode> {
         let own: BTreeSet<ColId> = functions.iter().map(|(col, _, _)| col.id).collect();
         let (down, here): (Vec<Expr>, Vec<Expr>) = conjuncts
             .into_iter()
             .partition(|conjunct| columns_of(conjunct).is_disjoint(&own) && !conjunct.is_volatile());
-        let below = Want::columns(want.columns.clone())
+        let below = Requirements::columns(want.columns.clone())
             .and_exprs(&here)
             .and_exprs(functions.iter().flat_map(|(_, _, args)| args));
         let mut built = self.build(input, down, &below)?;
@@ -115,7 +115,7 @@ impl Planner {
         layout.extend(added.iter().map(|col| col.id));
         let rows = built.node.rows * cost::FUNCTION_ROWS;
         let kind = NodeKind::ProjectSet { input: Box::new(built.node), functions: slotted };
-        self.filter(Built { node: Node { kind, types, rows }, layout, order: built.order }, here)
+        self.filter(BuiltNode { node: Node { kind, types, rows }, layout, order: built.order }, here)
     }
 }
 

@@ -3,19 +3,19 @@
 use super::build::Planner;
 use super::derive::fixed;
 use super::rewrite::conjuncts_of;
-use crate::plan::choices::Rule;
+use crate::plan::choices::OptimizerRule;
 use crate::plan::logical::{Col, ColId, Rel, columns_of, renumber};
 use crate::plan::safety::has_subquery;
 use crate::plan::{AggregateCall, AggregateFunction, Expr, JoinKind};
 use std::collections::{BTreeMap, BTreeSet};
 
 /// More aggregates than this share one scan.
-const MOST_PROBES: usize = 8;
+const MAX_PROBES: usize = 8;
 
 impl Planner {
     /// The aggregates as a join of one row each; `None` if one of them would have to scan.
     pub(super) fn extremes_apart(&mut self, input: &Rel, aggregates: &[(Col, AggregateCall)]) -> Option<Rel> {
-        if !self.allows(Rule::MinMax) || !(2..=MOST_PROBES).contains(&aggregates.len()) {
+        if !self.allows(OptimizerRule::MinMax) || !(2..=MAX_PROBES).contains(&aggregates.len()) {
             return None;
         }
         let ordered = ordered_columns(input)?;

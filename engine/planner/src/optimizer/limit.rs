@@ -4,10 +4,10 @@
 //!
 //! A limit without numbers is a fence: the rows below are made as if they were asked for alone.
 
-use super::build::{Built, Planner, Want, nothing};
+use super::build::{BuiltNode, Planner, Requirements, nothing};
 use super::scan::access;
-use super::scan::nearest_page::Page;
-use crate::plan::choices::Rule;
+use super::scan::nearest_page::LimitOffset;
+use crate::plan::choices::OptimizerRule;
 use crate::plan::logical::Rel;
 use crate::plan::{Expr, IndexSpan, JoinKind, Node, NodeKind, Operator, Scan, SortKey};
 use quorate_function::syntax;
@@ -25,8 +25,8 @@ impl Planner {
         offset: Option<Expr>,
         ties: Vec<SortKey>,
         conjuncts: Vec<Expr>,
-        want: &Want,
-    ) -> Result<Built> {
+        want: &Requirements,
+    ) -> Result<BuiltNode> {
         let is_fence = limit.is_none() && offset.is_none();
         let (limit, offset) = (self.lifted_without_columns(limit)?, self.lifted_without_columns(offset)?);
         let (offset, limit) = (offset.map(|count| self.count_once(count)), limit.map(|count| self.count_once(count)));
@@ -40,14 +40,14 @@ impl Planner {
         // Which rows are the first is up to the input, whatever order is wanted of them above.
         let wanted = limit.as_ref().map(|limit| self.estimator.limit_rows(limit));
         let dropped = offset.as_ref().map_or(0.0, |offset| self.estimator.count(offset).unwrap_or(LONG_OFFSET));
-        let fetches_late = dropped >= LONG_OFFSET && ties.is_empty() && self.allows(Rule::LateFetch);
+        let fetches_late = dropped >= LONG_OFFSET && ties.is_empty() && self.allows(OptimizerRule::LateFetch);
         let (expected, skipped) = (wanted.map(|rows| rows + dropped), if fetches_late { dropped } else { 0.0 });
-        let mut below = Want { limit: most, expected, skipped, ..Want::columns(want.columns.clone()) };
+        let mut below = Requirements { limit: most, expected, skipped, ..Requirements::columns(want.columns.clone()) };
         if is_nearest {
             (below.order, below.expected) = (want.order.clone(), want.expected);
         }
         let below = below.and_exprs(conjuncts.iter().chain(ties.iter().map(|key| &key.expr)));
-        let outer_page = std::mem::replace(&mut self.page, Page::of(&input, [&limit, &offset, &below.limit]));
+        let outer_page = std::mem::replace(&mut self.page, LimitOffset::of(&input, [&limit, &offset, &below.limit]));
         let built = self.build(input, Vec::new(), &below);
         let is_cut = std::mem::replace(&mut self.page, outer_page).is_some_and(|page| page.is_cut);
         let mut built = built?;
@@ -60,7 +60,7 @@ impl Planner {
         }
         let rows = wanted.map_or(built.node.rows, |wanted| wanted.min(built.node.rows));
         if fetches_late && fetch_late(&mut built.node, &limit, &offset, rows).is_some() {
-            self.fire(Rule::LateFetch);
+            self.fire(OptimizerRule::LateFetch);
             return self.filter(built, conjuncts);
         }
         let mut slotted = Vec::with_capacity(ties.len());
@@ -77,7 +77,7 @@ impl Planner {
         }
         let types = built.node.types.clone();
         let kind = NodeKind::Limit { input: Box::new(built.node), limit, offset, ties: slotted };
-        let built = Built { node: Node { kind, types, rows }, layout: built.layout, order: built.order };
+        let built = BuiltNode { node: Node { kind, types, rows }, layout: built.layout, order: built.order };
         self.filter(built, conjuncts)
     }
 
@@ -135,7 +135,7 @@ fn fetch_late(node: &mut Node, limit: &Option<Expr>, offset: &Option<Expr>, rows
 }
 
 /// Cuts the rows to the wanted limit if they are already the first ones, so that later operators do no work for others.
-pub(super) fn first_rows(mut built: Built, want: &Want, rows: Option<f64>) -> Built {
+pub(super) fn first_rows(mut built: BuiltNode, want: &Requirements, rows: Option<f64>) -> BuiltNode {
     let is_first = want.order.is_empty() || access::satisfied(&built.order, &want.order);
     let rows = rows.filter(|_| is_first).map_or(built.node.rows, |rows| rows.min(built.node.rows));
     let is_cut = matches!(&built.node.kind, NodeKind::Sort { limit: Some(_), .. } | NodeKind::Limit { .. })
@@ -144,10 +144,10 @@ pub(super) fn first_rows(mut built: Built, want: &Want, rows: Option<f64>) -> Bu
         built.node.rows = rows;
         return built;
     };
-    let Built { node, layout, order } = built;
+    let BuiltNode { node, layout, order } = built;
     let types = node.types.clone();
     let kind = NodeKind::Limit { input: Box::new(node), limit: Some(limit.clone()), offset: None, ties: Vec::new() };
-    Built { node: Node { kind, types, rows }, layout, order }
+    BuiltNode { node: Node { kind, types, rows }, layout, order }
 }
 
 /// The rows that LIMIT and OFFSET together read at most.

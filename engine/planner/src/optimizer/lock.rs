@@ -9,13 +9,13 @@
 //!
 //! Invariant: both forms lock the same rows.
 
-use super::build::{Built, Planner, Want};
+use super::build::{BuiltNode, Planner, Requirements};
 use super::scan::access;
 use crate::catalog::Table;
 use crate::plan::logical::{Col, ColId, Rel, collect_columns, columns_of, renumber};
-use crate::plan::partition::Route;
+use crate::plan::partition::RouteStep;
 use crate::plan::safety::has_subquery;
-use crate::plan::{Expr, JoinKind, Lock, LockRows, MarkedLeaf, Node, NodeKind, RowMark, Scan};
+use crate::plan::{Expr, JoinKind, LockRows, LockSpec, MarkedLeaf, Node, NodeKind, RowMark, Scan};
 use quorate_base::LockWait;
 use quorate_types::error::{Error, Result};
 use quorate_types::meter;
@@ -28,7 +28,7 @@ struct Marked {
     table: Arc<Table>,
     columns: Vec<Col>,
     alias: String,
-    lock: Lock,
+    lock: LockSpec,
 }
 
 impl Marked {
@@ -48,8 +48,8 @@ impl Planner {
         mut input: Rel,
         condition: Option<Expr>,
         mut conjuncts: Vec<Expr>,
-        want: &Want,
-    ) -> Result<Built> {
+        want: &Requirements,
+    ) -> Result<BuiltNode> {
         let mut tables = Vec::new();
         marked_tables(&input, &mut tables);
         if tables.is_empty() {
@@ -58,7 +58,7 @@ impl Planner {
         let skips = tables.iter().any(|marked| marked.lock.wait == LockWait::SkipLocked);
         let limit = want.limit.clone().filter(|_| !skips && !self.options.meets_own_writes);
         let mut below =
-            Want { limit, expected: self.rows_read(want), skipped: 0.0, ..want.clone() }.and_exprs(&condition);
+            Requirements { limit, expected: self.rows_read(want), skipped: 0.0, ..want.clone() }.and_exprs(&condition);
         let mut carried = self.carried(&tables, (&input, &conjuncts), want);
         let is_lazy = self.options.is_cursor || skips && want.limit.is_none();
         let may_push = tables.len() == 1 && condition.is_none() && !self.options.is_cursor;
@@ -98,7 +98,7 @@ impl Planner {
     }
 
     /// The columns that `LockRows` needs: those that find a stored row, and with SKIP LOCKED all that the query reads of it.
-    fn carried(&self, tables: &[Marked], (input, conjuncts): (&Rel, &[Expr]), want: &Want) -> BTreeSet<ColId> {
+    fn carried(&self, tables: &[Marked], (input, conjuncts): (&Rel, &[Expr]), want: &Requirements) -> BTreeSet<ColId> {
         let (mut carried, mut compared) = (BTreeSet::new(), Vec::new());
         for marked in tables {
             let mut open = vec![&marked.table];
@@ -115,7 +115,7 @@ impl Planner {
             }
         }
         if !compared.is_empty() {
-            let mut read = Want::columns(want.columns.clone()).and_exprs(conjuncts).columns;
+            let mut read = Requirements::columns(want.columns.clone()).and_exprs(conjuncts).columns;
             input.walk(&mut |rel| rel.own_exprs(&mut |expr| collect_columns(expr, &mut read)));
             carried.extend(compared.into_iter().filter(|id| read.contains(id)));
         }
@@ -138,13 +138,13 @@ impl Planner {
         marked: &Marked,
         slot_of: &dyn Fn(ColId) -> Option<usize>,
         leaves: &mut Vec<MarkedLeaf>,
-    ) -> Result<Route> {
+    ) -> Result<RouteStep> {
         let slots: Vec<Option<usize>> = marked.ids_of(table).into_iter().map(|id| slot_of(id?)).collect();
         if let Some((split, partitions)) = self.splits.get(&table.id).map(|known| &**known) {
             let mut split = split.clone();
             split.keys.iter_mut().for_each(|key| renumber(key, &|place| slots[place].unwrap_or(place)));
             let routes = partitions.iter().map(|table| descend(|| self.route_of(table, marked, slot_of, leaves)));
-            return Ok(Route::Split(split, routes.collect::<Result<_>>()?));
+            return Ok(RouteStep::Split(split, routes.collect::<Result<_>>()?));
         }
         let key = table.key_places(&table.primary);
         let others = (0..slots.len()).filter(|place| slots[*place].is_some() && !key.contains(place));
@@ -152,7 +152,7 @@ impl Planner {
         let slots = columns.iter().map(|place| slots[*place].ok_or_else(no_key)).collect::<Result<_>>()?;
         meter::keep(size_of::<MarkedLeaf>() + 2 * size_of_val(columns.as_slice()));
         leaves.push(MarkedLeaf { scan: read_by_key(table, columns, marked.lock), slots });
-        Ok(Route::Leaf(leaves.len() - 1))
+        Ok(RouteStep::Leaf(leaves.len() - 1))
     }
 }
 
@@ -160,7 +160,7 @@ fn no_key() -> Error {
     Error::internal("the key of a row to lock is not at hand")
 }
 
-fn read_by_key(table: &Arc<Table>, columns: Vec<usize>, lock: Lock) -> Scan {
+fn read_by_key(table: &Arc<Table>, columns: Vec<usize>, lock: LockSpec) -> Scan {
     Scan {
         table: table.clone(),
         index: table.primary.id,
@@ -202,12 +202,12 @@ fn is_plain(rel: &Rel) -> bool {
     plain
 }
 
-fn has_order(built: &Built, want: &Want) -> bool {
+fn has_order(built: &BuiltNode, want: &Requirements) -> bool {
     want.order.is_empty() || access::satisfied(&built.order, &want.order)
 }
 
 /// Leaves the locks to the scans, if those can lock exactly the wanted rows.
-fn lock_in_scans(built: &mut Built, want: &Want, is_lazy: bool) -> bool {
+fn lock_in_scans(built: &mut BuiltNode, want: &Requirements, is_lazy: bool) -> bool {
     let reads_all = want.limit.is_none() && want.expected.is_none() || !has_order(built, want);
     let limit = want.limit.as_ref().filter(|_| !reads_all);
     let mut scans = Vec::new();
@@ -249,7 +249,7 @@ fn passes_all<'n>(node: &'n mut Node, reads_all: bool, scans: &mut Vec<&'n mut S
             NodeKind::HashJoin { left, kind: JoinKind::Left, .. } => open.push(left),
             // A look-up reads ahead, which only a change can afford: a cursor may not fetch all its rows.
             NodeKind::LookupJoin { left, scan, kind, filter } => match (scan.lock_above, *kind, filter) {
-                (Some(Lock { must_hold: false, .. }), JoinKind::Inner | JoinKind::Left, None) if !needs_point => {
+                (Some(LockSpec { must_hold: false, .. }), JoinKind::Inner | JoinKind::Left, None) if !needs_point => {
                     scans.push(scan)
                 }
                 (None, JoinKind::Left, _) => open.push(left),

@@ -19,8 +19,8 @@
 //! `estimate` derives row counts from statistics, and `plan::cost` time from row counts. A table without statistics counts as
 //! `cost::TABLE_ROWS` rows, of which each fixed key column leaves a tenth, so point access and long key prefixes win.
 //!
-//! Each step that is not needed for a correct answer is a [`Rule`]: it asks
-//! `Planner::allows`, and reports to `Planner::fire`. [`Options`] turn one or all of them off, which distinguishes a
+//! Each step that is not needed for a correct answer is a [`OptimizerRule`]: it asks
+//! `Planner::allows`, and reports to `Planner::fire`. [`OptimizerOptions`] turn one or all of them off, which distinguishes a
 //! wrong or slow plan from a wrong query.
 //!
 //! Invariant: a plan gives the same rows as the tree it came from; only the order of rows that is not asked for and
@@ -48,19 +48,19 @@ mod subquery;
 mod tids;
 mod window;
 
-use crate::plan::bound::{Bound, BoundStatement};
-use crate::plan::choices::{Rule, RuleSet};
+use crate::plan::bound::{BoundPlan, BoundStatement};
+use crate::plan::choices::{OptimizerRule, RuleSet};
 use crate::plan::logical::{Query, Rel};
 use crate::plan::rules::{ViewCondition, WriteRules};
-use crate::plan::{CopyFrom, CopyTo, Ddl, Need, Node, Plan, PlanBody};
-use crate::statistics::Knowledge;
+use crate::plan::{CopyFrom, CopyTo, Ddl, Node, Plan, PlanBody, RequiredPrivilege};
+use crate::statistics::EstimateInputs;
 use build::Planner;
 use quorate_types::error::Result;
-use quorate_types::stack::Room;
+use quorate_types::stack::StackAllowance;
 
 /// The optimizations that plans may use. `Default` allows all.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
-pub struct Options {
+pub struct OptimizerOptions {
     /// `optimizer`: off, tables are read whole, joins keep the order of the text, and conditions and subqueries are
     /// evaluated where they stand. Only rows to be locked are still chosen by their conditions.
     pub optimizer: bool,
@@ -82,9 +82,9 @@ pub struct Options {
     pub is_cursor: bool,
 }
 
-impl Default for Options {
-    fn default() -> Options {
-        Options {
+impl Default for OptimizerOptions {
+    fn default() -> OptimizerOptions {
+        OptimizerOptions {
             optimizer: true,
             hash_joins: true,
             index_scans: true,
@@ -100,10 +100,10 @@ impl Default for Options {
 
 pub(crate) fn optimize(
     statement: BoundStatement,
-    options: Options,
+    options: OptimizerOptions,
     values: &[quorate_types::Value],
-    knowledge: &Knowledge,
-    room: Room,
+    knowledge: &EstimateInputs,
+    room: StackAllowance,
 ) -> Result<Plan> {
     let BoundStatement { bound, ctes, columns, parameters, tag, notices, next_col, needs, indexes, splits, room: _ } =
         statement;
@@ -117,22 +117,22 @@ pub(crate) fn optimize(
     };
     bound.queries(&mut add_tables);
     ctes.iter().for_each(add_tables);
-    let writes = !matches!(bound, Bound::Query(_) | Bound::CopyTo(..) | Bound::Ddl(..));
+    let writes = !matches!(bound, BoundPlan::Query(_) | BoundPlan::CopyTo(..) | BoundPlan::Ddl(..));
     // Even a stable routine may call one that writes.
-    let calls_routine = needs.iter().any(|need| matches!(need, Need::Call { .. }));
-    let options = Options {
+    let calls_routine = needs.iter().any(|need| matches!(need, RequiredPrivilege::Call { .. }));
+    let options = OptimizerOptions {
         may_write: options.may_write || writes,
         meets_own_writes: options.meets_own_writes || options.is_cursor || calls_routine,
         ..options
     };
     let mut planner = Planner::new(next_col, ctes, options, room);
     planner.estimator = estimate::Estimator::new(knowledge.clone(), options, &tables);
-    planner.indexes = scan::computed::Indexes::new(indexes, values);
+    planner.indexes = scan::computed::ExpressionIndexes::new(indexes, values);
     planner.splits = splits;
     planner.count_uses(&bound);
     let body = planner.body(bound)?;
     let wants_values = planner.indexes.wants_values;
-    let allows_point = planner.allows(Rule::PointPlan);
+    let allows_point = planner.allows(OptimizerRule::PointPlan);
     let choices = std::sync::Arc::new(std::mem::take(&mut planner.estimator).into_choices(planner.fired, allows_point));
     let (init, ctes) = planner.finish();
     Ok(Plan {
@@ -152,10 +152,10 @@ pub(crate) fn optimize(
 }
 
 impl Planner {
-    fn body(&mut self, bound: Bound) -> Result<PlanBody> {
+    fn body(&mut self, bound: BoundPlan) -> Result<PlanBody> {
         Ok(match bound {
-            Bound::Query(query) => PlanBody::Query(self.plan(query)?),
-            Bound::Insert(mut insert, query) => {
+            BoundPlan::Query(query) => PlanBody::Query(self.plan(query)?),
+            BoundPlan::Insert(mut insert, query) => {
                 insert.source = self.plan(query)?;
                 insert.on_conflict.iter_mut().try_for_each(|clause| self.indexes.choose_arbiters(clause))?;
                 if let Some((cte, outside)) =
@@ -169,18 +169,18 @@ impl Planner {
                 self.plan_check_options(&mut insert.rules)?;
                 PlanBody::Insert(insert)
             }
-            Bound::Update(mut update, query) => {
+            BoundPlan::Update(mut update, query) => {
                 update.passed = query.passed_columns(update.table.columns.len());
                 update.source = self.plan(query)?;
                 self.plan_check_options(&mut update.rules)?;
                 PlanBody::Update(update)
             }
-            Bound::Delete(mut delete, query) => {
+            BoundPlan::Delete(mut delete, query) => {
                 delete.passed = query.passed_columns(delete.table.columns.len());
                 delete.source = self.plan(query)?;
                 PlanBody::Delete(delete)
             }
-            Bound::Ddl(mut ddl, source) => {
+            BoundPlan::Ddl(mut ddl, source) => {
                 let node = source.map(|query| self.plan(query)).transpose()?;
                 match &mut *ddl {
                     Ddl::CreateTable(create) => create.source = node,
@@ -189,23 +189,23 @@ impl Planner {
                 }
                 PlanBody::Ddl(ddl)
             }
-            Bound::CopyFrom(mut insert, query, fields, names) => {
+            BoundPlan::CopyFrom(mut insert, query, fields, names) => {
                 insert.source = self.plan(query)?;
                 let format = crate::parser::CopyFormat::text();
                 PlanBody::CopyFrom(Box::new(CopyFrom { insert: *insert, fields, names, format }))
             }
-            Bound::CopyTo(query, names) => {
+            BoundPlan::CopyTo(query, names) => {
                 let format = crate::parser::CopyFormat::text();
                 PlanBody::CopyTo(Box::new(CopyTo { source: self.plan(query)?, names, format }))
             }
-            Bound::Merge(mut merge, query) => {
+            BoundPlan::Merge(mut merge, query) => {
                 merge.passed = query.passed_columns(merge.table.columns.len());
                 merge.source = self.plan(query)?;
                 self.plan_check_options(&mut merge.rules)?;
                 PlanBody::Merge(merge)
             }
-            Bound::With(main, changes) => PlanBody::With(self.parts(*main, changes)?),
-            Bound::Body(body) => body,
+            BoundPlan::With(main, changes) => PlanBody::With(self.parts(*main, changes)?),
+            BoundPlan::Body(body) => body,
         })
     }
 

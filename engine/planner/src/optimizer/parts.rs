@@ -3,18 +3,18 @@
 //! As in PostgreSQL, a change whose rows are read comes before its reader, and the others after the main statement, the last first.
 
 use super::build::Planner;
-use crate::plan::bound::Bound;
+use crate::plan::bound::BoundPlan;
 use crate::plan::logical::{Query, Rel};
-use crate::plan::{CteId, Needs, Part, Plan};
+use crate::plan::{CteId, DmlPart, Plan, RequiredPrivileges};
 use quorate_types::error::Result;
 use std::collections::{BTreeMap, BTreeSet};
 use std::sync::Arc;
 
 impl Planner {
-    pub(super) fn parts(&mut self, main: Bound, changes: Vec<(usize, Bound)>) -> Result<Vec<Part>> {
+    pub(super) fn parts(&mut self, main: BoundPlan, changes: Vec<(usize, BoundPlan)>) -> Result<Vec<DmlPart>> {
         self.options.meets_own_writes = true;
         changes.iter().for_each(|(index, _)| self.cte_queries[*index] = None);
-        let (mut waiting, mut seen): (BTreeMap<usize, Bound>, _) = (changes.into_iter().collect(), BTreeSet::new());
+        let (mut waiting, mut seen): (BTreeMap<usize, BoundPlan>, _) = (changes.into_iter().collect(), BTreeSet::new());
         let (mut ordered, mut next) = (Vec::with_capacity(waiting.len() + 1), Some((None, main)));
         while let Some((cte, bound)) = next {
             // A change reads only those that were bound before it.
@@ -36,16 +36,21 @@ impl Planner {
                 tag: "WITH",
                 notices: Vec::new(),
                 room: self.room,
-                needs: Needs::default(),
+                needs: RequiredPrivileges::default(),
                 locked_partitions: Vec::new(),
             };
-            parts.push(Part { plan: Arc::new(plan), cte, init: self.init.len() });
+            parts.push(DmlPart { plan: Arc::new(plan), cte, init: self.init.len() });
         }
         Ok(parts)
     }
 
     /// The WITH queries that a part reads, directly or indirectly, except those already `seen`.
-    fn ctes_read(&self, part: &Bound, changes: &BTreeMap<usize, Bound>, seen: &mut BTreeSet<usize>) -> BTreeSet<usize> {
+    fn ctes_read(
+        &self,
+        part: &BoundPlan,
+        changes: &BTreeMap<usize, BoundPlan>,
+        seen: &mut BTreeSet<usize>,
+    ) -> BTreeSet<usize> {
         let (mut read, mut named) = (BTreeSet::new(), Vec::new());
         add_named_by(part, &mut named);
         while let Some(index) = named.pop() {
@@ -59,9 +64,9 @@ impl Planner {
     }
 }
 
-fn add_named_by(part: &Bound, named: &mut Vec<usize>) {
+fn add_named_by(part: &BoundPlan, named: &mut Vec<usize>) {
     part.queries(&mut |query| add_named(query, named));
-    if let Bound::Insert(insert, _) = part {
+    if let BoundPlan::Insert(insert, _) = part {
         named.extend(insert.on_conflict.as_ref().and_then(|it| Some(it.update.as_ref()?.query.as_ref()?.0.0)));
     }
 }

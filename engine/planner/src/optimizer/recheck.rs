@@ -15,14 +15,14 @@ use super::build::Planner;
 use super::rewrite::conjuncts_of;
 use crate::plan::logical::{Col, ColId, Query, Rel, Subquery, SubqueryKind, collect_columns, columns_of};
 use crate::plan::safety::has_subquery;
-use crate::plan::{Expr, JoinKind, Node, Recheck, RecheckAction, RecheckStep, RecheckValue};
+use crate::plan::{Expr, JoinKind, Node, RecheckAction, RecheckPlan, RecheckStep, RecheckValue};
 use quorate_types::error::{Error, Result};
 use quorate_types::{Type, meter};
 use std::collections::BTreeSet;
 
 /// The steps of a recheck, over the ids of columns.
 #[derive(Default)]
-pub(super) struct Steps {
+pub(super) struct RecheckSteps {
     /// The columns of locked tables, and those that depend on them.
     mutable: BTreeSet<ColId>,
     /// In the order of evaluation.
@@ -36,7 +36,7 @@ struct Step {
     action: RecheckAction,
 }
 
-impl Steps {
+impl RecheckSteps {
     /// Adds a step if one of the columns that it reads can change, and returns whether it has.
     fn add(&mut self, value: &Expr, action: RecheckAction) -> bool {
         let reads = &columns_of(value) & &self.mutable;
@@ -79,20 +79,20 @@ impl Planner {
         input: &mut Rel,
         conjuncts: &mut [Expr],
         wanted: &mut BTreeSet<ColId>,
-    ) -> Result<Steps> {
-        let mut steps = Steps::default();
+    ) -> Result<RecheckSteps> {
+        let mut steps = RecheckSteps::default();
         self.add_steps(&mut steps, input)?;
         conjuncts.iter_mut().try_for_each(|conjunct| self.add_tests(&mut steps, conjunct))?;
         steps.keep_for(wanted);
         Ok(steps)
     }
 
-    fn add_steps(&mut self, steps: &mut Steps, rel: &mut Rel) -> Result<()> {
+    fn add_steps(&mut self, steps: &mut RecheckSteps, rel: &mut Rel) -> Result<()> {
         meter::spend(1)?;
         self.room.descend(|| self.add_own_steps(steps, rel))
     }
 
-    fn add_own_steps(&mut self, steps: &mut Steps, rel: &mut Rel) -> Result<()> {
+    fn add_own_steps(&mut self, steps: &mut RecheckSteps, rel: &mut Rel) -> Result<()> {
         match rel {
             Rel::Table { columns, lock: Some(_), .. } => steps.mutable.extend(columns.iter().map(|col| col.id)),
             Rel::Filter { input, predicate } => {
@@ -124,7 +124,7 @@ impl Planner {
 
     fn add_join(
         &mut self,
-        steps: &mut Steps,
+        steps: &mut RecheckSteps,
         (left, right): (&mut Rel, &mut Rel),
         kind: JoinKind,
         on: &mut Expr,
@@ -146,7 +146,7 @@ impl Planner {
     }
 
     /// Lets the steps from `first` on decide about the `partner` in an outer join instead of the whole row.
-    fn make_optional(&mut self, steps: &mut Steps, first: usize, partner: &mut Rel) {
+    fn make_optional(&mut self, steps: &mut RecheckSteps, first: usize, partner: &mut Rel) {
         let own = &mut steps.steps[first..];
         // A computed column must stay NULL where there is no partner.
         let is_there = Col { id: self.new_col(), ty: Type::Bool };
@@ -169,7 +169,7 @@ impl Planner {
     }
 
     /// Adds a test for each part of a condition. Subqueries that depend on nothing run once, for the query and its recheck.
-    fn add_tests(&mut self, steps: &mut Steps, condition: &mut Expr) -> Result<()> {
+    fn add_tests(&mut self, steps: &mut RecheckSteps, condition: &mut Expr) -> Result<()> {
         let mut conjuncts = conjuncts_of(condition.clone());
         if has_subquery(condition) && !columns_of(condition).is_disjoint(&steps.mutable) {
             conjuncts = self.lift_constants(conjuncts)?;
@@ -182,10 +182,10 @@ impl Planner {
     }
 
     /// A recheck over the slots of a row.
-    pub(super) fn recheck(&mut self, steps: Steps, layout: &[ColId]) -> Result<Recheck> {
+    pub(super) fn recheck(&mut self, steps: RecheckSteps, layout: &[ColId]) -> Result<RecheckPlan> {
         let place = |id: ColId| layout.iter().position(|known| *known == id);
         let slot_of = |id: ColId| place(id).ok_or_else(|| Error::internal("a column of a recheck is not at hand"));
-        let mut recheck = Recheck::default();
+        let mut recheck = RecheckPlan::default();
         for Step { reads, value, action } in steps.steps {
             let value = if has_subquery(&value) {
                 recheck.subqueries.push(self.value_for_row(value, layout)?);

@@ -1,6 +1,6 @@
 //! WITH RECURSIVE. The recursive term is planned like a subquery whose outer row holds the rows of the last round.
 
-use super::build::{Built, Planner, leaf};
+use super::build::{BuiltNode, Planner, leaf};
 use crate::plan::NodeKind;
 use crate::plan::logical::{Col, Query};
 use quorate_types::error::Result;
@@ -8,7 +8,7 @@ use quorate_types::error::Result;
 /// Rows that a round is taken to have: few, so that their partners are looked up.
 const ROUND_ROWS: f64 = 10.0;
 /// Rounds that a recursion is taken to have.
-const ROUNDS: f64 = 10.0;
+const ASSUMED_ROUNDS: f64 = 10.0;
 
 impl Planner {
     pub(super) fn recursive(
@@ -18,17 +18,17 @@ impl Planner {
         all: bool,
         work: &Col,
         columns: &[Col],
-    ) -> Result<Built> {
+    ) -> Result<BuiltNode> {
         let start = self.query(start, None)?.node;
         self.outer.push(vec![work.id]);
         let step = self.query(step, None);
         self.outer.pop();
         let step = step?.node;
-        let rows = start.rows + ROUNDS * step.rows;
+        let rows = start.rows + ASSUMED_ROUNDS * step.rows;
         Ok(leaf(NodeKind::Recursive { start: Box::new(start), step: Box::new(step), all }, columns, rows))
     }
 
-    pub(super) fn work_table(&self, name: String, work: &Col, columns: &[Col]) -> Result<Built> {
+    pub(super) fn work_table(&self, name: String, work: &Col, columns: &[Col]) -> Result<BuiltNode> {
         Ok(leaf(NodeKind::WorkTableScan { name, rows: self.slots(work.expr(), &[])? }, columns, ROUND_ROWS))
     }
 }

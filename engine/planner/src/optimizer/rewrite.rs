@@ -8,8 +8,8 @@
 
 use super::build::Planner;
 use super::fold::{fold, fold_condition};
-use crate::plan::bound::Bound;
-use crate::plan::choices::Rule;
+use crate::plan::bound::BoundPlan;
+use crate::plan::choices::OptimizerRule;
 use crate::plan::implication::keeps_values;
 use crate::plan::logical::{Col, ColId, Query, Rel, Subquery, SubqueryKind, columns_of};
 use crate::plan::safety::has_subquery;
@@ -18,7 +18,7 @@ use quorate_types::Type;
 use std::collections::{BTreeMap, BTreeSet};
 
 /// Columns of a statement beyond which WITH queries are not copied: copies of copies grow exponentially.
-const MOST_COLUMNS: ColId = 100_000;
+const MAX_COLUMNS: ColId = 100_000;
 
 /// The parts of a conjunction.
 pub(super) fn conjuncts_of(predicate: Expr) -> Vec<Expr> {
@@ -35,7 +35,7 @@ impl Planner {
     }
 
     /// Counts how often each WITH query is named by the statement and by the other WITH queries.
-    pub(super) fn count_uses(&mut self, bound: &Bound) {
+    pub(super) fn count_uses(&mut self, bound: &BoundPlan) {
         let mut uses = vec![0; self.cte_queries.len()];
         if !uses.is_empty() {
             bound.queries(&mut |query| count_ctes(&query.rel, &mut uses));
@@ -129,24 +129,24 @@ impl Planner {
 
     /// The condition in the forms that indexes and joins can serve.
     fn with_derived(&mut self, mut condition: Expr) -> Expr {
-        if self.allows(Rule::DateBounds) && super::dates::compare_as_dates(&mut condition) {
-            self.fire(Rule::DateBounds);
+        if self.allows(OptimizerRule::DateBounds) && super::dates::compare_as_dates(&mut condition) {
+            self.fire(OptimizerRule::DateBounds);
         }
         self.compare_as_keys(&mut condition);
-        if !self.allows(Rule::CommonTerms) {
+        if !self.allows(OptimizerRule::CommonTerms) {
             return condition;
         }
         let (condition, derived) = super::derive::with_derived(condition);
         if derived {
-            self.fire(Rule::CommonTerms);
+            self.fire(OptimizerRule::CommonTerms);
         }
         condition
     }
 
     fn compare_as_keys(&mut self, condition: &mut Expr) -> bool {
-        let found = self.allows(Rule::TidKeys) && super::tids::compare_as_keys(condition);
+        let found = self.allows(OptimizerRule::TidKeys) && super::tids::compare_as_keys(condition);
         if found {
-            self.fire(Rule::TidKeys);
+            self.fire(OptimizerRule::TidKeys);
         }
         found
     }
@@ -157,11 +157,11 @@ impl Planner {
         let mut rest = Vec::new();
         for conjunct in conjuncts_of(predicate) {
             let (rule, joined) = match conjunct {
-                Expr::Subquery(subquery) if self.allows(Rule::NotIn) && is_plain_not_in(&subquery, &rel) => {
-                    (Rule::NotIn, as_anti_join(*subquery))
+                Expr::Subquery(subquery) if self.allows(OptimizerRule::NotIn) && is_plain_not_in(&subquery, &rel) => {
+                    (OptimizerRule::NotIn, as_anti_join(*subquery))
                 }
-                other if self.allows(Rule::SemiJoin) => (Rule::SemiJoin, as_semi_join(other)),
-                other => (Rule::SemiJoin, Err(other)),
+                other if self.allows(OptimizerRule::SemiJoin) => (OptimizerRule::SemiJoin, as_semi_join(other)),
+                other => (OptimizerRule::SemiJoin, Err(other)),
             };
             match joined {
                 Ok((mut query, mut on, kind)) => {
@@ -246,7 +246,7 @@ impl Planner {
     /// `ids` has the columns outside that the reference knows by other ids than the query.
     fn correlated_copy(&mut self, index: usize, mut ids: BTreeMap<ColId, ColId>) -> Option<Query> {
         let query = self.cte_queries.get(index).filter(|query| is_correlated(query))?.as_ref()?;
-        if query.rel.is_volatile() || self.next_col > MOST_COLUMNS {
+        if query.rel.is_volatile() || self.next_col > MAX_COLUMNS {
             return None;
         }
         let mut copy = query.clone();

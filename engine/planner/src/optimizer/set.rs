@@ -1,8 +1,8 @@
 //! DISTINCT and the set operations.
 
-use super::build::{Built, Planner, Want, leaf};
-use super::scan::access::Order;
-use crate::plan::choices::Rule;
+use super::build::{BuiltNode, Planner, Requirements, leaf};
+use super::scan::access::ScanOrder;
+use crate::plan::choices::OptimizerRule;
 use crate::plan::logical::{Col, ColId, Query, Rel, columns_of, renumber};
 use crate::plan::safety::has_subquery;
 use crate::plan::{Expr, Node, NodeKind, SetOperation};
@@ -16,23 +16,24 @@ impl Planner {
         columns: Vec<Col>,
         on: Option<Vec<Expr>>,
         conjuncts: Vec<Expr>,
-        want: &Want,
-    ) -> Result<Built> {
+        want: &Requirements,
+    ) -> Result<BuiltNode> {
         let ids: BTreeSet<ColId> = columns.iter().map(|col| col.id).collect();
         let Some(on) = on else { return self.distinct_rows(input, columns, conjuncts) };
         let expected = self.skipping(&input, &[], &on, 1.0).and_then(|skipping| skipping.expected);
-        let below = Want::columns(want.columns.union(&ids).copied().collect()).and_exprs(&on).and_exprs(&conjuncts);
-        let mut built = self.build(input, Vec::new(), &Want { expected, ..below })?;
+        let below =
+            Requirements::columns(want.columns.union(&ids).copied().collect()).and_exprs(&on).and_exprs(&conjuncts);
+        let mut built = self.build(input, Vec::new(), &Requirements { expected, ..below })?;
         if expected.is_some() {
             self.skip(&mut built, &on, None);
         }
         let (types, rows) = (built.node.types.clone(), self.estimator.groups(&on, built.node.rows));
         let on = self.all_slots(on, &built.layout)?;
         let kind = NodeKind::Distinct { input: Box::new(built.node), on: Some(on) };
-        self.filter(Built { node: Node { kind, types, rows }, layout: built.layout, order: built.order }, conjuncts)
+        self.filter(BuiltNode { node: Node { kind, types, rows }, layout: built.layout, order: built.order }, conjuncts)
     }
 
-    fn distinct_rows(&mut self, input: Rel, columns: Vec<Col>, conjuncts: Vec<Expr>) -> Result<Built> {
+    fn distinct_rows(&mut self, input: Rel, columns: Vec<Col>, conjuncts: Vec<Expr>) -> Result<BuiltNode> {
         // A condition over compared columns holds for all repetitions of a row.
         let (down, here): (Vec<Expr>, Vec<Expr>) =
             conjuncts.into_iter().partition(|conjunct| !has_subquery(conjunct) && !conjunct.is_volatile());
@@ -41,14 +42,14 @@ impl Planner {
         let keys: Vec<Expr> = unique.iter().map(Col::expr).collect();
         let skipping = self.skipping(&input, &down, &keys, 1.0);
         let skips = skipping.is_some();
-        let mut built = self.build(input, down, &Want { columns: ids, ..skipping.unwrap_or_default() })?;
+        let mut built = self.build(input, down, &Requirements { columns: ids, ..skipping.unwrap_or_default() })?;
         if skips {
             self.skip(&mut built, &keys, None);
         }
         let built = self.project_to(built, &unique)?;
         let (types, rows) = (built.node.types.clone(), self.estimator.groups(&keys, built.node.rows));
         let kind = NodeKind::Distinct { input: Box::new(built.node), on: None };
-        self.filter(Built { node: Node { kind, types, rows }, layout: built.layout, order: Order::new() }, here)
+        self.filter(BuiltNode { node: Node { kind, types, rows }, layout: built.layout, order: ScanOrder::new() }, here)
     }
 
     /// Moves the conjuncts over the `columns` of a UNION ALL into both its branches, as far as they can be repeated there.
@@ -63,7 +64,7 @@ impl Planner {
         if down.is_empty() {
             return;
         }
-        self.fire(Rule::UnionPushdown);
+        self.fire(OptimizerRule::UnionPushdown);
         for branch in branches {
             let mut predicate = Expr::and(down.clone());
             let own = |id| columns.iter().position(|col| col.id == id).map_or(id, |place| branch.columns[place].id);
@@ -82,7 +83,7 @@ impl Planner {
         right: Query,
         columns: Vec<Col>,
         limit: Option<Expr>,
-    ) -> Result<Built> {
+    ) -> Result<BuiltNode> {
         let left = self.query(left, limit.clone())?.node;
         let right = self.query(right, limit)?.node;
         let rows = left.rows + right.rows;

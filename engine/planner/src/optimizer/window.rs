@@ -4,10 +4,10 @@
 //! `row_number() <= n` stays above as well, but the rows below need only be the first n of each partition. Likewise, ranks by a
 //! distance that are sorted and limited need only the nearest rows, which a vector index can find.
 
-use super::build::{Built, Planner, Want};
+use super::build::{BuiltNode, Planner, Requirements};
 use super::limit::first_rows;
 use super::scan::nearest::is_distance;
-use crate::plan::choices::Rule;
+use crate::plan::choices::OptimizerRule;
 use crate::plan::logical::{Col, ColId, Rel, columns_of};
 use crate::plan::safety::has_subquery;
 use crate::plan::window::WindowFunction;
@@ -24,26 +24,26 @@ impl Planner {
         mut window: Window,
         columns: Vec<Col>,
         conjuncts: Vec<Expr>,
-        want: &Want,
-    ) -> Result<Built> {
+        want: &Requirements,
+    ) -> Result<BuiltNode> {
         let keys: BTreeSet<ColId> =
             window.partition.iter().filter(|key| has_one_form(key.ty())).flat_map(columns_of).collect();
         let goes_down = |it: &Expr| columns_of(it).is_subset(&keys) && !has_subquery(it) && !it.is_volatile();
         let (down, here): (Vec<Expr>, Vec<Expr>) = conjuncts.into_iter().partition(goes_down);
-        let used = Want::columns(want.columns.clone()).and_exprs(&here);
+        let used = Requirements::columns(want.columns.clone()).and_exprs(&here);
         let calls = columns.into_iter().zip(std::mem::take(&mut window.calls));
         let (columns, calls): (Vec<Col>, Vec<_>) = calls.filter(|(col, _)| used.columns.contains(&col.id)).unzip();
         window.calls = calls;
         let only_counts = window.calls.iter().all(|call| call.function == WindowFunction::RowNumber);
-        let most = here.iter().find_map(|conjunct| most_rows(conjunct, &columns));
+        let most = here.iter().find_map(|conjunct| max_rows(conjunct, &columns));
         let below = used.and_exprs(window.exprs());
-        let Built { node, mut layout, order } = match most.filter(|_| only_counts && self.allows(Rule::RowNumberLimit))
-        {
-            Some(most) => self.first_of_partitions(input, down, &window.partition, most, below)?,
-            None => self.build(input, down, &below)?,
-        };
+        let BuiltNode { node, mut layout, order } =
+            match most.filter(|_| only_counts && self.allows(OptimizerRule::RowNumberLimit)) {
+                Some(most) => self.first_of_partitions(input, down, &window.partition, most, below)?,
+                None => self.build(input, down, &below)?,
+            };
         if columns.is_empty() {
-            return self.filter(Built { node, layout, order }, here);
+            return self.filter(BuiltNode { node, layout, order }, here);
         }
         for expr in window.exprs_mut() {
             *expr = self.slots(expr.clone(), &layout)?;
@@ -52,7 +52,7 @@ impl Planner {
         let (types, rows) =
             (node.types.iter().cloned().chain(columns.into_iter().map(|col| col.ty)).collect(), node.rows);
         let node = Node { kind: NodeKind::Window { input: Box::new(node), window }, types, rows };
-        self.filter(Built { node, layout, order }, here)
+        self.filter(BuiltNode { node, layout, order }, here)
     }
 
     /// Puts the `limit` of a sort below a window that only ranks rows by a distance, if the sort is by that rank or distance.
@@ -74,10 +74,10 @@ impl Planner {
         let ranks = [WindowFunction::RowNumber, WindowFunction::Rank, WindowFunction::DenseRank];
         let only_ranks = window.partition.is_empty() && window.calls.iter().all(|call| ranks.contains(&call.function));
         if only_ranks
-            && self.allows(Rule::RowNumberLimit)
+            && self.allows(OptimizerRule::RowNumberLimit)
             && (columns.iter().any(|col| col.expr() == key) || self.indexes.are_equal(&key, distance))
         {
-            self.fire(Rule::RowNumberLimit);
+            self.fire(OptimizerRule::RowNumberLimit);
             let all = Box::new(std::mem::replace(&mut **input, Rel::Values { rows: Vec::new(), columns: Vec::new() }));
             **input = Rel::Limit { input: all, limit: Some(limit.clone()), offset: None, ties: Vec::new() };
             return Some(order.clone());
@@ -92,18 +92,18 @@ impl Planner {
         conjuncts: Vec<Expr>,
         partition: &[Expr],
         most: Expr,
-        want: Want,
-    ) -> Result<Built> {
+        want: Requirements,
+    ) -> Result<BuiltNode> {
         let rows = self.estimator.limit_rows(&most);
         if partition.is_empty() {
-            self.fire(Rule::RowNumberLimit);
-            let want = Want { limit: Some(most), ..want };
+            self.fire(OptimizerRule::RowNumberLimit);
+            let want = Requirements { limit: Some(most), ..want };
             return Ok(first_rows(self.build(input, conjuncts, &want)?, &want, Some(rows)));
         }
         let expected = self.skipping(&input, &conjuncts, partition, rows).and_then(|skipping| skipping.expected);
-        let mut built = self.build(input, conjuncts, &Want { expected, ..want })?;
+        let mut built = self.build(input, conjuncts, &Requirements { expected, ..want })?;
         if expected.is_some() && self.skip(&mut built, partition, Some(most)) {
-            self.fire(Rule::RowNumberLimit);
+            self.fire(OptimizerRule::RowNumberLimit);
         }
         Ok(built)
     }
@@ -115,7 +115,7 @@ fn definition<'e>(column: &Expr, computed: &'e [(Col, Expr)]) -> Option<&'e Expr
 }
 
 /// The greatest row number that a condition lets one of the `numbers` have, as a limit.
-fn most_rows(conjunct: &Expr, numbers: &[Col]) -> Option<Expr> {
+fn max_rows(conjunct: &Expr, numbers: &[Col]) -> Option<Expr> {
     let Expr::Compare { op, left, right } = conjunct else { return None };
     let (_, _, most) = [(*op, left, right), (op.flip(), right, left)].into_iter().find(|(op, number, most)| {
         matches!(op, CompareOp::Eq | CompareOp::Lt | CompareOp::Le)

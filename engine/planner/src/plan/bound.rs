@@ -1,13 +1,13 @@
 //! Statements between the binder and the optimizer: names are resolved, queries are still logical trees.
 
 use super::logical::{ColId, Query};
-use super::{Ddl, Delete, Insert, Merge, Needs, OutputColumn, PlanBody, Update};
+use super::{Ddl, Delete, Insert, Merge, OutputColumn, PlanBody, RequiredPrivileges, Update};
 use quorate_types::Type;
 use quorate_types::error::SqlState;
 
 /// A bound statement, before optimization.
 #[derive(Clone, Debug)]
-pub enum Bound {
+pub enum BoundPlan {
     Query(Query),
     /// INSERT; the plan's `source` is still empty.
     Insert(Box<Insert>, Query),
@@ -15,7 +15,7 @@ pub enum Bound {
     Delete(Box<Delete>, Query),
     Merge(Box<Merge>, Query),
     /// The main statement, and the data-modifying WITH queries with their indexes among all WITH queries.
-    With(Box<Bound>, Vec<(usize, Bound)>),
+    With(Box<BoundPlan>, Vec<(usize, BoundPlan)>),
     /// DDL; with the rows of CREATE TABLE AS.
     Ddl(Box<Ddl>, Option<Query>),
     /// COPY FROM: the insert, its source, types and names of fields.
@@ -30,7 +30,7 @@ pub enum Bound {
 #[derive(Clone, Debug)]
 pub struct BoundStatement {
     /// The body of the statement.
-    pub bound: Bound,
+    pub bound: BoundPlan,
     /// Materialised WITH queries.
     pub ctes: Vec<Query>,
     /// Columns of the result.
@@ -44,32 +44,32 @@ pub struct BoundStatement {
     /// The next free column id.
     pub next_col: ColId,
     /// The rights that a role needs to run it.
-    pub needs: Needs,
+    pub needs: RequiredPrivileges,
     /// The stack that the queries of its views take, beside that of its own trees.
-    pub room: quorate_types::stack::Room,
+    pub room: quorate_types::stack::StackAllowance,
     /// The expressions and predicates of the indexes of its tables.
     pub indexes: Vec<super::BoundIndex>,
     /// Its partitioned tables.
-    pub splits: super::partition::Splits,
+    pub splits: super::partition::PartitionedTables,
 }
 
-impl Bound {
+impl BoundPlan {
     /// Visits the queries of the statement, except its WITH queries.
     pub fn queries(&self, visit: &mut dyn FnMut(&Query)) {
         match self {
-            Bound::Query(query)
-            | Bound::Insert(_, query)
-            | Bound::Update(_, query)
-            | Bound::Delete(_, query)
-            | Bound::Merge(_, query)
-            | Bound::Ddl(_, Some(query))
-            | Bound::CopyFrom(_, query, ..)
-            | Bound::CopyTo(query, _) => visit(query),
-            Bound::With(main, changes) => {
+            BoundPlan::Query(query)
+            | BoundPlan::Insert(_, query)
+            | BoundPlan::Update(_, query)
+            | BoundPlan::Delete(_, query)
+            | BoundPlan::Merge(_, query)
+            | BoundPlan::Ddl(_, Some(query))
+            | BoundPlan::CopyFrom(_, query, ..)
+            | BoundPlan::CopyTo(query, _) => visit(query),
+            BoundPlan::With(main, changes) => {
                 main.queries(visit);
                 changes.iter().for_each(|(_, bound)| bound.queries(visit));
             }
-            Bound::Ddl(_, None) | Bound::Body(_) => {}
+            BoundPlan::Ddl(_, None) | BoundPlan::Body(_) => {}
         }
     }
 }

@@ -7,7 +7,7 @@
 
 use super::Expr;
 use crate::catalog::Table;
-use crate::statistics::{ColumnTests, Evaluate, Source, constant};
+use crate::statistics::{ColumnTests, ConstantEvaluator, StatisticsSource, constant};
 use std::sync::Arc;
 use std::sync::atomic::{AtomicU64, Ordering};
 
@@ -15,13 +15,13 @@ macro_rules! rules {
     ($($(#[$doc:meta])* $rule:ident = $name:literal,)+) => {
         /// A step of the optimizer that can be switched off by its name.
         #[derive(Clone, Copy, Debug, PartialEq, Eq)]
-        pub enum Rule {
+        pub enum OptimizerRule {
             $($(#[$doc])* $rule,)+
         }
 
-        impl Rule {
+        impl OptimizerRule {
             /// All rules with their names.
-            pub const NAMED: &[(&str, Rule)] = &[$(($name, Rule::$rule),)+];
+            pub const NAMED: &[(&str, OptimizerRule)] = &[$(($name, OptimizerRule::$rule),)+];
         }
     };
 }
@@ -92,16 +92,16 @@ impl RuleSet {
     /// The first name that no rule has.
     pub fn parse(list: &str) -> Result<RuleSet, &str> {
         list.split(',').map(str::trim).filter(|name| !name.is_empty()).try_fold(RuleSet::default(), |set, name| {
-            let found = Rule::NAMED.iter().find(|(known, _)| known.eq_ignore_ascii_case(name));
+            let found = OptimizerRule::NAMED.iter().find(|(known, _)| known.eq_ignore_ascii_case(name));
             found.map(|(_, rule)| set.with(*rule)).ok_or(name)
         })
     }
 
-    pub fn has(self, rule: Rule) -> bool {
+    pub fn has(self, rule: OptimizerRule) -> bool {
         self.0 & (1 << rule as u32) != 0
     }
 
-    pub fn with(self, rule: Rule) -> RuleSet {
+    pub fn with(self, rule: OptimizerRule) -> RuleSet {
         RuleSet(self.0 | (1 << rule as u32))
     }
 
@@ -111,13 +111,13 @@ impl RuleSet {
 
     /// The names of its rules, in alphabetical order.
     pub fn names(self) -> Vec<&'static str> {
-        Rule::NAMED.iter().filter(|(_, rule)| self.has(*rule)).map(|(name, _)| *name).collect()
+        OptimizerRule::NAMED.iter().filter(|(_, rule)| self.has(*rule)).map(|(name, _)| *name).collect()
     }
 }
 
 /// An estimate that depends on parameters.
 #[derive(Clone, Debug)]
-pub(crate) enum Varying {
+pub(crate) enum VaryingEstimate {
     /// The rows that pass the tests of a column.
     Rows(ColumnTests),
     /// The value of LIMIT or OFFSET.
@@ -126,24 +126,24 @@ pub(crate) enum Varying {
 
 /// The basis of one plan's choices.
 #[derive(Debug, Default)]
-pub struct Choices {
+pub struct PlanChoices {
     /// The rules that fired.
     pub rules: RuleSet,
-    /// Whether [`Rule::PointPlan`] is on. It applies to the finished plan: see [`Plan::point`](super::Plan::point).
+    /// Whether [`OptimizerRule::PointPlan`] is on. It applies to the finished plan: see [`Plan::point`](super::Plan::point).
     pub(crate) allows_point: bool,
     /// The tables whose statistics were asked for, with their epochs; none if only unique keys are read.
     pub tables: Vec<(Arc<Table>, u64)>,
     /// The version of the source at which these epochs were last seen.
     pub(crate) confirmed: AtomicU64,
-    pub(crate) varying: Vec<Varying>,
+    pub(crate) varying: Vec<VaryingEstimate>,
 }
 
-impl Choices {
+impl PlanChoices {
     /// Maximum estimates that a class distinguishes: four bits for each.
     pub(crate) const MOST_VARYING: usize = 16;
 
     /// Whether the statistics are still those that the plan was made with.
-    pub fn are_current(&self, source: &dyn Source) -> bool {
+    pub fn are_current(&self, source: &dyn StatisticsSource) -> bool {
         if self.tables.is_empty() {
             return true;
         }
@@ -164,11 +164,11 @@ impl Choices {
     }
 
     /// The class of the parameters that the evaluator has.
-    pub fn class(&self, evaluator: &dyn Evaluate) -> u64 {
+    pub fn class(&self, evaluator: &dyn ConstantEvaluator) -> u64 {
         self.varying.iter().fold(0, |class, varying| {
             let rows = match varying {
-                Varying::Rows(tests) => tests.rows * tests.share(Some(evaluator)),
-                Varying::Count(count) => {
+                VaryingEstimate::Rows(tests) => tests.rows * tests.share(Some(evaluator)),
+                VaryingEstimate::Count(count) => {
                     constant(count, Some(evaluator)).and_then(|it| it.as_f64()).unwrap_or(f64::MAX)
                 }
             };

@@ -5,12 +5,12 @@
 
 use super::Expr;
 use quorate_function::syntax;
-use quorate_types::named::Form;
+use quorate_types::named::NamedKind;
 use quorate_types::{CastKind, Collation, Type};
 
 /// The outcome for an expression.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
-pub enum Derivation {
+pub enum CollationDerivation {
     Default,
     Implicit(Collation),
     /// Columns disagree, which is an error only if an order is needed.
@@ -20,15 +20,15 @@ pub enum Derivation {
     Mismatch(Collation, Collation),
 }
 
-impl Derivation {
+impl CollationDerivation {
     /// The outcome for the strings among some values.
-    pub fn of<'e>(values: impl IntoIterator<Item = &'e Expr>) -> Derivation {
-        values.into_iter().fold(Derivation::Default, |all, value| all.and(value.derivation()))
+    pub fn of<'e>(values: impl IntoIterator<Item = &'e Expr>) -> CollationDerivation {
+        values.into_iter().fold(CollationDerivation::Default, |all, value| all.and(value.derivation()))
     }
 
     /// The outcome for two strings together.
-    pub fn and(self, other: Derivation) -> Derivation {
-        use Derivation::{Default, Explicit, Implicit, Mismatch, Unclear};
+    pub fn and(self, other: CollationDerivation) -> CollationDerivation {
+        use CollationDerivation::{Default, Explicit, Implicit, Mismatch, Unclear};
         match (self, other) {
             (one, other) if one == other => one,
             (Default, only) | (only, Default) => only,
@@ -42,7 +42,7 @@ impl Derivation {
     /// A type that passes the collation on, for a column that holds the value.
     pub fn carried_by(self, ty: &Type) -> Type {
         match self {
-            Derivation::Implicit(collation) | Derivation::Explicit(collation)
+            CollationDerivation::Implicit(collation) | CollationDerivation::Explicit(collation)
                 if ty.is_collatable() && ty.collation().unwrap_or(Collation::DEFAULT) != collation =>
             {
                 ty.collated(collation)
@@ -53,16 +53,16 @@ impl Derivation {
 }
 
 impl Expr {
-    pub fn derivation(&self) -> Derivation {
+    pub fn derivation(&self) -> CollationDerivation {
         if !self.ty().is_collatable() {
-            return Derivation::Default;
+            return CollationDerivation::Default;
         }
         match (self.as_collate(), self.declared_ty().collation(), self) {
-            (Some((_, collation)), ..) => Derivation::Explicit(collation),
-            (_, Some(collation), _) if collation != Collation::DEFAULT => Derivation::Implicit(collation),
+            (Some((_, collation)), ..) => CollationDerivation::Explicit(collation),
+            (_, Some(collation), _) if collation != Collation::DEFAULT => CollationDerivation::Implicit(collation),
             (_, _, Expr::Share { body, .. }) => body.derivation(),
             _ => {
-                let mut all = Derivation::Default;
+                let mut all = CollationDerivation::Default;
                 self.children(&mut |child| all = all.and(child.derivation()));
                 all
             }
@@ -96,14 +96,14 @@ impl Expr {
     /// The operand and the collation of `COLLATE`.
     pub fn as_collate(&self) -> Option<(&Expr, Collation)> {
         let Expr::Cast { input, to, .. } = self else { return None };
-        let Some(Form::Collated(_, collation)) = to.form() else { return None };
+        let Some(NamedKind::Collated(_, collation)) = to.form() else { return None };
         Some((input, *collation))
     }
 
     /// The expression without a `COLLATE` around it.
     pub fn uncollated(self) -> Expr {
         match self {
-            Expr::Cast { input, to, .. } if matches!(to.form(), Some(Form::Collated(..))) => *input,
+            Expr::Cast { input, to, .. } if matches!(to.form(), Some(NamedKind::Collated(..))) => *input,
             other => other,
         }
     }

@@ -5,12 +5,12 @@
 
 use crate::catalog::Index;
 use crate::plan::{CatalogFn, CompareOp, Expr, Function, Node, NodeKind};
-use quorate_function::hosted::Tag;
+use quorate_function::hosted::HostedTag;
 use quorate_types::is_binary_coercible;
 use quorate_types::stack::descend;
 
 /// Rows that LIMIT asks for, where its value is unknown.
-pub const WANTED: f64 = 10.0;
+pub const DEFAULT_LIMIT_ROWS: f64 = 10.0;
 /// Rows that a table without statistics is taken to have.
 pub const TABLE_ROWS: f64 = 1_000_000.0;
 /// The share of rows that have one value of a key column.
@@ -22,7 +22,7 @@ pub const VIRTUAL_ROWS_OF_KEY: f64 = 10.0;
 /// Rows of a set-returning function.
 pub const FUNCTION_ROWS: f64 = 100.0;
 /// The share of rows that pass a condition which no index serves.
-pub const FILTERED: f64 = 0.3;
+pub const DEFAULT_FILTER_SELECTIVITY: f64 = 0.3;
 /// The share of rows within a bound on one side.
 const ONE_BOUND: f64 = 0.3;
 /// The share of rows within bounds on both sides.
@@ -31,17 +31,17 @@ const TWO_BOUNDS: f64 = 0.05;
 pub const ARRAY_VALUES: f64 = 10.0;
 
 /// Testing one condition.
-pub const CONDITION: f64 = 8.0;
+pub const CONDITION_COST: f64 = 8.0;
 /// Passing a row through an operator.
-pub const ROW: f64 = 20.0;
+pub const ROW_COST: f64 = 20.0;
 /// Adding a row to a hash table.
-pub const BUILD: f64 = 40.0;
+pub const HASH_BUILD_COST: f64 = 40.0;
 /// Looking for a row in a hash table.
-pub const PROBE: f64 = 15.0;
+pub const HASH_PROBE_COST: f64 = 15.0;
 /// Trying a pair of rows in a nested loop.
-pub const PAIR: f64 = 60.0;
+pub const PAIR_COST: f64 = 60.0;
 /// Restarting a subquery for a row.
-pub const RERUN: f64 = 1_500.0;
+pub const RERUN_COST: f64 = 1_500.0;
 /// Passing a row through the partitions of a window.
 const WINDOW_ROW: f64 = 200.0;
 /// Making a row of a system table.
@@ -52,16 +52,16 @@ const SMALL_TABLE: f64 = 10_000.0;
 const KEYS_KEPT_APART: f64 = 16_384.0;
 
 /// The relative cost of a row that the key filter of a hash join drops in the scan.
-const DROPPED: f64 = 0.7;
+const DROPPED_ROW_COST: f64 = 0.7;
 
 /// The relative cost of a scan when a hash join with integer keys needs only `share` of its rows.
 pub fn filtered_by_keys(share: f64) -> f64 {
-    DROPPED + (1.0 - DROPPED) * share.min(1.0)
+    DROPPED_ROW_COST + (1.0 - DROPPED_ROW_COST) * share.min(1.0)
 }
 
 /// The prices of reading one table.
 #[derive(Clone, Copy)]
-pub struct Prices {
+pub struct ScanCosts {
     /// The next row of the primary index.
     pub row: f64,
     /// The next entry of a secondary index.
@@ -72,15 +72,15 @@ pub struct Prices {
     pub seek: f64,
 }
 
-impl Prices {
+impl ScanCosts {
     /// Without statistics a key counts as cheap, so that any condition that an index serves wins over a scan.
-    pub const GUESSED: Prices = Prices { row: 100.0, entry: 100.0, key: 180.0, seek: 150.0 };
+    pub const GUESSED: ScanCosts = ScanCosts { row: 100.0, entry: 100.0, key: 180.0, seek: 150.0 };
 
     /// The prices for `rows` rows of `width` bytes. A large table spans several levels of the store, each of which a
     /// seek must search.
-    pub fn measured(rows: f64, width: f64) -> Prices {
+    pub fn measured(rows: f64, width: f64) -> ScanCosts {
         let large = ((rows / SMALL_TABLE).max(1.0).log10()).min(1.0);
-        Prices { row: 55.0 + width / 8.0, entry: 55.0, key: 900.0 + 400.0 * large, seek: 1_500.0 + 3_000.0 * large }
+        ScanCosts { row: 55.0 + width / 8.0, entry: 55.0, key: 900.0 + 400.0 * large, seek: 1_500.0 + 3_000.0 * large }
     }
 
     /// The surcharge on reading `rows` in a transaction that may write, since any change of them can abort it. So a
@@ -126,7 +126,7 @@ pub fn of(node: &Node, runs: f64) -> Cost {
 }
 
 fn with_inputs(node: &Node, runs: f64) -> Cost {
-    let passed = node.rows * ROW;
+    let passed = node.rows * ROW_COST;
     match &node.kind {
         NodeKind::Scan(scan) => match &scan.nearest {
             Some(nearest) => Cost::default().before(scan.cost).along(nearest.exact_cost),
@@ -134,11 +134,11 @@ fn with_inputs(node: &Node, runs: f64) -> Cost {
         },
         NodeKind::VirtualScan { .. } => Cost::default().before(node.rows * VIRTUAL_ROW),
         NodeKind::Sort { input, limit, .. } => {
-            of(input, runs).blocking(sort(input.rows, limit.as_ref().map(|_| WANTED)))
+            of(input, runs).blocking(sort(input.rows, limit.as_ref().map(|_| DEFAULT_LIMIT_ROWS)))
         }
         NodeKind::Aggregate { input, aggregates, .. } => {
-            let each = PROBE + CONDITION * aggregates.len() as f64;
-            of(input, runs).blocking(input.rows * each + node.rows * BUILD)
+            let each = HASH_PROBE_COST + CONDITION_COST * aggregates.len() as f64;
+            of(input, runs).blocking(input.rows * each + node.rows * HASH_BUILD_COST)
         }
         NodeKind::MergeAppend { inputs, .. } => {
             let costs = inputs.iter().map(|input| of(input, runs));
@@ -150,24 +150,24 @@ fn with_inputs(node: &Node, runs: f64) -> Cost {
             Cost { first: cost.first, all: cost.of_fraction((node.rows / input.rows.max(1.0)).min(1.0)) }
         }
         NodeKind::HashJoin { left, right, reuse, .. } => {
-            let build = (of(right, runs).all + right.rows * BUILD) / if *reuse { runs } else { 1.0 };
-            of(left, runs).before(build).along(left.rows * PROBE + passed)
+            let build = (of(right, runs).all + right.rows * HASH_BUILD_COST) / if *reuse { runs } else { 1.0 };
+            of(left, runs).before(build).along(left.rows * HASH_PROBE_COST + passed)
         }
         NodeKind::LookupJoin { left, scan, .. } => of(left, runs).along(left.rows * scan.cost + passed),
         NodeKind::NestedLoop { left, right, lateral: true, .. }
         | NodeKind::Apply { input: left, subquery: right, correlated: true, .. } => match &right.kind {
             NodeKind::Memoize { pass: Some(_), memoize, .. } => of(left, runs).blocking(memoize.cost),
             NodeKind::Memoize { memoize, .. } => of(left, runs).along(memoize.cost),
-            _ => of(left, runs).along(left.rows * (RERUN + of(right, runs * left.rows.max(1.0)).all)),
+            _ => of(left, runs).along(left.rows * (RERUN_COST + of(right, runs * left.rows.max(1.0)).all)),
         },
         NodeKind::NestedLoop { left, right, .. } => {
-            of(left, runs).before(of(right, runs).all).along(left.rows * right.rows * PAIR)
+            of(left, runs).before(of(right, runs).all).along(left.rows * right.rows * PAIR_COST)
         }
         NodeKind::Probe { input, .. } => {
-            Cost::default().before((2.0 * of(input, 1.0).all + input.rows * 4.0 * BUILD) / runs).along(passed)
+            Cost::default().before((2.0 * of(input, 1.0).all + input.rows * 4.0 * HASH_BUILD_COST) / runs).along(passed)
         }
         _ => {
-            let mut inputs = node.inputs().into_iter().map(|input| of(input, runs).along(input.rows * ROW));
+            let mut inputs = node.inputs().into_iter().map(|input| of(input, runs).along(input.rows * ROW_COST));
             let first = inputs.next().unwrap_or(Cost::default().along(passed));
             inputs.fold(first, |cost, input| cost.along(input.all))
         }
@@ -185,7 +185,7 @@ pub fn share(condition: &Expr) -> f64 {
         Expr::Compare { op: CompareOp::Eq, .. } => ONE_VALUE,
         Expr::Compare { op: CompareOp::Lt | CompareOp::Le | CompareOp::Gt | CompareOp::Ge, .. } => ONE_BOUND,
         Expr::Compare { op: CompareOp::Ne, .. } | Expr::IsNull { negated: true, .. } => 1.0,
-        _ => FILTERED,
+        _ => DEFAULT_FILTER_SELECTIVITY,
     }
 }
 
@@ -226,7 +226,7 @@ pub fn cheapest_first(conjuncts: &mut [Expr]) {
 fn call(function: Function) -> usize {
     use CatalogFn::{FunctionIsVisible, ObjectIsVisible, TableIsVisible, TypeIsVisible};
     match function.tag() {
-        Some(Tag::Catalog(FunctionIsVisible | ObjectIsVisible | TableIsVisible | TypeIsVisible)) => 20,
+        Some(HostedTag::Catalog(FunctionIsVisible | ObjectIsVisible | TableIsVisible | TypeIsVisible)) => 20,
         _ => 2,
     }
 }

@@ -7,12 +7,12 @@ use super::expr::Expr;
 use super::node::Node;
 use super::rules::ForeignKeyLink;
 use crate::catalog::acl::ObjectClass;
-use crate::catalog::trigger::Firing;
+use crate::catalog::trigger::FiringMode;
 use crate::catalog::{
-    Column, ColumnId, Database, DatabaseId, Deferral, ForeignKey, ForeignKeyRule, Identity, Index, IndexId, Object,
-    Persistence, Relation, SchemaId, SequenceId, SequenceOptions, Stored, Table, TableId, View,
+    Column, ColumnId, Database, DatabaseId, Deferrability, ForeignKey, ForeignKeyRule, IdentityColumn, Index, IndexId,
+    Object, Persistence, Relation, SchemaId, SequenceId, SequenceOptions, StoredSql, Table, TableId, View,
 };
-use crate::parser::{Access, Grant, RoleSpec};
+use crate::parser::{AccessStatement, GrantClauses, RoleSpec};
 use quorate_types::Type;
 use std::sync::Arc;
 
@@ -190,11 +190,11 @@ pub enum Ddl {
 #[derive(Clone, Debug)]
 pub enum AccessChange {
     /// A statement about roles or their default rights.
-    Roles(Access),
+    Roles(AccessStatement),
     /// GRANT or REVOKE on objects.
     Rights {
         /// The rights and their grantees.
-        grant: Grant,
+        grant: GrantClauses,
         /// The objects that the statement names, in order.
         objects: Vec<(ObjectClass, u32)>,
         /// Whether it names them as tables, which it may do for sequences too.
@@ -240,7 +240,7 @@ pub struct CreateTable {
     pub source: Option<Node>,
     /// Set for a view or materialized view.
     pub view: Option<Arc<View>>,
-    pub copied: Copied,
+    pub copied: LikeParts,
     pub options: crate::catalog::StorageOptions,
     /// The option `xmin`; if it is not given, the setting `default_with_xmin` decides.
     pub has_stamps: Option<bool>,
@@ -250,7 +250,7 @@ pub struct CreateTable {
 
 /// The parts of a new table that LIKE takes as they are from another. Its indexes get their ids from the executor.
 #[derive(Clone, Debug, Default)]
-pub struct Copied {
+pub struct LikeParts {
     pub primary: Option<crate::catalog::Index>,
     pub indexes: Vec<crate::catalog::Index>,
     pub comments: Vec<(CommentOn, String)>,
@@ -287,11 +287,11 @@ pub struct SequenceChange {
 }
 
 /// The default expression of a serial column, as PostgreSQL shows it.
-pub fn sequence_default(quoted_name: &str) -> Stored {
-    use crate::catalog::stored::{Name, NameRef, quoted};
+pub fn sequence_default(quoted_name: &str) -> StoredSql {
+    use crate::catalog::stored::{NameRef, NameTarget, quoted};
     let (call, name) = ("nextval(", quoted(quoted_name));
-    let place = NameRef { bytes: call.len()..call.len() + name.len(), name: Name::Unsettled(Type::Regclass) };
-    Stored::new(format!("{call}{name}::regclass)"), vec![place])
+    let place = NameRef { bytes: call.len()..call.len() + name.len(), name: NameTarget::Unsettled(Type::Regclass) };
+    StoredSql::new(format!("{call}{name}::regclass)"), vec![place])
 }
 
 /// An index to be made. The executor gives it its id, and fixes the constants of its expressions.
@@ -317,21 +317,23 @@ impl AlterAction {
 #[derive(Clone, Debug)]
 pub enum KeyChange {
     /// ALTER CONSTRAINT of a foreign key.
-    SetDeferral { name: String, deferral: Deferral },
+    SetDeferral { name: String, deferral: Deferrability },
     /// DISABLE TRIGGER ALL, or ENABLE.
     Suspend(bool),
     /// ENABLE or DISABLE of the trigger with this id, which may be inherited, or of all that users made.
-    Triggers(Option<u32>, Firing),
+    Triggers(Option<u32>, FiringMode),
     /// ADD CONSTRAINT ... USING INDEX: the name of the index, and the index as it will be. Its id may change before.
     Adopt(String, Box<Index>),
 }
 
 impl KeyChange {
     /// The trigger that it enables or disables, or `None` for all, and their new state.
-    pub fn switched(&self) -> Option<(Option<u32>, Firing)> {
+    pub fn switched(&self) -> Option<(Option<u32>, FiringMode)> {
         match self {
             KeyChange::Triggers(id, firing) => Some((*id, *firing)),
-            KeyChange::Suspend(suspended) => Some((None, if *suspended { Firing::Disabled } else { Firing::Origin })),
+            KeyChange::Suspend(suspended) => {
+                Some((None, if *suspended { FiringMode::Disabled } else { FiringMode::Origin }))
+            }
             KeyChange::SetDeferral { .. } | KeyChange::Adopt(..) => None,
         }
     }
@@ -348,7 +350,7 @@ pub struct NewCheck {
     /// The name of the constraint.
     pub name: String,
     /// The condition.
-    pub expression: Stored,
+    pub expression: StoredSql,
     /// Bound over a row of the table, to check the rows that exist (ALTER TABLE).
     pub condition: Expr,
     /// It stands for NOT NULL ... NOT VALID.
@@ -372,7 +374,7 @@ pub struct NewForeignKey {
     pub on_update: ForeignKeyRule,
     /// The columns that ON DELETE SET NULL and SET DEFAULT change; none given: all.
     pub delete_sets: Vec<ColumnId>,
-    pub deferral: Deferral,
+    pub deferral: Deferrability,
     /// MATCH FULL.
     pub match_full: bool,
 }
@@ -399,7 +401,7 @@ impl NewForeignKey {
 
 /// The conversion of rows by ALTER COLUMN ... TYPE, and the constraints that they must then satisfy.
 #[derive(Clone, Debug)]
-pub struct Conversion {
+pub struct ColumnConversion {
     /// Columns and their new values, all of them over the row as it was.
     pub values: Vec<(ColumnId, Expr)>,
     /// CHECK constraints, over the new row.
@@ -409,12 +411,12 @@ pub struct Conversion {
     /// Foreign keys that point to one of the columns: a value with children may not change.
     pub referenced_by: Vec<ForeignKeyLink>,
     /// New texts for the checks and indexes with these ids, which read one of the columns. Their constants are not settled.
-    pub texts: Vec<(u32, Vec<Stored>)>,
+    pub texts: Vec<(u32, Vec<StoredSql>)>,
 }
 
 impl Table {
-    /// Applies the [`Conversion::texts`].
-    pub fn replace_texts(&mut self, all: &[(u32, Vec<Stored>)]) {
+    /// Applies the [`ColumnConversion::texts`].
+    pub fn replace_texts(&mut self, all: &[(u32, Vec<StoredSql>)]) {
         for (id, texts) in all {
             let checks = self.checks.iter_mut().filter(|check| check.id == *id).map(|check| &mut check.expression);
             let indexes = self.indexes.iter_mut().filter(|index| index.id.0 == *id).flat_map(|index| index.texts_mut());
@@ -482,7 +484,7 @@ pub enum AlterAction {
     SetDefault {
         /// The column that is changed.
         column: ColumnId,
-        default: Option<Stored>,
+        default: Option<StoredSql>,
     },
     /// SET NOT NULL (rows that exist are checked), DROP NOT NULL.
     SetNullable {
@@ -498,14 +500,14 @@ pub enum AlterAction {
         /// Columns and their new types.
         types: Vec<(ColumnId, Type)>,
         /// How rows change; `None`: stored values stay as they are (same base type, no shorter).
-        convert: Option<Conversion>,
+        convert: Option<ColumnConversion>,
     },
     /// ADD GENERATED ... AS IDENTITY.
     AddIdentity {
         /// The column that is changed.
         column: ColumnId,
         /// ALWAYS or BY DEFAULT.
-        identity: Identity,
+        identity: IdentityColumn,
         /// The sequence to be made: schema, name, options.
         sequence: (SchemaId, String, SequenceOptions),
     },
@@ -514,7 +516,7 @@ pub enum AlterAction {
         /// The column that is changed.
         column: ColumnId,
         /// ALWAYS or BY DEFAULT.
-        identity: Identity,
+        identity: IdentityColumn,
         /// The changes to the column's sequence.
         sequence: Option<SequenceChange>,
     },

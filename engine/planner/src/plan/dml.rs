@@ -12,7 +12,7 @@
 
 use super::Plan;
 use super::expr::Expr;
-use super::implication::{Constants, as_condition, implies};
+use super::implication::{ConstantOrigin, as_condition, implies};
 use super::logical::ColId;
 use super::node::{CteId, Node};
 use super::rules::WriteRules;
@@ -60,7 +60,7 @@ pub struct OpenTarget {
 impl OpenTarget {
     /// The indexes whose predicates follow from the condition with these values.
     pub(crate) fn arbiters(&self, values: &[Value]) -> Vec<IndexId> {
-        let fact = as_condition(&self.condition, Constants::Given(values));
+        let fact = as_condition(&self.condition, ConstantOrigin::Given(values));
         let chosen = self.candidates.iter().filter(|(_, predicate)| implies(&fact, predicate));
         self.certain.iter().chain(chosen.map(|(id, _)| id)).copied().collect()
     }
@@ -151,7 +151,7 @@ pub enum MergeAction {
 /// One part of a statement whose WITH queries change rows. Parts run in turn, and each reads the tables as they were before the
 /// first.
 #[derive(Clone, Debug)]
-pub struct Part {
+pub struct DmlPart {
     /// It uses the init plans and WITH queries of the whole statement.
     pub plan: Arc<Plan>,
     /// The WITH query that its rows are; `None` for the main part, whose rows are the result.

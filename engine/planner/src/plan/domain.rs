@@ -39,14 +39,14 @@ pub struct TypeChange {
     /// The type afterwards. The executor gives ids to the type, labels and constraints that have none.
     pub after: UserType,
     /// The stored values that must satisfy a new constraint of a domain.
-    pub validate: Vec<Validation>,
+    pub validate: Vec<DomainValidation>,
     /// Whether attributes with other names are renamed ones, rather than new ones at the same positions.
     pub is_rename: bool,
 }
 
 /// A column whose values must satisfy rules.
 #[derive(Clone, Debug)]
-pub struct Validation {
+pub struct DomainValidation {
     pub table: TableId,
     /// The position of the column in the table.
     pub place: usize,

@@ -220,7 +220,7 @@ pub enum Expr {
         /// Type of the element.
         ty: Type,
     },
-    /// `ROW(...)`.
+    /// `ROW_COST(...)`.
     Row {
         /// The fields.
         fields: Vec<Expr>,
@@ -255,7 +255,7 @@ pub struct AggregateCall {
     /// Type of the result.
     pub ty: Type,
     /// Present if the function is [`AggregateFunction::Defined`].
-    pub transition: Option<std::sync::Arc<super::Transition>>,
+    pub transition: Option<std::sync::Arc<super::AggregateTransition>>,
 }
 
 impl Expr {

@@ -1,10 +1,10 @@
 //! The part of a plan that leaseholders can run: the filter of a scan, and the aggregates right above it.
 //!
-//! An expression becomes a list of [`Op`]s, each before its operands. A part that reads no column is a constant, whatever it is
+//! An expression becomes a list of [`FragmentOp`]s, each before its operands. A part that reads no column is a constant, whatever it is
 //! made of: the gateway evaluates it. So `n % $1 > 2` is `Greater Remainder Column(0) Constant(0) Constant(1)`.
 //!
-//! The same code is the source of the executor's kernels, also at the gateway. Operations from [`Op::Call`] on, and some uses
-//! of earlier ones, require `Feature::ColumnScans`: only [`Compiler::extended`] makes them.
+//! The same code is the source of the executor's kernels, also at the gateway. Operations from [`FragmentOp::Call`] on, and some uses
+//! of earlier ones, require `Feature::ColumnScans`: only [`FragmentCompiler::extended`] makes them.
 //!
 //! Nodes of different releases exchange these types: variants are only appended, and their meaning never changes. A node
 //! declines what it cannot decode.
@@ -18,16 +18,16 @@ use quorate_types::{Type, is_binary_coercible};
 use std::sync::LazyLock;
 
 /// Operations of a fragment: bounds the work for one row.
-pub const MOST_OPS: usize = 512;
+pub const MAX_OPS: usize = 512;
 /// Depth of an expression: bounds the stack.
-pub const MOST_DEPTH: usize = 32;
+pub const MAX_DEPTH: usize = 32;
 /// Longer `char(n)` take far more memory than their stored form, by which pieces are bounded.
-const MOST_PADDED: u32 = 1_024;
+const MAX_PADDED: u32 = 1_024;
 
 /// Estimated rows from which a scan suits columns although its spans are bounded: more than the first page.
 const LONG_SCAN: f64 = 256.0;
 
-/// The functions of [`Op::Call`], each by one of its signatures; only appended. They are immutable, do not ask for the types of
+/// The functions of [`FragmentOp::Call`], each by one of its signatures; only appended. They are immutable, do not ask for the types of
 /// their arguments, and take time and memory in proportion to those, since a leaseholder can neither cancel nor charge them.
 const FUNCTIONS: [&str; 34] = [
     "lower(text)",
@@ -80,11 +80,11 @@ pub fn function_at(place: u16) -> Option<Function> {
 /// A type by its OID and modifier.
 pub type TypeCode = (u32, i32);
 /// An expression.
-pub type Code = Vec<Op>;
+pub type FragmentCode = Vec<FragmentOp>;
 
 /// An operation, with the meaning of the [`Expr`] that it is made from.
 #[derive(Clone, Copy, Debug, PartialEq, Eq, Encode, Decode)]
-pub enum Op {
+pub enum FragmentOp {
     /// The value in this slot of the scan's row.
     Column(u16),
     /// The constant with this index.
@@ -138,7 +138,7 @@ pub enum Op {
 
 /// The state that is kept for the values of a group, besides their count.
 #[derive(Clone, Copy, Debug, PartialEq, Eq, Encode, Decode)]
-pub enum Fold {
+pub enum FoldKind {
     Count,
     /// Their exact sum.
     Sum,
@@ -148,17 +148,17 @@ pub enum Fold {
     Max,
 }
 
-impl Fold {
+impl FoldKind {
     /// The fold that computes an aggregate, whatever its DISTINCT and ORDER BY.
-    pub fn of(call: &AggregateCall) -> Option<Fold> {
+    pub fn of(call: &AggregateCall) -> Option<FoldKind> {
         let is_exact = |arg: &Expr| arg.ty().is_integer() || matches!(arg.ty(), Type::Numeric(_));
         match call.function {
-            AggregateFunction::CountRows | AggregateFunction::Count => Some(Fold::Count),
+            AggregateFunction::CountRows | AggregateFunction::Count => Some(FoldKind::Count),
             AggregateFunction::Sum | AggregateFunction::Avg if call.args.first().is_some_and(is_exact) => {
-                Some(Fold::Sum)
+                Some(FoldKind::Sum)
             }
-            AggregateFunction::Min => Some(Fold::Min),
-            AggregateFunction::Max => Some(Fold::Max),
+            AggregateFunction::Min => Some(FoldKind::Min),
+            AggregateFunction::Max => Some(FoldKind::Max),
             _ => None,
         }
     }
@@ -168,7 +168,7 @@ impl Fold {
 #[derive(Clone, Debug, PartialEq, Eq, Encode, Decode)]
 pub struct PartialCall<E> {
     /// The state that the aggregate keeps.
-    pub fold: Fold,
+    pub fold: FoldKind,
     /// `None` for `count(*)`.
     pub argument: Option<E>,
     pub filter: Option<E>,
@@ -178,33 +178,33 @@ pub struct PartialCall<E> {
 #[derive(Clone, Debug, PartialEq, Eq, Encode, Decode)]
 pub struct Fragment {
     /// The condition that rows must satisfy.
-    pub filter: Option<Code>,
+    pub filter: Option<FragmentCode>,
     /// Group keys and aggregates; without, the rows themselves are returned.
-    pub grouping: Option<(Vec<Code>, Vec<PartialCall<Code>>)>,
+    pub grouping: Option<(Vec<FragmentCode>, Vec<PartialCall<FragmentCode>>)>,
 }
 
 /// Group keys and aggregates over the rows of a scan.
-pub type Grouping<'p> = (&'p [Expr], &'p [AggregateCall]);
+pub type FragmentGrouping<'p> = (&'p [Expr], &'p [AggregateCall]);
 
 impl Fragment {
     /// The fragment for the filter of `scan` and all of `grouping`, with its constants; `None` if leaseholders cannot run it.
-    pub fn of<'p>(scan: &'p Scan, grouping: Option<Grouping<'p>>) -> Option<(Fragment, Vec<&'p Expr>)> {
-        Fragment::made_by(Compiler::default(), scan, grouping)
+    pub fn of<'p>(scan: &'p Scan, grouping: Option<FragmentGrouping<'p>>) -> Option<(Fragment, Vec<&'p Expr>)> {
+        Fragment::made_by(FragmentCompiler::default(), scan, grouping)
     }
 
     /// The work that EXPLAIN shows at the leaseholders of a scan with so many estimated `rows`.
-    pub fn expected(scan: &Scan, grouping: Option<Grouping<'_>>, rows: f64) -> Option<Fragment> {
+    pub fn expected(scan: &Scan, grouping: Option<FragmentGrouping<'_>>, rows: f64) -> Option<Fragment> {
         let of = |grouping| {
-            let compiler = Compiler { is_extended: scan.suits_columns(rows), ..Compiler::default() };
+            let compiler = FragmentCompiler { is_extended: scan.suits_columns(rows), ..FragmentCompiler::default() };
             Fragment::made_by(compiler, scan, grouping).map(|(fragment, _)| fragment)
         };
         of(grouping).or_else(|| of(None))
     }
 
     fn made_by<'p>(
-        mut compiler: Compiler<'p>,
+        mut compiler: FragmentCompiler<'p>,
         scan: &'p Scan,
-        grouping: Option<Grouping<'p>>,
+        grouping: Option<FragmentGrouping<'p>>,
     ) -> Option<(Fragment, Vec<&'p Expr>)> {
         // UPDATE and DELETE lock the rows that pass the filter afterwards, wherever that ran.
         let is_primary = scan.index == scan.table.primary.id;
@@ -257,7 +257,7 @@ pub fn is_simple(ty: &Type) -> bool {
     match ty.stored() {
         Type::Bool | Type::Text | Type::Varchar(_) | Type::Bytea | Type::Uuid => true,
         Type::Date | Type::Time(_) | Type::Timestamp(_) | Type::Timestamptz(_) | Type::Interval(_) => true,
-        Type::Char(length) => length.is_none_or(|length| length <= MOST_PADDED),
+        Type::Char(length) => length.is_none_or(|length| length <= MAX_PADDED),
         other => other.is_number(),
     }
 }
@@ -268,9 +268,9 @@ fn is_constant(expr: &Expr) -> bool {
 
 /// Makes the code of the expressions of one program.
 #[derive(Default)]
-pub struct Compiler<'p> {
+pub struct FragmentCompiler<'p> {
     is_extended: bool,
-    code: Code,
+    code: FragmentCode,
     constants: Vec<&'p Expr>,
     /// Operations of all expressions so far.
     ops: usize,
@@ -278,10 +278,10 @@ pub struct Compiler<'p> {
     shared: Option<&'p Expr>,
 }
 
-impl<'p> Compiler<'p> {
+impl<'p> FragmentCompiler<'p> {
     /// A compiler for all operations.
-    pub fn extended() -> Compiler<'p> {
-        Compiler { is_extended: true, ..Compiler::default() }
+    pub fn extended() -> FragmentCompiler<'p> {
+        FragmentCompiler { is_extended: true, ..FragmentCompiler::default() }
     }
 
     /// The expressions whose values the code so far refers to.
@@ -302,46 +302,49 @@ impl<'p> Compiler<'p> {
     }
 
     /// The code of group keys and aggregates.
-    pub fn grouping(&mut self, (keys, calls): Grouping<'p>) -> Option<(Vec<Code>, Vec<PartialCall<Code>>)> {
+    pub fn grouping(
+        &mut self,
+        (keys, calls): FragmentGrouping<'p>,
+    ) -> Option<(Vec<FragmentCode>, Vec<PartialCall<FragmentCode>>)> {
         let keys = keys.iter().map(|key| self.code(key)).collect::<Option<_>>()?;
         Some((keys, calls.iter().map(|call| self.call(call)).collect::<Option<_>>()?))
     }
 
-    fn call(&mut self, call: &'p AggregateCall) -> Option<PartialCall<Code>> {
-        let fold = Fold::of(call).filter(|_| !call.distinct && call.order_by.is_empty())?;
+    fn call(&mut self, call: &'p AggregateCall) -> Option<PartialCall<FragmentCode>> {
+        let fold = FoldKind::of(call).filter(|_| !call.distinct && call.order_by.is_empty())?;
         let argument = self.optional(call.args.first())?;
         Some(PartialCall { fold, argument, filter: self.optional(call.filter.as_ref())? })
     }
 
-    fn optional(&mut self, expr: Option<&'p Expr>) -> Option<Option<Code>> {
+    fn optional(&mut self, expr: Option<&'p Expr>) -> Option<Option<FragmentCode>> {
         expr.map_or(Some(None), |expr| self.code(expr).map(Some))
     }
 
     /// `None` if the expression has a part without an operation, or is too large.
-    pub fn code(&mut self, expr: &'p Expr) -> Option<Code> {
+    pub fn code(&mut self, expr: &'p Expr) -> Option<FragmentCode> {
         self.attempt(|compiler| compiler.expr(expr, 0))?;
         Some(std::mem::take(&mut self.code))
     }
 
-    /// Like [`Compiler::code`], for an expression over the results of `projection`, whose code takes the place of each column.
-    pub fn code_through(&mut self, expr: &'p Expr, projection: &'p [Expr]) -> Option<Code> {
+    /// Like [`FragmentCompiler::code`], for an expression over the results of `projection`, whose code takes the place of each column.
+    pub fn code_through(&mut self, expr: &'p Expr, projection: &'p [Expr]) -> Option<FragmentCode> {
         let mut code = Vec::new();
         for op in self.code(expr)? {
-            let Op::Column(slot) = op else {
+            let FragmentOp::Column(slot) = op else {
                 code.push(op);
                 continue;
             };
             match projection.get(usize::from(slot))? {
-                Expr::Column { slot, .. } => code.push(Op::Column(narrow(*slot)?)),
+                Expr::Column { slot, .. } => code.push(FragmentOp::Column(narrow(*slot)?)),
                 computed => code.extend(self.code(computed)?),
             }
         }
         Some(code)
     }
 
-    fn emit(&mut self, op: Op, operands: impl IntoIterator<Item = &'p Expr>, depth: usize) -> Option<()> {
+    fn emit(&mut self, op: FragmentOp, operands: impl IntoIterator<Item = &'p Expr>, depth: usize) -> Option<()> {
         self.ops += 1;
-        if self.ops > MOST_OPS || depth > MOST_DEPTH {
+        if self.ops > MAX_OPS || depth > MAX_DEPTH {
             return None;
         }
         self.code.push(op);
@@ -360,7 +363,7 @@ impl<'p> Compiler<'p> {
             | Expr::InList { negated: true, .. }
             | Expr::Like { negated: true, .. }
             | Expr::Compare { op: CompareOp::Ne | CompareOp::Le | CompareOp::Ge, .. } => {
-                self.emit(Op::Not, [], depth)?;
+                self.emit(FragmentOp::Not, [], depth)?;
                 self.unnegated(expr, depth + 1)
             }
             Expr::Share { value, body } if self.shared.is_none() => {
@@ -375,38 +378,38 @@ impl<'p> Compiler<'p> {
 
     fn constant(&mut self, expr: &'p Expr, depth: usize) -> Option<()> {
         self.constants.push(expr);
-        self.emit(Op::Constant(narrow(self.constants.len() - 1)?), [], depth)
+        self.emit(FragmentOp::Constant(narrow(self.constants.len() - 1)?), [], depth)
     }
 
     /// An operator without its negation: `>=` is the negation of `<`.
     fn unnegated(&mut self, expr: &'p Expr, depth: usize) -> Option<()> {
         match expr {
-            Expr::Column { slot, .. } => self.emit(Op::Column(narrow(*slot)?), [], depth),
-            Expr::Not(input) => self.emit(Op::Not, [&**input], depth),
-            Expr::And(parts) => self.emit(Op::And(narrow(parts.len())?), parts, depth),
-            Expr::Or(parts) => self.emit(Op::Or(narrow(parts.len())?), parts, depth),
-            Expr::IsNull { input, .. } => self.emit(Op::IsNull, [&**input], depth),
+            Expr::Column { slot, .. } => self.emit(FragmentOp::Column(narrow(*slot)?), [], depth),
+            Expr::Not(input) => self.emit(FragmentOp::Not, [&**input], depth),
+            Expr::And(parts) => self.emit(FragmentOp::And(narrow(parts.len())?), parts, depth),
+            Expr::Or(parts) => self.emit(FragmentOp::Or(narrow(parts.len())?), parts, depth),
+            Expr::IsNull { input, .. } => self.emit(FragmentOp::IsNull, [&**input], depth),
             Expr::Compare { op, left, right } => self.emit(comparison(*op), [&**left, right], depth),
             Expr::Binary { op, left, right, .. } if left.ty().is_number() && right.ty().is_number() => {
                 self.emit(arithmetic(*op)?, [&**left, right], depth)
             }
-            Expr::Negate { input, .. } => self.emit(Op::Negate, [&**input], depth),
+            Expr::Negate { input, .. } => self.emit(FragmentOp::Negate, [&**input], depth),
             Expr::Cast { input, to, .. } if is_binary_coercible(input.ty(), to) => self.expr(input, depth),
             Expr::Cast { input, to, .. } if input.ty().is_number() && to.is_number() => {
-                self.emit(Op::Cast(type_code(input.ty()), type_code(to)), [&**input], depth)
+                self.emit(FragmentOp::Cast(type_code(input.ty()), type_code(to)), [&**input], depth)
             }
             Expr::InList { input, list, .. } => {
-                self.emit(Op::In(narrow(list.len())?), [&**input].into_iter().chain(list), depth)
+                self.emit(FragmentOp::In(narrow(list.len())?), [&**input].into_iter().chain(list), depth)
             }
             Expr::Like { input, pattern, escape: None, case_insensitive, .. } if is_constant(pattern) => {
-                self.emit(Op::Like(*case_insensitive), [&**input, pattern], depth)
+                self.emit(FragmentOp::Like(*case_insensitive), [&**input, pattern], depth)
             }
             Expr::Case { branches, otherwise, .. } => {
                 let pairs = branches.iter().flat_map(|(condition, result)| [condition, result]);
-                self.emit(Op::Case(narrow(branches.len())?), pairs, depth)?;
-                self.emit(Op::Coalesce(otherwise.is_some().into()), otherwise.as_deref(), depth + 1)
+                self.emit(FragmentOp::Case(narrow(branches.len())?), pairs, depth)?;
+                self.emit(FragmentOp::Coalesce(otherwise.is_some().into()), otherwise.as_deref(), depth + 1)
             }
-            Expr::Coalesce { args, .. } => self.emit(Op::Coalesce(narrow(args.len())?), args, depth),
+            Expr::Coalesce { args, .. } => self.emit(FragmentOp::Coalesce(narrow(args.len())?), args, depth),
             _ if self.is_extended => self.extension(expr, depth),
             _ => None,
         }
@@ -420,8 +423,8 @@ impl<'p> Compiler<'p> {
         match expr {
             Expr::Binary { op: Operator::JsonGetText, left, right, .. } => {
                 let Expr::Column { slot, ty: Type::Json | Type::Jsonb } = &**left else { return None };
-                self.emit(Op::JsonText, [], depth)?;
-                self.emit(Op::Column(narrow(*slot)?), [], depth + 1)?;
+                self.emit(FragmentOp::JsonText, [], depth)?;
+                self.emit(FragmentOp::Column(narrow(*slot)?), [], depth + 1)?;
                 self.expr(right, depth + 1)
             }
             Expr::Binary { op, left, right, .. } if is_local(left) && is_local(right) => {
@@ -429,18 +432,22 @@ impl<'p> Compiler<'p> {
             }
             Expr::Cast { input, to, .. } => match (input.ty(), to) {
                 (Type::Date, Type::Timestamp(_)) | (Type::Timestamp(_), Type::Date) | (Type::Char(_), Type::Text) => {
-                    self.emit(Op::Cast(type_code(input.ty()), type_code(to)), [&**input], depth)
+                    self.emit(FragmentOp::Cast(type_code(input.ty()), type_code(to)), [&**input], depth)
                 }
                 _ => None,
             },
             Expr::Quantified { op: CompareOp::Eq, left, array, all: false } if is_constant(array) => {
                 array.ty().element().filter(|element| is_simple(element))?;
-                self.emit(Op::InArray, [&**left], depth)?;
+                self.emit(FragmentOp::InArray, [&**left], depth)?;
                 self.constant(array, depth + 1)
             }
             Expr::Call { function, args, ty } => {
                 let place = (0..FUNCTIONS.len() as u16).find(|place| function_at(*place) == Some(*function))?;
-                self.emit(Op::Call { function: place, args: narrow(args.len())?, result: type_code(ty) }, args, depth)
+                self.emit(
+                    FragmentOp::Call { function: place, args: narrow(args.len())?, result: type_code(ty) },
+                    args,
+                    depth,
+                )
             }
             _ => None,
         }
@@ -451,21 +458,21 @@ fn narrow(number: usize) -> Option<u16> {
     u16::try_from(number).ok()
 }
 
-fn comparison(op: CompareOp) -> Op {
+fn comparison(op: CompareOp) -> FragmentOp {
     match op {
-        CompareOp::Eq | CompareOp::Ne => Op::Equal,
-        CompareOp::Lt | CompareOp::Ge => Op::Less,
-        CompareOp::Gt | CompareOp::Le => Op::Greater,
+        CompareOp::Eq | CompareOp::Ne => FragmentOp::Equal,
+        CompareOp::Lt | CompareOp::Ge => FragmentOp::Less,
+        CompareOp::Gt | CompareOp::Le => FragmentOp::Greater,
     }
 }
 
-fn arithmetic(op: Operator) -> Option<Op> {
+fn arithmetic(op: Operator) -> Option<FragmentOp> {
     Some(match op {
-        Operator::Add => Op::Add,
-        Operator::Sub => Op::Subtract,
-        Operator::Mul => Op::Multiply,
-        Operator::Div => Op::Divide,
-        Operator::Rem => Op::Remainder,
+        Operator::Add => FragmentOp::Add,
+        Operator::Sub => FragmentOp::Subtract,
+        Operator::Mul => FragmentOp::Multiply,
+        Operator::Div => FragmentOp::Divide,
+        Operator::Rem => FragmentOp::Remainder,
         _ => return None,
     })
 }

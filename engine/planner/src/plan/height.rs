@@ -7,11 +7,11 @@
 //! ```
 //! Views, policies and inlined functions are part of the bound tree already.
 
-use super::bound::Bound;
+use super::bound::BoundPlan;
 use super::logical::{Query, Rel, SubqueryKind};
 use super::{Expr, ValueRule};
 use quorate_types::error::{Error, Result, SqlState};
-use quorate_types::stack::{Room, descend};
+use quorate_types::stack::{StackAllowance, descend};
 
 /// Maximum height of a plan in operators. A query or join of the text takes a few.
 const MAX_OPERATORS: usize = 60_000;
@@ -29,7 +29,7 @@ struct Heights<'q> {
 }
 
 /// The stack for the plan of a statement; one that would be too deep is refused.
-pub fn room(bound: &Bound, ctes: &[Query]) -> Result<Room> {
+pub fn room(bound: &BoundPlan, ctes: &[Query]) -> Result<StackAllowance> {
     let mut heights = Heights { ctes, known: vec![None; ctes.len()], levels: 0 };
     // In this order, a chain of them takes no recursion.
     let mut operators = (0..ctes.len()).map(|index| heights.of_cte(index)).max().unwrap_or(0);
@@ -37,7 +37,7 @@ pub fn room(bound: &Bound, ctes: &[Query]) -> Result<Room> {
     let (what, limit) = match heights.levels {
         levels if levels > MAX_LEVELS => ("levels of an expression", MAX_LEVELS),
         _ if operators > MAX_OPERATORS => ("operators above each other", MAX_OPERATORS),
-        levels => return Ok(Room::of_plan(operators, levels)),
+        levels => return Ok(StackAllowance::of_plan(operators, levels)),
     };
     Err(Error::new(SqlState::STATEMENT_TOO_COMPLEX, "statement is too complex")
         .with_detail(format!("The limit is {limit} {what}, with all views, functions and WITH queries in place.")))
@@ -68,7 +68,7 @@ impl Heights<'_> {
             // The lower side may end up above the other. At most 64 relations are reordered.
             Rel::Join { .. } => lowest.min(8),
             // Each row is planned by itself.
-            Rel::Values { rows, .. } => return below + 1 + PER_SUBQUERY * subqueries.min(most_subqueries(rows)),
+            Rel::Values { rows, .. } => return below + 1 + PER_SUBQUERY * subqueries.min(max_subqueries(rows)),
             _ => 0,
         };
         below + 1 + added + PER_SUBQUERY * subqueries
@@ -103,7 +103,7 @@ impl Heights<'_> {
     }
 }
 
-fn most_subqueries(rows: &[Vec<Expr>]) -> usize {
+fn max_subqueries(rows: &[Vec<Expr>]) -> usize {
     let in_row = |row: &Vec<Expr>| {
         let mut count = 0;
         row.iter().for_each(|expr| super::logical::subqueries_of(expr, &mut |_| count += 1));

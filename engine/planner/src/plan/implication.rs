@@ -12,7 +12,7 @@ use std::cmp::Ordering;
 
 /// The origin of the constants in an expression.
 #[derive(Clone, Copy, Debug)]
-pub enum Constants<'v> {
+pub enum ConstantOrigin<'v> {
     /// The catalog, where they mean the same to every session.
     Stored,
     /// A statement, with the values of its parameters if they are known.
@@ -20,7 +20,7 @@ pub enum Constants<'v> {
 }
 
 /// The form in which values are compared: constants are computed, and casts that change no value are gone.
-pub fn comparable(expr: &Expr, constants: Constants<'_>) -> Expr {
+pub fn comparable(expr: &Expr, constants: ConstantOrigin<'_>) -> Expr {
     let mut expr = expr.clone();
     expr.transform(&mut |part| {
         if let Some(simpler) = simplified(part, constants) {
@@ -30,13 +30,15 @@ pub fn comparable(expr: &Expr, constants: Constants<'_>) -> Expr {
     expr
 }
 
-fn simplified(expr: &Expr, constants: Constants<'_>) -> Option<Expr> {
+fn simplified(expr: &Expr, constants: ConstantOrigin<'_>) -> Option<Expr> {
     match (expr, constants) {
         (Expr::Literal { value, ty }, _) => Some(constant(value.clone(), ty)),
-        (Expr::Parameter { index, ty }, Constants::Given(values)) => Some(constant(values.get(*index)?.clone(), ty)),
+        (Expr::Parameter { index, ty }, ConstantOrigin::Given(values)) => {
+            Some(constant(values.get(*index)?.clone(), ty))
+        }
         (Expr::Cast { input, to, kind }, _) => match &**input {
             Expr::Literal { value, ty } => {
-                let is_stored = matches!(constants, Constants::Stored);
+                let is_stored = matches!(constants, ConstantOrigin::Stored);
                 let is_known = expr.is_immutable() && !depends_on_session(to) || is_stored && *ty == Type::Unknown;
                 let value = is_known.then(|| cast(value, ty, to, *kind, &TypeContext::default()))?.ok()?;
                 Some(constant(value, to))
@@ -79,7 +81,7 @@ pub fn keeps_values(from: &Type, to: &Type) -> bool {
 }
 
 /// The form in which conditions are compared. Only whether they are true counts, so NULL and FALSE are alike.
-pub fn as_condition(expr: &Expr, constants: Constants<'_>) -> Expr {
+pub fn as_condition(expr: &Expr, constants: ConstantOrigin<'_>) -> Expr {
     plain(comparable(expr, constants))
 }
 

@@ -1,12 +1,12 @@
 //! Row locks in a plan: their modes, and the operator that takes them above joins, filters and sorts.
 
-use super::partition::Route;
+use super::partition::RouteStep;
 use super::{Expr, Node, Scan};
 use quorate_base::{LockMode, LockWait};
 
 /// FOR UPDATE or FOR SHARE, or the locks of UPDATE and DELETE.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
-pub struct Lock {
+pub struct LockSpec {
     /// The strength of the lock.
     pub mode: LockMode,
     /// The behaviour when the row is already locked.
@@ -16,7 +16,7 @@ pub struct Lock {
     pub must_hold: bool,
 }
 
-impl std::fmt::Display for Lock {
+impl std::fmt::Display for LockSpec {
     fn fmt(&self, f: &mut std::fmt::Formatter<'_>) -> std::fmt::Result {
         f.write_str(match self.mode {
             LockMode::Update => "FOR UPDATE",
@@ -44,19 +44,19 @@ pub struct LockRows {
     pub is_ordered: bool,
     /// For a query whose caller may take its rows bit by bit, and which therefore cannot start again: how to bring a row up to date
     /// after the locked columns have been replaced by their newest values.
-    pub recheck: Option<Recheck>,
+    pub recheck: Option<RecheckPlan>,
 }
 
 /// The parts of the query below `LockRows` that depend on the locked rows.
 #[derive(Debug, Default)]
-pub struct Recheck {
+pub struct RecheckPlan {
     /// In the order of evaluation.
     pub steps: Vec<RecheckStep>,
     /// Queries of one value, which see the row as their outer row.
     pub subqueries: Vec<Node>,
 }
 
-/// A condition or a computed column of a [`Recheck`].
+/// A condition or a computed column of a [`RecheckPlan`].
 #[derive(Debug)]
 pub struct RecheckStep {
     /// The step is taken if one of these slots has changed.
@@ -69,7 +69,7 @@ pub struct RecheckStep {
 #[derive(Debug)]
 pub enum RecheckValue {
     Expr(Expr),
-    /// A position in [`Recheck::subqueries`].
+    /// A position in [`RecheckPlan::subqueries`].
     Subquery(usize),
 }
 
@@ -88,11 +88,11 @@ pub enum RecheckAction {
 #[derive(Debug)]
 pub struct RowMark {
     pub alias: String,
-    pub lock: Lock,
+    pub lock: LockSpec,
     /// A slot that is NULL exactly where an outer join has found no row of the table.
     pub witness: usize,
     /// The way to the one of `leaves` that stores a row.
-    pub route: Route,
+    pub route: RouteStep,
     pub leaves: Vec<MarkedLeaf>,
 }
 

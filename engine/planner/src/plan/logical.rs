@@ -10,7 +10,7 @@
 //! Invariant: an id is made by exactly one relation (or CTE reference) of a statement.
 
 use crate::catalog::{Table, TableId, VirtualTable};
-use crate::plan::{AggregateCall, CompareOp, Expr, JoinKind, Lock, SetOperation, SortKey, TableFunction, Window};
+use crate::plan::{AggregateCall, CompareOp, Expr, JoinKind, LockSpec, SetOperation, SortKey, TableFunction, Window};
 use quorate_types::Type;
 use quorate_types::stack::descend;
 use std::collections::{BTreeMap, BTreeSet};
@@ -46,7 +46,7 @@ pub enum Rel {
         /// The name by which the query calls it.
         alias: String,
         /// FOR UPDATE and the like; the nearest [`Rel::Lock`] above takes it.
-        lock: Option<Lock>,
+        lock: Option<LockSpec>,
         /// With row security: the view that names it. Scans for different views are not equal, since their policies may differ.
         view: Option<TableId>,
     },

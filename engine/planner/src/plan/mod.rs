@@ -65,22 +65,22 @@ pub mod walk;
 pub mod window;
 
 pub use ddl::Ddl;
-pub use dml::{Delete, Insert, Merge, MergeAction, OnConflict, OpenTarget, Part, TableCheck, Update};
-pub use domain::{TypeChange, Validation, ValueRule};
+pub use dml::{Delete, DmlPart, Insert, Merge, MergeAction, OnConflict, OpenTarget, TableCheck, Update};
+pub use domain::{DomainValidation, TypeChange, ValueRule};
 pub use equality::is_identical;
 pub use explain::actual;
 pub use expr::{AggregateCall, Expr, SortKey};
 pub use function::{
     AggregateFunction, ArrayMatch, CatalogFn, Function, PrivilegeFn, SessionFn, TableFunction, Volatility,
 };
-pub use lock::{Lock, LockRows, MarkedLeaf, Recheck, RecheckAction, RecheckStep, RecheckValue, RowMark};
-pub use narrow::Narrowing;
-pub use needs::{Need, Needs};
-pub use node::{ApplyKind, Bound, CteId, IndexSpan, JoinKind, Node, NodeKind, Scan, SetOperation};
+pub use lock::{LockRows, LockSpec, MarkedLeaf, RecheckAction, RecheckPlan, RecheckStep, RecheckValue, RowMark};
+pub use narrow::PartitionPlans;
+pub use needs::{RequiredPrivilege, RequiredPrivileges};
+pub use node::{ApplyKind, CteId, IndexSpan, JoinKind, Node, NodeKind, Scan, SetOperation, SpanBound};
 pub use operator::{CompareOp, Operator};
-pub use routine::{BoundTrigger, RoutineCall, RoutineChange, Transition, Triggers};
+pub use routine::{AggregateTransition, BoundTrigger, RoutineCall, RoutineChange, TableTriggers};
 pub use rules::{BoundIndex, ForeignKeyAction, ForeignKeyLink, WriteRules};
-pub use value_list::{Given, ListCell, ValueList};
+pub use value_list::{CellInput, ListCell, ValueList};
 pub use window::Window;
 
 use crate::catalog::ColumnId;
@@ -88,7 +88,7 @@ use crate::catalog::TableId;
 use crate::parser::{CopyFormat, ExplainOptions};
 use quorate_types::Type;
 use quorate_types::error::SqlState;
-use quorate_types::stack::Room;
+use quorate_types::stack::StackAllowance;
 use std::sync::Arc;
 
 /// A statement, bound and planned.
@@ -109,15 +109,15 @@ pub struct Plan {
     /// Codes and messages for the client that binding gave rise to, such as `relation "t" already exists, skipping`.
     pub notices: Vec<(SqlState, String)>,
     /// The stack that its trees may take.
-    pub room: Room,
+    pub room: StackAllowance,
     /// The rights that a role needs to run it.
-    pub needs: Needs,
+    pub needs: RequiredPrivileges,
     /// The partitions in which it locks rows, and the tables above them, if they are known before it runs.
     pub locked_partitions: Vec<TableId>,
     /// An index might serve it if the values of its parameters were known: each execution is worth a plan of its own.
     pub wants_values: bool,
     /// The rules and statistics that it was made with.
-    pub choices: Arc<choices::Choices>,
+    pub choices: Arc<choices::PlanChoices>,
 }
 
 impl Plan {
@@ -166,7 +166,7 @@ pub enum PlanBody {
     Delete(Box<Delete>),
     Merge(Box<Merge>),
     /// A statement with WITH queries that change rows.
-    With(Vec<Part>),
+    With(Vec<DmlPart>),
     /// A change of the catalog.
     Ddl(Box<Ddl>),
     /// COPY ... FROM STDIN: each line makes the row that `insert.source` (a one-row `Values` over parameters) yields.

@@ -14,11 +14,11 @@
 //!
 //! Invariant: a copy gives the same result as its plan, for the values that select it.
 
-use super::implication::{Constants, comparable};
+use super::implication::{ConstantOrigin, comparable};
 use super::logical::collect_columns;
-use super::partition::{Route, Routing, Selector};
+use super::partition::{PartitionRouting, PartitionSelector, RouteStep};
 use super::rules::ViewCondition;
-use super::{Expr, LockRows, Need, Node, NodeKind, Plan, PlanBody, RowMark, Scan, WriteRules};
+use super::{Expr, LockRows, Node, NodeKind, Plan, PlanBody, RequiredPrivilege, RowMark, Scan, WriteRules};
 use crate::catalog::{CatalogView, Partitioning, TableId};
 use quorate_types::error::Result;
 use quorate_types::{TypeContext, Value, cast};
@@ -27,7 +27,7 @@ use std::collections::BTreeSet;
 use std::sync::{Arc, OnceLock};
 
 /// The copies of one plan, each in the form `T` in which it runs.
-pub struct Narrowing<T> {
+pub struct PartitionPlans<T> {
     outline: Outline,
     /// By the partition of the first key.
     copies: Box<[OnceLock<Box<Narrowed<T>>>]>,
@@ -54,12 +54,12 @@ struct Key {
     values: Vec<Expr>,
 }
 
-impl<T> Narrowing<T> {
+impl<T> PartitionPlans<T> {
     /// `None` unless parameters decide about all partitions of the plan.
-    pub fn of(plan: &Plan) -> Option<Box<Narrowing<T>>> {
+    pub fn of(plan: &Plan) -> Option<Box<PartitionPlans<T>>> {
         let outline = Outline::of(plan)?;
         let copies = outline.keys[0].partitioning.partitions().iter().map(|_| OnceLock::new()).collect();
-        Some(Box::new(Narrowing { outline, copies }))
+        Some(Box::new(PartitionPlans { outline, copies }))
     }
 
     /// The copy of `plan` for these values of its parameters, if there can be one. `compile` is called for a new one.
@@ -98,7 +98,7 @@ impl Outline {
             _ => return None,
         };
         let routing = rules.and_then(|rules| rules.routing.as_ref());
-        let has_partitions = routing.is_some() || plan.needs.iter().any(Need::is_partition);
+        let has_partitions = routing.is_some() || plan.needs.iter().any(RequiredPrivilege::is_partition);
         if !has_partitions || plan.wants_values || rules.is_some_and(|rules| !keeps_partitions(rules, set)) {
             return None;
         }
@@ -117,7 +117,7 @@ impl Outline {
                 _ => {}
             }
         }
-        if let (PlanBody::Insert(insert), Some(Route::Split(split, _))) = (&plan.body, routing.map(|it| &it.root)) {
+        if let (PlanBody::Insert(insert), Some(RouteStep::Split(split, _))) = (&plan.body, routing.map(|it| &it.root)) {
             let values = split.keys.iter().map(|key| in_all_rows(&insert.source, key));
             keys.push(Key::of(split.table.id, &split.partitioning, values)?);
         }
@@ -197,7 +197,8 @@ impl Outline {
 
 impl Key {
     fn of(table: TableId, partitioning: &Arc<Partitioning>, values: impl Iterator<Item = Option<Expr>>) -> Option<Key> {
-        let values = values.map(|value| as_given(comparable(&value?, Constants::Given(&[])))).collect::<Option<_>>()?;
+        let values =
+            values.map(|value| as_given(comparable(&value?, ConstantOrigin::Given(&[])))).collect::<Option<_>>()?;
         Some(Key { table, partitioning: partitioning.clone(), values })
     }
 
@@ -263,7 +264,7 @@ fn keeps_partitions(rules: &WriteRules, set: &[(usize, Expr)]) -> bool {
     let Some(routing) = &rules.routing else { return true };
     let (mut splits, mut routes) = (Vec::from_iter(&rules.above), vec![&routing.root]);
     while let Some(route) = routes.pop() {
-        if let Route::Split(split, ways) = route {
+        if let RouteStep::Split(split, ways) = route {
             splits.push(split);
             routes.extend(ways);
         }
@@ -278,7 +279,7 @@ fn keeps_partitions(rules: &WriteRules, set: &[(usize, Expr)]) -> bool {
 }
 
 /// The input of an Append for a partition, without its gate.
-fn input_of<'n>(inputs: &'n [Node], selector: &Selector, place: usize) -> Option<&'n Node> {
+fn input_of<'n>(inputs: &'n [Node], selector: &PartitionSelector, place: usize) -> Option<&'n Node> {
     let (at, has_gate) = selector.inputs[place]?;
     match &inputs[at].kind {
         NodeKind::Filter { input, .. } if has_gate => Some(input),
@@ -290,7 +291,7 @@ fn input_of<'n>(inputs: &'n [Node], selector: &Selector, place: usize) -> Option
 fn rely_on(plan: &mut Plan, catalog: &CatalogView, partition: TableId, locks: bool) -> Option<()> {
     let partition = catalog.table(partition)?;
     for table in catalog.ancestors(partition).chain(&catalog.partition_tree(partition)) {
-        plan.needs.add(Need::partition(table.id));
+        plan.needs.add(RequiredPrivilege::partition(table.id));
         if locks && partition.partitioning.is_none() {
             plan.locked_partitions.push(table.id);
         }
@@ -324,35 +325,35 @@ fn narrow_rules(rules: &mut Arc<WriteRules>, place_in: &dyn Fn(TableId) -> Optio
     let Some(routing) = &rules.routing else { return Some(()) };
     let (root, mut leaves) = narrow_route(&routing.root, &routing.leaves, place_in)?;
     let mut is_direct = false;
-    if let (Route::Leaf(_), [leaf]) = (&root, &mut leaves[..]) {
+    if let (RouteStep::Leaf(_), [leaf]) = (&root, &mut leaves[..]) {
         leaf.is_sole = true;
         let has_same_columns = leaf.places.iter().copied().eq((0..rules.table.columns.len()).map(Some));
         is_direct = has_same_columns && leaf.rules.triggers.is_none();
     }
-    Arc::make_mut(rules).routing = Some(Arc::new(Routing { root, leaves, is_direct }));
+    Arc::make_mut(rules).routing = Some(Arc::new(PartitionRouting { root, leaves, is_direct }));
     Some(())
 }
 
 /// The route after its first step, with the leaves that it still reaches.
 fn narrow_route<L: Clone>(
-    route: &Route,
+    route: &RouteStep,
     leaves: &[L],
     place_in: &dyn Fn(TableId) -> Option<usize>,
-) -> Option<(Route, Vec<L>)> {
-    fn copy<L: Clone>(route: &Route, leaves: &[L], kept: &mut Vec<L>) -> Route {
+) -> Option<(RouteStep, Vec<L>)> {
+    fn copy<L: Clone>(route: &RouteStep, leaves: &[L], kept: &mut Vec<L>) -> RouteStep {
         match route {
-            Route::Leaf(leaf) => {
+            RouteStep::Leaf(leaf) => {
                 kept.push(leaves[*leaf].clone());
-                Route::Leaf(kept.len() - 1)
+                RouteStep::Leaf(kept.len() - 1)
             }
-            Route::Split(split, ways) => {
-                Route::Split(split.clone(), ways.iter().map(|way| copy(way, leaves, kept)).collect())
+            RouteStep::Split(split, ways) => {
+                RouteStep::Split(split.clone(), ways.iter().map(|way| copy(way, leaves, kept)).collect())
             }
         }
     }
     let rest = match route {
-        Route::Split(split, ways) => &ways[place_in(split.table.id)?],
-        Route::Leaf(_) => route,
+        RouteStep::Split(split, ways) => &ways[place_in(split.table.id)?],
+        RouteStep::Leaf(_) => route,
     };
     let mut kept = Vec::new();
     Some((copy(rest, leaves, &mut kept), kept))

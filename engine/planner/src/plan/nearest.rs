@@ -9,7 +9,7 @@ use quorate_types::Type;
 
 /// The distance from a value of each row to one vector.
 #[derive(Clone, Debug)]
-pub struct Distance {
+pub struct VectorDistance {
     pub function: Function,
     /// Over the row.
     pub key: Expr,
@@ -17,7 +17,7 @@ pub struct Distance {
     pub query: Expr,
 }
 
-impl Distance {
+impl VectorDistance {
     /// The distance as an expression.
     pub fn expr(&self) -> Expr {
         Expr::Call { function: self.function, args: vec![self.key.clone(), self.query.clone()], ty: Type::Float8 }
@@ -26,9 +26,9 @@ impl Distance {
 
 /// The details of a scan that searches a vector index.
 #[derive(Clone, Debug)]
-pub struct Nearest {
+pub struct NearestSearch {
     pub index: IndexId,
-    pub distance: Distance,
+    pub distance: VectorDistance,
     /// The rows that the first batch is for; a bigint.
     pub wanted: Expr,
     /// The estimated rows of the scan for each of those. Joins and filters above may drop some.

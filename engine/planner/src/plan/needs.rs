@@ -13,16 +13,18 @@
 
 mod past;
 
-use super::security::Secured;
+use super::security::SecuredTable;
 use crate::catalog::acl::{ObjectClass, Rights};
-use crate::catalog::{Actor, CatalogView, ColumnId, DatabaseId, Relation, RoleId, SchemaId, TableId, VirtualTable};
+use crate::catalog::{
+    ActingRole, CatalogView, ColumnId, DatabaseId, Relation, RoleId, SchemaId, TableId, VirtualTable,
+};
 use quorate_types::error::{Error, Result, SqlState};
 use std::borrow::Cow;
 use std::sync::{Mutex, PoisonError};
 
 /// One privilege that a role must have.
 #[derive(Clone, Debug, PartialEq, Eq)]
-pub enum Need {
+pub enum RequiredPrivilege {
     /// To read or change rows of a relation.
     Rows {
         /// The id of the relation.
@@ -72,33 +74,33 @@ pub enum Need {
     Call { is_volatile: bool },
 }
 
-impl Need {
+impl RequiredPrivilege {
     /// No right is needed on a partition that is read through its parent, but the plan relies on its descriptor.
-    pub(crate) fn partition(table: TableId) -> Need {
-        Need::Object { class: ObjectClass::Table, id: table.0, rights: Rights::NONE, any: false }
+    pub(crate) fn partition(table: TableId) -> RequiredPrivilege {
+        RequiredPrivilege::Object { class: ObjectClass::Table, id: table.0, rights: Rights::NONE, any: false }
     }
 
     pub(crate) fn is_partition(&self) -> bool {
-        matches!(self, Need::Object { id, .. } if *self == Need::partition(TableId(*id)))
+        matches!(self, RequiredPrivilege::Object { id, .. } if *self == RequiredPrivilege::partition(TableId(*id)))
     }
 }
 
 /// All privileges that a plan needs.
 #[derive(Debug, Default)]
-pub struct Needs {
+pub struct RequiredPrivileges {
     /// In the order in which the statement names things.
-    list: Vec<Need>,
+    list: Vec<RequiredPrivilege>,
     /// The needs of the queries of views: each of the owner of this view, or else of the current role.
-    in_views: Vec<(Option<TableId>, Need)>,
+    in_views: Vec<(Option<TableId>, RequiredPrivilege)>,
     /// The tables with row security, and the policies that the plan applies to them.
-    secured: Vec<Secured>,
+    secured: Vec<SecuredTable>,
     /// The last role that passed the check, and the version of the catalog at which it did.
     allowed: Mutex<Option<(RoleId, u64)>>,
 }
 
-impl Clone for Needs {
-    fn clone(&self) -> Needs {
-        Needs {
+impl Clone for RequiredPrivileges {
+    fn clone(&self) -> RequiredPrivileges {
+        RequiredPrivileges {
             list: self.list.clone(),
             in_views: self.in_views.clone(),
             secured: self.secured.clone(),
@@ -110,20 +112,20 @@ impl Clone for Needs {
 /// The rights that there are on columns.
 const OF_COLUMNS: Rights = ObjectClass::Column.all();
 
-impl Needs {
+impl RequiredPrivileges {
     /// Adds a need, unless it is already listed.
-    pub fn add(&mut self, need: Need) {
+    pub fn add(&mut self, need: RequiredPrivilege) {
         if !self.list.contains(&need) {
             self.list.push(need);
         }
     }
 
     /// All needs, in the order in which the statement names things.
-    pub fn iter(&self) -> impl Iterator<Item = &Need> {
+    pub fn iter(&self) -> impl Iterator<Item = &RequiredPrivilege> {
         self.list.iter().chain(self.in_views.iter().map(|(_, need)| need))
     }
 
-    fn add_in_view(&mut self, need: (Option<TableId>, Need)) {
+    fn add_in_view(&mut self, need: (Option<TableId>, RequiredPrivilege)) {
         if !self.in_views.contains(&need) {
             self.in_views.push(need);
         }
@@ -131,11 +133,11 @@ impl Needs {
 
     /// Adds the needs of the query of a view. Those on rows are the owner's of `view`, if one is given. Functions run with the
     /// rights of the current role, and names were looked up when the view was made.
-    pub fn add_of_view(&mut self, inner: Needs, view: Option<TableId>) {
+    pub fn add_of_view(&mut self, inner: RequiredPrivileges, view: Option<TableId>) {
         for need in inner.list {
             match need {
-                Need::Rows { .. } => self.add_in_view((view, need)),
-                Need::Call { .. } => self.add(need),
+                RequiredPrivilege::Rows { .. } => self.add_in_view((view, need)),
+                RequiredPrivilege::Call { .. } => self.add(need),
                 _ if need.executed().is_some() => self.add(need),
                 _ => {}
             }
@@ -149,7 +151,7 @@ impl Needs {
 
     /// Adds the needs of the body of a function that stands in place of its call. They stay apart from the statement's own on the
     /// same relations, as they are in a call.
-    pub fn add_of_body(&mut self, body: Needs) {
+    pub fn add_of_body(&mut self, body: RequiredPrivileges) {
         body.list.into_iter().for_each(|need| self.add(need));
         body.in_views.into_iter().for_each(|need| self.add_in_view(need));
         body.secured.into_iter().for_each(|secured| self.secure(secured));
@@ -158,22 +160,22 @@ impl Needs {
     /// Adds a right on a relation below a view, or on one of its columns.
     pub fn rows_in_view(&mut self, view: Option<TableId>, relation: u32, rights: Rights, column: Option<ColumnId>) {
         let columns = column.map(|column| (rights, column)).into_iter().collect();
-        self.add_in_view((view, Need::Rows { relation, rights, columns }));
+        self.add_in_view((view, RequiredPrivilege::Rows { relation, rights, columns }));
     }
 
-    /// Adds the needs of a view that [`Needs::add_of_view`] has gathered; those on rows only if it is `read`.
-    pub fn add_all(&mut self, other: &Needs, read: bool) {
+    /// Adds the needs of a view that [`RequiredPrivileges::add_of_view`] has gathered; those on rows only if it is `read`.
+    pub fn add_all(&mut self, other: &RequiredPrivileges, read: bool) {
         other.list.iter().for_each(|need| self.add(need.clone()));
         other.in_views.iter().filter(|_| read).for_each(|need| self.add_in_view(need.clone()));
     }
 
     /// Removes the needs on rows and functions: the statement defines a query, and does not run it.
     pub fn forget_rows(&mut self) {
-        self.list.retain(|need| !matches!(need, Need::Rows { .. }) && need.executed().is_none());
+        self.list.retain(|need| !matches!(need, RequiredPrivilege::Rows { .. }) && need.executed().is_none());
         self.in_views.clear();
     }
 
-    /// Removes the [partitions](Need::partition).
+    /// Removes the [partitions](RequiredPrivilege::partition).
     pub(crate) fn forget_partitions(&mut self) {
         self.list.retain(|need| !need.is_partition());
         self.list.shrink_to_fit();
@@ -181,7 +183,8 @@ impl Needs {
 
     /// Removes the needs on the functions of expressions that the catalog keeps, and unless `keeps_own` on all others too.
     pub fn forget_calls(&mut self, keeps_own: bool) {
-        self.list.retain(|need| need.executed().is_none() || keeps_own && !matches!(need, Need::StoredCall(_)));
+        self.list
+            .retain(|need| need.executed().is_none() || keeps_own && !matches!(need, RequiredPrivilege::StoredCall(_)));
     }
 
     /// Lets the owner of a materialized view stand for the current role in its query.
@@ -192,23 +195,23 @@ impl Needs {
     }
 
     /// Each need with the view whose owner has it; `None` is the current role.
-    fn with_readers(&self) -> impl Iterator<Item = (Option<TableId>, &Need)> {
+    fn with_readers(&self) -> impl Iterator<Item = (Option<TableId>, &RequiredPrivilege)> {
         self.list.iter().map(|need| (None, need)).chain(self.in_views.iter().map(|(view, need)| (*view, need)))
     }
 
-    fn check_rights(&self, catalog: &CatalogView, actor: &Actor) -> Result<()> {
+    fn check_rights(&self, catalog: &CatalogView, actor: &ActingRole) -> Result<()> {
         self.with_readers().try_for_each(|(view, need)| need.check_for(catalog, &reader(catalog, view, actor)))
     }
 
     /// Adds rights on a relation whose rows are read or changed.
     pub fn rows(&mut self, id: u32, wanted: Rights) {
         let known = self.list.iter_mut().find_map(|need| match need {
-            Need::Rows { relation, rights, .. } if *relation == id => Some(rights),
+            RequiredPrivilege::Rows { relation, rights, .. } if *relation == id => Some(rights),
             _ => None,
         });
         match known {
             Some(rights) => *rights = rights.and(wanted),
-            None => self.list.push(Need::Rows { relation: id, rights: wanted, columns: Vec::new() }),
+            None => self.list.push(RequiredPrivilege::Rows { relation: id, rights: wanted, columns: Vec::new() }),
         }
     }
 
@@ -216,7 +219,7 @@ impl Needs {
     pub fn column(&mut self, id: u32, right: Rights, column: ColumnId) {
         self.rows(id, right);
         for need in &mut self.list {
-            if let Need::Rows { relation, columns, .. } = need
+            if let RequiredPrivilege::Rows { relation, columns, .. } = need
                 && *relation == id
                 && !columns.contains(&(right, column))
             {
@@ -229,7 +232,7 @@ impl Needs {
     ///
     /// # Errors
     /// 42501 as PostgreSQL words it.
-    pub fn check(&self, view: &CatalogView, actor: &Actor) -> Result<()> {
+    pub fn check(&self, view: &CatalogView, actor: &ActingRole) -> Result<()> {
         self.check_secured(view, actor)?;
         let allowed = || self.allowed.lock().unwrap_or_else(PoisonError::into_inner);
         let asking = Some((actor.role, view.version()));
@@ -244,9 +247,9 @@ impl Needs {
     /// The check that applies as early as analysis: a role cannot resolve names in schemas that it may not use.
     ///
     /// # Errors
-    /// As for [`Needs::check`].
-    pub fn check_schemas(&self, view: &CatalogView, actor: &Actor) -> Result<()> {
-        let is_name = |need: &&Need| need.used_schema().is_some();
+    /// As for [`RequiredPrivileges::check`].
+    pub fn check_schemas(&self, view: &CatalogView, actor: &ActingRole) -> Result<()> {
+        let is_name = |need: &&RequiredPrivilege| need.used_schema().is_some();
         if actor.superuser { Ok(()) } else { self.list.iter().filter(is_name).try_for_each(|it| it.check(view, actor)) }
     }
 
@@ -254,24 +257,27 @@ impl Needs {
     /// reveal what a schema or an object contains.
     ///
     /// # Errors
-    /// As for [`Needs::check`].
-    pub fn check_names(&self, view: &CatalogView, actor: &Actor) -> Result<()> {
-        let early = self.list.iter().filter(|need| !matches!(need, Need::Rows { .. } | Need::StoredCall(_)));
+    /// As for [`RequiredPrivileges::check`].
+    pub fn check_names(&self, view: &CatalogView, actor: &ActingRole) -> Result<()> {
+        let early = self
+            .list
+            .iter()
+            .filter(|need| !matches!(need, RequiredPrivilege::Rows { .. } | RequiredPrivilege::StoredCall(_)));
         if actor.superuser { Ok(()) } else { early.into_iter().try_for_each(|need| need.check(view, actor)) }
     }
 }
 
 /// Row security.
-impl Needs {
+impl RequiredPrivileges {
     /// Notes a table with row security.
-    pub fn secure(&mut self, secured: Secured) {
+    pub fn secure(&mut self, secured: SecuredTable) {
         if !self.secured.contains(&secured) {
             self.secured.push(secured);
         }
     }
 
     /// Whether the plan has the policies that apply to this role. If not, the statement must be planned again for it.
-    pub fn suits(&self, view: &CatalogView, actor: &Actor) -> bool {
+    pub fn suits(&self, view: &CatalogView, actor: &ActingRole) -> bool {
         self.secured.iter().all(|secured| secured.suits(view, actor))
     }
 
@@ -288,7 +294,7 @@ impl Needs {
         self.secured.iter().any(|secured| secured.policies.is_some())
     }
 
-    fn check_secured(&self, view: &CatalogView, actor: &Actor) -> Result<()> {
+    fn check_secured(&self, view: &CatalogView, actor: &ActingRole) -> Result<()> {
         if self.suits(view, actor) {
             Ok(())
         } else {
@@ -298,15 +304,17 @@ impl Needs {
 }
 
 /// The owner of a view, or else the current role.
-fn reader<'a>(catalog: &CatalogView, view: Option<TableId>, actor: &'a Actor) -> Cow<'a, Actor> {
+fn reader<'a>(catalog: &CatalogView, view: Option<TableId>, actor: &'a ActingRole) -> Cow<'a, ActingRole> {
     view.map_or(Cow::Borrowed(actor), |view| Cow::Owned(catalog.owner_of_relation(view)))
 }
 
-impl Need {
+impl RequiredPrivilege {
     /// The function on which it asks for EXECUTE.
     pub fn executed(&self) -> Option<u32> {
         match self {
-            Need::Object { class: ObjectClass::Function, id, .. } | Need::StoredCall(id) => Some(*id),
+            RequiredPrivilege::Object { class: ObjectClass::Function, id, .. } | RequiredPrivilege::StoredCall(id) => {
+                Some(*id)
+            }
             _ => None,
         }
     }
@@ -314,27 +322,27 @@ impl Need {
     /// The schema on which it asks for USAGE.
     pub fn used_schema(&self) -> Option<u32> {
         match self {
-            Need::Object { class: ObjectClass::Schema, id, rights: Rights::USAGE, .. } => Some(*id),
+            RequiredPrivilege::Object { class: ObjectClass::Schema, id, rights: Rights::USAGE, .. } => Some(*id),
             _ => None,
         }
     }
 
-    fn check_for(&self, view: &CatalogView, actor: &Actor) -> Result<()> {
+    fn check_for(&self, view: &CatalogView, actor: &ActingRole) -> Result<()> {
         if actor.superuser { Ok(()) } else { self.check(view, actor) }
     }
 
-    fn check(&self, view: &CatalogView, actor: &Actor) -> Result<()> {
+    fn check(&self, view: &CatalogView, actor: &ActingRole) -> Result<()> {
         match self {
-            Need::Rows { relation, rights, columns } => {
+            RequiredPrivilege::Rows { relation, rights, columns } => {
                 let missing = rights.without(actor.rights_on(view, class_of(view, *relation), *relation));
                 let allowed = missing.is_none() || may_by_column(view, actor, *relation, missing, columns);
                 if allowed { Ok(()) } else { denied_relation(view, *relation) }
             }
-            Need::Object { class, id, rights, any } => {
+            RequiredPrivilege::Object { class, id, rights, any } => {
                 let has = actor.rights_on(view, *class, *id).common(*rights);
                 if has == *rights || *any && !has.is_none() { Ok(()) } else { denied_object(view, *class, *id) }
             }
-            Need::Relation { id, or_of_schema } => {
+            RequiredPrivilege::Relation { id, or_of_schema } => {
                 let schema = view.relation(*id).map(|relation| relation.schema().0);
                 let by_schema = schema.is_some_and(|id| *or_of_schema && actor.owns(view, ObjectClass::Schema, id));
                 if by_schema || actor.owns(view, class_of(view, *id), *id) {
@@ -343,39 +351,50 @@ impl Need {
                 let (kind, name) = relation_name(view, *id);
                 denied(format!("must be owner of {kind} {name}"))
             }
-            Need::Maintain(id) => {
+            RequiredPrivilege::Maintain(id) => {
                 let table = if let Some(Relation::Index(table, _)) = view.relation(*id) { table.id.0 } else { *id };
-                let ownership = Need::Relation { id: *id, or_of_schema: false };
+                let ownership = RequiredPrivilege::Relation { id: *id, or_of_schema: false };
                 if actor.maintains(view, table) { Ok(()) } else { ownership.check(view, actor) }
             }
-            Need::Column(table) if actor.owns(view, ObjectClass::Table, *table) => Ok(()),
-            Need::Column(table) => {
+            RequiredPrivilege::Column(table) if actor.owns(view, ObjectClass::Table, *table) => Ok(()),
+            RequiredPrivilege::Column(table) => {
                 let name = object_name(view, ObjectClass::Table, *table);
                 denied(format!("must be owner of relation {name}"))
             }
-            Need::DropType(id) => {
+            RequiredPrivilege::DropType(id) => {
                 let known = view.descriptor(*id);
                 if known.and_then(|it| it.schema()).is_some_and(|it| actor.owns(view, ObjectClass::Schema, it.0)) {
                     return Ok(());
                 }
-                Need::Owner(known.and_then(|it| it.class()).unwrap_or(ObjectClass::Type), *id).check(view, actor)
+                RequiredPrivilege::Owner(known.and_then(|it| it.class()).unwrap_or(ObjectClass::Type), *id)
+                    .check(view, actor)
             }
-            Need::Owner(class, id) if actor.owns(view, *class, *id) => Ok(()),
-            Need::Owner(class, id) => denied_owner(view, *class, *id),
-            Need::CreateDatabases(_) if view.role(actor.role).is_some_and(|role| role.record.create_db) => Ok(()),
-            Need::StoredCall(id) => may_execute(view, actor, *id),
-            Need::Call { .. } => Ok(()),
-            Need::Member(role, _) if actor.holds(*role) => Ok(()),
-            Need::CreateDatabases(message) | Need::Superuser(message) | Need::Member(_, message) => denied(*message),
-            Need::Comment(role) if view.role(*role).is_some_and(|role| role.superuser) => denied("must be superuser"),
-            Need::Comment(role)
+            RequiredPrivilege::Owner(class, id) if actor.owns(view, *class, *id) => Ok(()),
+            RequiredPrivilege::Owner(class, id) => denied_owner(view, *class, *id),
+            RequiredPrivilege::CreateDatabases(_)
+                if view.role(actor.role).is_some_and(|role| role.record.create_db) =>
+            {
+                Ok(())
+            }
+            RequiredPrivilege::StoredCall(id) => may_execute(view, actor, *id),
+            RequiredPrivilege::Call { .. } => Ok(()),
+            RequiredPrivilege::Member(role, _) if actor.holds(*role) => Ok(()),
+            RequiredPrivilege::CreateDatabases(message)
+            | RequiredPrivilege::Superuser(message)
+            | RequiredPrivilege::Member(_, message) => denied(*message),
+            RequiredPrivilege::Comment(role) if view.role(*role).is_some_and(|role| role.superuser) => {
+                denied("must be superuser")
+            }
+            RequiredPrivilege::Comment(role)
                 if view.role(actor.role).is_some_and(|own| own.record.createrole_needs_admin())
                     && !view.is_admin(actor.role, *role, DatabaseId::default()) =>
             {
                 denied("must have admin option on the role")
             }
-            Need::Comment(_) if view.role(actor.role).is_some_and(|role| role.record.create_role) => Ok(()),
-            Need::Comment(_) => denied("must have CREATEROLE privilege"),
+            RequiredPrivilege::Comment(_) if view.role(actor.role).is_some_and(|role| role.record.create_role) => {
+                Ok(())
+            }
+            RequiredPrivilege::Comment(_) => denied("must have CREATEROLE privilege"),
         }
     }
 }
@@ -384,7 +403,7 @@ impl Need {
 ///
 /// # Errors
 /// 42501 as PostgreSQL words it.
-pub fn may_execute(view: &CatalogView, actor: &Actor, function: u32) -> Result<()> {
+pub fn may_execute(view: &CatalogView, actor: &ActingRole, function: u32) -> Result<()> {
     if actor.rights_on(view, ObjectClass::Function, function).has(Rights::EXECUTE) {
         return Ok(());
     }
@@ -394,7 +413,7 @@ pub fn may_execute(view: &CatalogView, actor: &Actor, function: u32) -> Result<(
 /// Whether rights that a role lacks on a table are made up for by those on its columns.
 fn may_by_column(
     view: &CatalogView,
-    actor: &Actor,
+    actor: &ActingRole,
     relation: u32,
     missing: Rights,
     columns: &[(Rights, ColumnId)],
@@ -477,7 +496,7 @@ pub fn denied_owner<T>(view: &CatalogView, class: ObjectClass, id: u32) -> Resul
 ///
 /// # Errors
 /// 42501 as PostgreSQL words it.
-pub fn must_be_member(view: &CatalogView, actor: &Actor, role: RoleId, database: DatabaseId) -> Result<()> {
+pub fn must_be_member(view: &CatalogView, actor: &ActingRole, role: RoleId, database: DatabaseId) -> Result<()> {
     if actor.superuser || view.is_member(actor.role, role, database) {
         return Ok(());
     }
@@ -491,9 +510,9 @@ mod tests {
 
     #[test]
     fn who_has_no_role_is_not_taken_for_one_that_was_allowed() {
-        let mut needs = Needs::default();
-        needs.add(Need::CreateDatabases("permission denied to create database"));
-        let refused = needs.check(&CatalogView::default(), &Actor::public()).unwrap_err();
+        let mut needs = RequiredPrivileges::default();
+        needs.add(RequiredPrivilege::CreateDatabases("permission denied to create database"));
+        let refused = needs.check(&CatalogView::default(), &ActingRole::public()).unwrap_err();
         assert!(refused.is(SqlState::INSUFFICIENT_PRIVILEGE));
     }
 }

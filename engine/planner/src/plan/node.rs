@@ -8,8 +8,8 @@
 
 use super::expr::{AggregateCall, Expr, SortKey};
 use super::function::TableFunction;
-use super::lock::{Lock, LockRows};
-use super::partition::Selector;
+use super::lock::{LockRows, LockSpec};
+use super::partition::PartitionSelector;
 use super::window::Window;
 use crate::catalog::{IndexId, Table, VirtualTable};
 use quorate_base::LockWait;
@@ -192,7 +192,7 @@ pub enum NodeKind {
         /// Inputs of one row type.
         inputs: Vec<Node>,
         /// Set if the inputs are partitions, of which one at most is read.
-        selector: Option<Box<Selector>>,
+        selector: Option<Box<PartitionSelector>>,
     },
     /// The rows of all inputs: each time the least of their next rows, and of equal ones that of the earlier input.
     MergeAppend {
@@ -338,19 +338,19 @@ pub struct Scan {
     /// A secondary index lacks needed columns: rows are fetched by primary key.
     pub fetch: bool,
     /// Rows that pass the filter are locked.
-    pub lock: Option<Lock>,
+    pub lock: Option<LockSpec>,
     /// The lock that a `LockRows` above takes instead, on the rows that reach it.
-    pub lock_above: Option<Lock>,
+    pub lock_above: Option<LockSpec>,
     /// At most one row can match.
     pub is_point: bool,
     /// The alias, for EXPLAIN.
     pub alias: Option<String>,
     /// Rows after the first of each group may be left out. The operators above do not rely on that.
-    pub skip: Option<Skip>,
+    pub skip: Option<SkipSpec>,
     /// Only the rows that inverted indexes find are read, through the primary index.
-    pub search: Option<super::search::Search>,
+    pub search: Option<super::search::IndexSearch>,
     /// The rows come from a vector index, roughly in the order of a distance.
-    pub nearest: Option<Box<super::nearest::Nearest>>,
+    pub nearest: Option<Box<super::nearest::NearestSearch>>,
     /// The estimated nanoseconds for all its rows; in a lookup join, for one key.
     pub cost: f64,
     /// The rows of the whole table, if it has statistics.
@@ -359,7 +359,7 @@ pub struct Scan {
 
 /// The rows that a skip scan needs of each group.
 #[derive(Clone, Debug)]
-pub struct Skip {
+pub struct SkipSpec {
     /// A group has the same values in so many first columns of the index.
     pub columns: usize,
     /// How many of its first rows count; a bigint.
@@ -394,14 +394,14 @@ pub struct IndexSpan {
     /// secondary indexes.
     pub nulls: Vec<usize>,
     /// Lower bound of the next key column (the smaller value, whether or not the column is descending).
-    pub lower: Bound,
+    pub lower: SpanBound,
     /// Upper bound of the next key column.
-    pub upper: Bound,
+    pub upper: SpanBound,
 }
 
 /// A bound of a span.
 #[derive(Clone, Debug, Default)]
-pub enum Bound {
+pub enum SpanBound {
     #[default]
     Unbounded,
     /// The value is inside.
@@ -410,12 +410,12 @@ pub enum Bound {
     Exclusive(Expr),
 }
 
-impl Bound {
+impl SpanBound {
     /// The value of the bound.
     pub fn value(&self) -> Option<&Expr> {
         match self {
-            Bound::Unbounded => None,
-            Bound::Inclusive(value) | Bound::Exclusive(value) => Some(value),
+            SpanBound::Unbounded => None,
+            SpanBound::Inclusive(value) | SpanBound::Exclusive(value) => Some(value),
         }
     }
 }

@@ -10,7 +10,7 @@ use std::sync::Arc;
 
 /// A partitioned table with its key.
 #[derive(Clone, Debug)]
-pub struct Split {
+pub struct PartitionedTable {
     pub table: Arc<Table>,
     pub partitioning: Arc<Partitioning>,
     /// Over a row of the table that the statement names, which may be above or below this one.
@@ -18,11 +18,11 @@ pub struct Split {
 }
 
 /// For each partitioned table that a statement reads: its key over its own rows, and its partitions in order.
-pub type Splits = BTreeMap<TableId, Arc<(Split, Vec<Arc<Table>>)>>;
+pub type PartitionedTables = BTreeMap<TableId, Arc<(PartitionedTable, Vec<Arc<Table>>)>>;
 
 /// The look-up that finds the only input of an Append that can have rows, for a query that gives the whole partition key.
 #[derive(Clone, Debug)]
-pub struct Selector {
+pub struct PartitionSelector {
     pub table: TableId,
     pub partitioning: Arc<Partitioning>,
     /// The values of the key, which read no row.
@@ -31,7 +31,7 @@ pub struct Selector {
     pub inputs: Arc<[Option<(usize, bool)>]>,
 }
 
-impl Selector {
+impl PartitionSelector {
     /// The places of the inputs that can have rows with this key: one, or none.
     pub fn inputs_for(&self, key: &[Value]) -> Range<usize> {
         self.partitioning.route(key).and_then(|place| self.inputs[place]).map_or(0..0, |(input, _)| input..input + 1)
@@ -40,25 +40,25 @@ impl Selector {
 
 /// The routing from a partitioned table that a statement changes to the tables that store its rows.
 #[derive(Debug)]
-pub struct Routing {
-    pub root: Route,
-    pub leaves: Vec<Leaf>,
-    /// There is a [sole](Leaf::is_sole) partition with the table's order of columns and no triggers, so rows need no copies.
+pub struct PartitionRouting {
+    pub root: RouteStep,
+    pub leaves: Vec<LeafPartition>,
+    /// There is a [sole](LeafPartition::is_sole) partition with the table's order of columns and no triggers, so rows need no copies.
     pub is_direct: bool,
 }
 
-/// One step of a [`Routing`].
+/// One step of a [`PartitionRouting`].
 #[derive(Debug)]
-pub enum Route {
-    /// The index in [`Routing::leaves`].
+pub enum RouteStep {
+    /// The index in [`PartitionRouting::leaves`].
     Leaf(usize),
     /// A partitioned table, with one route for each partition.
-    Split(Split, Vec<Route>),
+    Split(PartitionedTable, Vec<RouteStep>),
 }
 
 /// A partition that stores rows.
 #[derive(Clone, Debug)]
-pub struct Leaf {
+pub struct LeafPartition {
     pub rules: WriteRules,
     /// Every row of the statement belongs here, and the statement relies on the partition from its start.
     pub is_sole: bool,

@@ -7,20 +7,20 @@
 //! The plan keeps its operators. The fused operator gives up where it would have to wait or to report an error, and they then run
 //! the statement from its start. So its expressions must have no effects, and its table nothing that acts beside the row.
 //!
-//! [`Rule::PointPlan`](super::choices::Rule::PointPlan) is decided on the finished plan, so that it also holds for the copy of a
+//! [`OptimizerRule::PointPlan`](super::choices::OptimizerRule::PointPlan) is decided on the finished plan, so that it also holds for the copy of a
 //! plan for one partition (`narrow.rs`).
 
 use super::{Expr, ForeignKeyLink, Node, NodeKind, Plan, PlanBody, Scan, SessionFn, ValueRule, WriteRules};
 use crate::catalog::Index;
 use quorate_function::Body;
-use quorate_function::hosted::Tag;
+use quorate_function::hosted::HostedTag;
 
 /// The most operators above the scan or the values. The fused operator descends through them on the stack.
-const MOST_STEPS: usize = 3;
+const MAX_STEPS: usize = 3;
 
 /// The facts about a plan for one key.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
-pub struct Point {
+pub struct PointPlan {
     /// Whether its expressions may be evaluated a second time. Those that call `nextval` may not, so the operators compute the
     /// row of such a statement, and only its write is fused.
     pub is_repeatable: bool,
@@ -28,7 +28,7 @@ pub struct Point {
 
 impl Plan {
     /// `None` unless it is a plan for one key.
-    pub fn point(&self) -> Option<Point> {
+    pub fn point(&self) -> Option<PointPlan> {
         if !self.choices.allows_point || !self.init.is_empty() || !self.ctes.is_empty() || self.needs.has_policies() {
             return None;
         }
@@ -77,7 +77,7 @@ impl Plan {
         }
         // The writer evaluates checks again if it gives up.
         let has_repeatable_checks = stored.checks.iter().all(|check| calls_only(&check.condition, is_repeatable));
-        (has_repeatable_checks && all_call_only(is_repeatable_or_draws)).then_some(Point { is_repeatable: false })
+        (has_repeatable_checks && all_call_only(is_repeatable_or_draws)).then_some(PointPlan { is_repeatable: false })
     }
 
     /// `None` unless the node reads one key of a unique index. Adds its expressions to `exprs`.
@@ -94,11 +94,11 @@ impl Plan {
     }
 }
 
-const REPEATABLE: Point = Point { is_repeatable: true };
+const REPEATABLE: PointPlan = PointPlan { is_repeatable: true };
 
 /// The node below the projections and limits of a tree, whose expressions are added to `exprs`.
 fn leaf<'p>(mut node: &'p Node, exprs: &mut Vec<&'p Expr>) -> Option<&'p Node> {
-    for _ in 0..=MOST_STEPS {
+    for _ in 0..=MAX_STEPS {
         match &node.kind {
             NodeKind::Project { input, exprs: own } => {
                 exprs.extend(own);
@@ -137,7 +137,7 @@ fn calls_only(expr: &Expr, test: fn(SessionFn) -> bool) -> bool {
     !expr.any(&mut |part| match part {
         Expr::Call { function, .. } => match function.body() {
             Body::Pure(_) => false,
-            Body::Hosted(Tag::Session(function)) => !test(function),
+            Body::Hosted(HostedTag::Session(function)) => !test(function),
             Body::Hosted(_) | Body::Series => true,
         },
         Expr::Checked { rules, .. } => !rules_call_only(rules, test),

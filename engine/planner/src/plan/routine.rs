@@ -4,7 +4,7 @@ use super::{Expr, Volatility};
 use crate::catalog::routine::{Language, Routine, TRIGGER};
 use crate::catalog::trigger::{Events, Timing, Trigger};
 use crate::catalog::{Table, TableId};
-use crate::parser::plpgsql::{self, Code, Heading, TRIGGER_VARIABLES};
+use crate::parser::plpgsql::{self, RoutineCode, RoutineSignature, TRIGGER_VARIABLES};
 use quorate_types::Type;
 use quorate_types::error::Result;
 use std::sync::Arc;
@@ -27,7 +27,7 @@ pub struct RoutineCall {
 
 impl RoutineCall {
     /// Parses the body. The catalog tells which long names are cut.
-    pub fn code(&self, catalog: &crate::catalog::CatalogView) -> Result<Code> {
+    pub fn code(&self, catalog: &crate::catalog::CatalogView) -> Result<RoutineCode> {
         let routine = &*self.routine;
         let is_sql = routine.language == Language::Sql;
         let parameters = routine.parameters.iter().filter(|parameter| !is_sql || parameter.mode.is_input());
@@ -36,7 +36,7 @@ impl RoutineCall {
         if routine.result == TRIGGER {
             given.extend(TRIGGER_VARIABLES);
         }
-        let heading = Heading {
+        let heading = RoutineSignature {
             name: &routine.name,
             given,
             positional,
@@ -90,7 +90,7 @@ impl Expr {
 
 /// The way from one state of a user's aggregate to the next. The optimizer does not look inside.
 #[derive(Debug, PartialEq)]
-pub struct Transition {
+pub struct AggregateTransition {
     /// The name of the aggregate.
     pub name: String,
     /// The state before any row.
@@ -105,7 +105,7 @@ pub struct Transition {
 
 /// The triggers of one table that a statement may fire.
 #[derive(Debug, quorate_derive::SendSync)]
-pub struct Triggers {
+pub struct TableTriggers {
     pub table: Arc<Table>,
     /// The kinds of changes that the statement names.
     pub events: Events,
@@ -122,7 +122,7 @@ pub struct BoundTrigger {
     pub condition: Option<Expr>,
 }
 
-impl Triggers {
+impl TableTriggers {
     /// Whether code runs before each row is written, or in place of that.
     pub fn precede_rows(&self) -> bool {
         self.list.iter().any(|bound| bound.trigger.for_each_row && bound.trigger.timing != Timing::After)

@@ -20,12 +20,12 @@ pub struct WriteRules {
     /// The policies that written rows must pass.
     pub policies: Vec<super::security::PolicyCheck>,
     /// Set for a partitioned table, whose rows are written by the rules of its partitions.
-    pub routing: Option<Arc<super::partition::Routing>>,
+    pub routing: Option<Arc<super::partition::PartitionRouting>>,
     /// The tables above a partition, its parent first. Each must route a new row here.
-    pub above: Vec<super::partition::Split>,
+    pub above: Vec<super::partition::PartitionedTable>,
     /// CHECK constraints, over the new row.
     pub checks: Vec<TableCheck>,
-    pub triggers: Option<Arc<super::Triggers>>,
+    pub triggers: Option<Arc<super::TableTriggers>>,
     /// All indexes of the table that have expressions or a predicate, in order.
     pub indexes: Vec<BoundIndex>,
     /// Whether those indexes may get new keys. Otherwise their keys are recomputed without EXECUTE.
@@ -42,7 +42,7 @@ pub struct WriteRules {
 
 impl WriteRules {
     /// The triggers of the table and of the partitions that rows are routed to.
-    pub fn all_triggers(&self) -> impl Iterator<Item = &Arc<super::Triggers>> {
+    pub fn all_triggers(&self) -> impl Iterator<Item = &Arc<super::TableTriggers>> {
         let leaves = self.routing.iter().flat_map(|routing| &routing.leaves);
         self.triggers.iter().chain(leaves.filter_map(|leaf| leaf.rules.triggers.as_ref()))
     }
@@ -58,7 +58,7 @@ impl WriteRules {
     }
 
     /// The rules of the table that stores all rows of the statement, in the same columns: these, or those of a
-    /// [direct](super::partition::Routing::is_direct) partition.
+    /// [direct](super::partition::PartitionRouting::is_direct) partition.
     pub fn of_sole_store(&self) -> Option<&WriteRules> {
         match &self.routing {
             Some(routing) => routing.is_direct.then(|| &routing.leaves[0].rules),

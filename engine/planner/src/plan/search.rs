@@ -3,17 +3,17 @@
 //! The operands may be parameters, so only the executor knows which terms are looked for. If they turn out not to narrow the
 //! search, as in `LIKE '%a%'`, it reads the table.
 
-use super::explain::show::{Names, show};
+use super::explain::show::{ColumnNames, show};
 use super::{Expr, Scan};
 use crate::catalog::IndexId;
-use quorate_function::inverted::{Class, Test};
+use quorate_function::inverted::{IndexTest, TermClass};
 
 /// A condition that all rows of a scan meet.
 #[derive(Clone, Debug)]
-pub enum Search {
+pub enum IndexSearch {
     Key(KeySearch),
-    All(Vec<Search>),
-    Any(Vec<Search>),
+    All(Vec<IndexSearch>),
+    Any(Vec<IndexSearch>),
 }
 
 /// A test of one key of an inverted index.
@@ -22,8 +22,8 @@ pub struct KeySearch {
     pub index: IndexId,
     /// The position of the key in the index.
     pub key: usize,
-    pub class: Class,
-    pub test: Test,
+    pub class: TermClass,
+    pub test: IndexTest,
     /// Known before the scan starts.
     pub operands: Vec<Expr>,
     /// The values of the keys that name one group of the index, if only that is searched (`Index::grouping`).
@@ -32,20 +32,22 @@ pub struct KeySearch {
     pub is_whole_filter: bool,
 }
 
-impl Search {
+impl IndexSearch {
     /// All its tests.
     pub fn keys(&self) -> Vec<&KeySearch> {
         match self {
-            Search::Key(key) => vec![key],
-            Search::All(parts) | Search::Any(parts) => parts.iter().flat_map(Search::keys).collect(),
+            IndexSearch::Key(key) => vec![key],
+            IndexSearch::All(parts) | IndexSearch::Any(parts) => parts.iter().flat_map(IndexSearch::keys).collect(),
         }
     }
 
     /// The operands of all its tests.
     pub fn operands_mut(&mut self) -> Vec<&mut Expr> {
         match self {
-            Search::Key(key) => key.operands.iter_mut().chain(&mut key.group).collect(),
-            Search::All(parts) | Search::Any(parts) => parts.iter_mut().flat_map(Search::operands_mut).collect(),
+            IndexSearch::Key(key) => key.operands.iter_mut().chain(&mut key.group).collect(),
+            IndexSearch::All(parts) | IndexSearch::Any(parts) => {
+                parts.iter_mut().flat_map(IndexSearch::operands_mut).collect()
+            }
         }
     }
 
@@ -57,40 +59,40 @@ impl Search {
     }
 
     /// The condition, for EXPLAIN.
-    pub(super) fn shown(&self, scan: &Scan, outer: &[Names]) -> String {
+    pub(super) fn shown(&self, scan: &Scan, outer: &[ColumnNames]) -> String {
         let (parts, word) = match self {
-            Search::Key(key) => return key.shown(scan, outer),
-            Search::All(parts) => (parts, " AND "),
-            Search::Any(parts) => (parts, " OR "),
+            IndexSearch::Key(key) => return key.shown(scan, outer),
+            IndexSearch::All(parts) => (parts, " AND "),
+            IndexSearch::Any(parts) => (parts, " OR "),
         };
         format!("({})", parts.iter().map(|part| part.shown(scan, outer)).collect::<Vec<_>>().join(word))
     }
 }
 
 impl KeySearch {
-    fn shown(&self, scan: &Scan, outer: &[Names]) -> String {
+    fn shown(&self, scan: &Scan, outer: &[ColumnNames]) -> String {
         let index = scan.table.index(self.index);
         let name = |at: usize| match index.and_then(|index| index.keys().nth(at)) {
             Some((_, Some(expression))) => expression.sql.written(),
             key => key.and_then(|(key, _)| scan.table.column(key.column)).map_or("?", |column| column.name.as_str()),
         };
-        let text = |it: &Expr| show(it, &Names::default(), outer);
+        let text = |it: &Expr| show(it, &ColumnNames::default(), outer);
         let (symbol, shown) = match self.test {
-            Test::Contains | Test::Holds => ("@>", 1),
-            Test::Before => ("&<", 1),
-            Test::After => ("&>", 1),
-            Test::ContainedBy => ("<@", 1),
-            Test::Overlaps => ("&&", 1),
-            Test::Equals if self.operands.len() > 1 => ("IN", usize::MAX),
-            Test::Equals => ("=", 1),
-            Test::AtLeast => (">=", 1),
-            Test::AtMost => ("<=", 1),
-            Test::HasAnyKey => ("?|", 1),
-            Test::HasAllKeys => ("?&", 1),
-            Test::Matches => ("@@", 1),
-            Test::Like => ("~~", 1),
-            Test::Regex | Test::Fits => ("~", 1),
-            Test::Similar => ("%", 1),
+            IndexTest::Contains | IndexTest::Holds => ("@>", 1),
+            IndexTest::Before => ("&<", 1),
+            IndexTest::After => ("&>", 1),
+            IndexTest::ContainedBy => ("<@", 1),
+            IndexTest::Overlaps => ("&&", 1),
+            IndexTest::Equals if self.operands.len() > 1 => ("IN", usize::MAX),
+            IndexTest::Equals => ("=", 1),
+            IndexTest::AtLeast => (">=", 1),
+            IndexTest::AtMost => ("<=", 1),
+            IndexTest::HasAnyKey => ("?|", 1),
+            IndexTest::HasAllKeys => ("?&", 1),
+            IndexTest::Matches => ("@@", 1),
+            IndexTest::Like => ("~~", 1),
+            IndexTest::Regex | IndexTest::Fits => ("~", 1),
+            IndexTest::Similar => ("%", 1),
         };
         let operands: Vec<String> = self.operands.iter().take(shown).map(text).collect();
         let own = format!("({} {symbol} {})", name(self.key), operands.join(", "));

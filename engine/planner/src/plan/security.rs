@@ -1,7 +1,7 @@
 //! Row security in a plan: the checks of written rows, and the policies that the plan was made with.
 
 use super::rules::ViewCondition;
-use crate::catalog::{Actor, CatalogView, TableId};
+use crate::catalog::{ActingRole, CatalogView, TableId};
 use quorate_types::error::{Error, SqlState};
 
 /// A condition of the policies that a row must meet, or the statement fails.
@@ -37,7 +37,7 @@ impl PolicyEvent {
 
 /// A table with row security that a plan reads or writes.
 #[derive(Clone, Debug, PartialEq, Eq)]
-pub struct Secured {
+pub struct SecuredTable {
     pub table: TableId,
     /// The view whose owner reads the table; `None`: the current role does.
     pub reader: Option<TableId>,
@@ -45,9 +45,9 @@ pub struct Secured {
     pub policies: Option<Vec<u32>>,
 }
 
-impl Secured {
+impl SecuredTable {
     /// Whether the same policies apply to the reader when `actor` runs the plan.
-    pub(super) fn suits(&self, catalog: &CatalogView, actor: &Actor) -> bool {
+    pub(super) fn suits(&self, catalog: &CatalogView, actor: &ActingRole) -> bool {
         let Some(table) = catalog.table(self.table) else { return false };
         let owner = self.reader.map(|view| catalog.owner_of_relation(view));
         match (catalog.policies_for(owner.as_ref().unwrap_or(actor), table), &self.policies) {

@@ -29,12 +29,12 @@ pub struct ValueList {
 pub struct ListCell {
     /// The position of the form that computes the value, unless that is given.
     pub form: Option<u32>,
-    pub given: Given,
+    pub given: CellInput,
 }
 
 /// The input of a cell.
 #[derive(Clone, Debug, PartialEq)]
-pub enum Given {
+pub enum CellInput {
     Value(Value),
     /// The index of a parameter, from 0.
     Parameter(usize),
@@ -59,8 +59,8 @@ impl ValueList {
         expr.transform(&mut |part| {
             let Expr::Column { ty, .. } = part else { return };
             *part = match &first.given {
-                Given::Value(value) => Expr::literal(value.clone(), ty.clone()),
-                Given::Parameter(index) => Expr::Parameter { index: *index, ty: ty.clone() },
+                CellInput::Value(value) => Expr::literal(value.clone(), ty.clone()),
+                CellInput::Parameter(index) => Expr::Parameter { index: *index, ty: ty.clone() },
             };
         });
         Some(expr)

@@ -1,7 +1,7 @@
 //! Walks over the operators of a plan and their expressions.
 
-use super::{Bound, Expr, Node, NodeKind, Plan, PlanBody, Scan};
-use crate::statistics::{Evaluate, constant};
+use super::{Expr, Node, NodeKind, Plan, PlanBody, Scan, SpanBound};
+use crate::statistics::{ConstantEvaluator, constant};
 use quorate_types::{Value, meter};
 use std::collections::BTreeSet;
 use std::sync::Arc;
@@ -69,7 +69,7 @@ impl Node {
         }
     }
 
-    fn put_values(&mut self, values: &[Value], evaluator: &dyn Evaluate) {
+    fn put_values(&mut self, values: &[Value], evaluator: &dyn ConstantEvaluator) {
         let put = |expr: &mut Expr| {
             expr.transform(&mut |part| {
                 if let Expr::Parameter { index, ty } = part
@@ -123,8 +123,8 @@ impl Scan {
     fn start_exprs_mut(&mut self) -> impl Iterator<Item = &mut Expr> {
         let spans = self.spans.iter_mut().flat_map(|span| {
             let bounds = [&mut span.lower, &mut span.upper].into_iter().filter_map(|bound| match bound {
-                Bound::Unbounded => None,
-                Bound::Inclusive(value) | Bound::Exclusive(value) => Some(value),
+                SpanBound::Unbounded => None,
+                SpanBound::Inclusive(value) | SpanBound::Exclusive(value) => Some(value),
             });
             span.equal.iter_mut().chain(bounds)
         });
@@ -136,7 +136,7 @@ impl Scan {
 
 impl Plan {
     /// A copy with values where EXPLAIN would show parameters. It still needs the values to run.
-    pub fn with_values(&self, values: &[Value], evaluator: &dyn Evaluate) -> Plan {
+    pub fn with_values(&self, values: &[Value], evaluator: &dyn ConstantEvaluator) -> Plan {
         self.room.provide(|| {
             let mut plan = self.clone();
             match &mut plan.body {

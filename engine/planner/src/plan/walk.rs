@@ -1,7 +1,7 @@
 //! Walks that change the logical trees of a bound statement.
 
 use super::Expr;
-use super::bound::Bound;
+use super::bound::BoundPlan;
 use super::logical::{Query, Rel, SubqueryKind};
 use super::rules::{ViewCondition, WriteRules};
 use quorate_types::error::Result;
@@ -9,19 +9,22 @@ use quorate_types::stack::descend;
 use std::sync::Arc;
 
 /// Visits the queries of a statement, those of its check options included, but not its WITH queries.
-pub fn queries_mut(bound: &mut Bound, visit: &mut dyn FnMut(&mut Query) -> Result<()>) -> Result<()> {
+pub fn queries_mut(bound: &mut BoundPlan, visit: &mut dyn FnMut(&mut Query) -> Result<()>) -> Result<()> {
     let (rules, query) = match bound {
-        Bound::Insert(insert, query) | Bound::CopyFrom(insert, query, ..) => (&mut insert.rules, query),
-        Bound::Update(update, query) => (&mut update.rules, query),
-        Bound::Merge(merge, query) => (&mut merge.rules, query),
-        Bound::Query(query) | Bound::Delete(_, query) | Bound::Ddl(_, Some(query)) | Bound::CopyTo(query, _) => {
+        BoundPlan::Insert(insert, query) | BoundPlan::CopyFrom(insert, query, ..) => (&mut insert.rules, query),
+        BoundPlan::Update(update, query) => (&mut update.rules, query),
+        BoundPlan::Merge(merge, query) => (&mut merge.rules, query),
+        BoundPlan::Query(query)
+        | BoundPlan::Delete(_, query)
+        | BoundPlan::Ddl(_, Some(query))
+        | BoundPlan::CopyTo(query, _) => {
             return visit(query);
         }
-        Bound::With(main, changes) => {
+        BoundPlan::With(main, changes) => {
             changes.iter_mut().try_for_each(|(_, change)| queries_mut(change, visit))?;
             return queries_mut(main, visit);
         }
-        Bound::Ddl(_, None) | Bound::Body(_) => return Ok(()),
+        BoundPlan::Ddl(_, None) | BoundPlan::Body(_) => return Ok(()),
     };
     if !rules.check_options.is_empty() {
         let rules: &mut WriteRules = Arc::make_mut(rules);

@@ -19,7 +19,7 @@ pub struct WindowCall {
     pub function: WindowFunction,
     /// Arguments of all but aggregates, which have their own.
     pub args: Vec<Expr>,
-    pub frame: Frame,
+    pub frame: FrameSpec,
     /// Type of the result.
     pub ty: Type,
 }
@@ -75,7 +75,7 @@ impl WindowFunction {
 
 /// The rows of the partition that a call sees from the current row.
 #[derive(Clone, Debug, PartialEq)]
-pub struct Frame {
+pub struct FrameSpec {
     pub units: FrameUnits,
     pub start: FrameBound,
     pub end: FrameBound,
@@ -94,10 +94,10 @@ pub enum FrameExclusion {
     Ties,
 }
 
-impl Default for Frame {
+impl Default for FrameSpec {
     /// From the first row to the last peer of the current one.
-    fn default() -> Frame {
-        Frame {
+    fn default() -> FrameSpec {
+        FrameSpec {
             units: FrameUnits::Range,
             start: FrameBound::Unbounded,
             end: FrameBound::Current,
@@ -130,7 +130,7 @@ pub enum FrameBound {
 macro_rules! exprs_of {
     ($window:expr, $iter:ident $(, $mut:tt)?) => {{
         let mut all: Vec<_> = $window.partition.$iter().chain($window.order.$iter().map(|key| &$($mut)? key.expr)).collect();
-        for WindowCall { function, args, frame: Frame { start, end, key, .. }, .. } in $window.calls.$iter() {
+        for WindowCall { function, args, frame: FrameSpec { start, end, key, .. }, .. } in $window.calls.$iter() {
             all.extend(args.$iter().chain(key));
             for bound in [start, end] {
                 if let FrameBound::Preceding(offset) | FrameBound::Following(offset) = bound {

@@ -1,6 +1,6 @@
 //! Conditions on one column, in a form whose share can be computed again for other parameters.
 
-use super::{ColumnStatistics, Evaluate};
+use super::{ColumnStatistics, ConstantEvaluator};
 use crate::plan::{CompareOp, Expr};
 use quorate_types::Value;
 use std::sync::Arc;
@@ -13,11 +13,11 @@ const ARRAY_VALUES: f64 = 10.0;
 const ONE_BOUND: f64 = 0.3;
 const TWO_BOUNDS: f64 = 0.01;
 /// The share that a pattern leaves of the rows with its prefix.
-const PATTERN: f64 = 0.05;
+const PATTERN_SELECTIVITY: f64 = 0.05;
 
 /// A comparison of the column with values. A value is `None` if it is known only at execution.
 #[derive(Clone, Debug, PartialEq)]
-pub(crate) enum Test {
+pub(crate) enum ColumnTest {
     /// Equal to one of so many values, of which these are the first.
     Equal(Vec<Option<Expr>>, usize),
     /// Equal to an element of an array.
@@ -33,35 +33,35 @@ pub(crate) struct ColumnTests {
     pub column: Arc<ColumnStatistics>,
     /// The rows of the table.
     pub rows: f64,
-    pub tests: Vec<Test>,
+    pub tests: Vec<ColumnTest>,
 }
 
-impl Test {
+impl ColumnTest {
     /// The form in which a test keeps a value.
     pub(crate) fn value(expr: &Expr) -> Option<Expr> {
         expr.is_known_when_planned().then(|| expr.clone())
     }
 
-    pub(crate) fn one_of(values: &[Expr]) -> Test {
-        Test::Equal(values.iter().take(LOOKED_UP).map(Test::value).collect(), values.len())
+    pub(crate) fn one_of(values: &[Expr]) -> ColumnTest {
+        ColumnTest::Equal(values.iter().take(LOOKED_UP).map(ColumnTest::value).collect(), values.len())
     }
 }
 
 impl ColumnTests {
     /// The share of rows that pass all tests; at least that of one row.
-    pub(crate) fn share(&self, evaluator: Option<&dyn Evaluate>) -> f64 {
+    pub(crate) fn share(&self, evaluator: Option<&dyn ConstantEvaluator>) -> f64 {
         let column = &*self.column;
         let value = |expr: &Option<Expr>| constant(expr.as_ref()?, evaluator);
         let mut share: f64 = 1.0;
         let (mut from, mut to, mut unknown) = (None::<f64>, None::<f64>, 0_usize);
         for test in &self.tests {
             match test {
-                Test::Equal(values, count) => {
+                ColumnTest::Equal(values, count) => {
                     let sum: f64 = values.iter().map(|expr| column.equal(value(expr).as_ref())).sum();
                     share *= (sum * *count as f64 / values.len().max(1) as f64).min(1.0);
                 }
-                Test::Any(array) => share *= self.any(value(array)).min(1.0),
-                Test::Bound(op, bound) => match value(bound).filter(|_| column.has_values()) {
+                ColumnTest::Any(array) => share *= self.any(value(array)).min(1.0),
+                ColumnTest::Bound(op, bound) => match value(bound).filter(|_| column.has_values()) {
                     None => unknown += 1,
                     Some(bound) => {
                         let below = column.below(Some(&bound), matches!(op, CompareOp::Le | CompareOp::Gt));
@@ -71,8 +71,8 @@ impl ColumnTests {
                         }
                     }
                 },
-                Test::Like(pattern) => share *= self.like(value(pattern)),
-                Test::Null => share *= column.nulls,
+                ColumnTest::Like(pattern) => share *= self.like(value(pattern)),
+                ColumnTest::Null => share *= column.nulls,
             }
         }
         if from.or(to).is_some() {
@@ -91,30 +91,30 @@ impl ColumnTests {
     }
 
     fn like(&self, pattern: Option<Value>) -> f64 {
-        let Some(pattern) = pattern.as_ref().and_then(Value::as_str) else { return PATTERN };
+        let Some(pattern) = pattern.as_ref().and_then(Value::as_str) else { return PATTERN_SELECTIVITY };
         let (prefix, rest) = pattern.split_at(pattern.find(['%', '_', '\\']).unwrap_or(pattern.len()));
         if prefix.is_empty() || !self.column.has_values() {
-            return PATTERN;
+            return PATTERN_SELECTIVITY;
         }
         let below = |text: String| self.column.below(Some(&Value::text(text)), false);
         let with_prefix = (below(format!("{prefix}{}", char::MAX)) - below(prefix.to_owned())).max(self.column.rare());
-        with_prefix * if rest.len() > 1 { PATTERN.sqrt() } else { 1.0 }
+        with_prefix * if rest.len() > 1 { PATTERN_SELECTIVITY.sqrt() } else { 1.0 }
     }
 
     /// Whether the share may differ much from one execution to the next.
     pub(crate) fn varies(&self) -> bool {
         let varies = |value: &Option<Expr>| value.as_ref().is_some_and(|value| !value.is_immutable());
         self.tests.iter().any(|test| match test {
-            Test::Equal(values, _) => self.column.is_skewed() && values.iter().any(varies),
-            Test::Any(value) => varies(value),
-            Test::Bound(_, value) | Test::Like(value) => varies(value) && self.column.has_values(),
-            Test::Null => false,
+            ColumnTest::Equal(values, _) => self.column.is_skewed() && values.iter().any(varies),
+            ColumnTest::Any(value) => varies(value),
+            ColumnTest::Bound(_, value) | ColumnTest::Like(value) => varies(value) && self.column.has_values(),
+            ColumnTest::Null => false,
         })
     }
 }
 
 /// The value of an expression that reads no row, if it is known before the execution.
-pub(crate) fn constant(expr: &Expr, evaluator: Option<&dyn Evaluate>) -> Option<Value> {
+pub(crate) fn constant(expr: &Expr, evaluator: Option<&dyn ConstantEvaluator>) -> Option<Value> {
     match expr {
         Expr::Literal { value, .. } => Some(value.clone()),
         other if other.is_known_when_planned() => evaluator?.value(other),

@@ -1,7 +1,7 @@
 //! Statistics of tables, as the optimizer reads them. The executor collects and stores them.
 //!
 //! ```text
-//!   mod.rs         the figures of a table, and the two seams: `Source` gives them, `Evaluate` computes constants
+//!   mod.rs         the figures of a table, and the two seams: `StatisticsSource` gives them, `ConstantEvaluator` computes constants
 //!   column.rs      the share of a column's rows that equal a value or lie below one
 //!   condition.rs   conditions on one column, and their share for given parameters
 //! ```
@@ -12,7 +12,7 @@ mod column;
 mod condition;
 
 pub use column::ColumnStatistics;
-pub(crate) use condition::{ColumnTests, Test, constant};
+pub(crate) use condition::{ColumnTest, ColumnTests, constant};
 
 use crate::catalog::{ColumnId, IndexId, Table};
 use crate::plan::Expr;
@@ -38,7 +38,7 @@ pub struct TableStatistics {
 
 /// The state of a table's statistics on a node.
 #[derive(Clone, Debug, Default)]
-pub struct Known {
+pub struct StatisticsState {
     pub statistics: Option<Arc<TableStatistics>>,
     /// Rows inserted less rows deleted through this node since then.
     pub growth: f64,
@@ -47,15 +47,15 @@ pub struct Known {
 }
 
 /// The statistics that a node has in memory. No call waits.
-pub trait Source: Send + Sync {
-    fn known(&self, table: &Table) -> Known;
+pub trait StatisticsSource: Send + Sync {
+    fn known(&self, table: &Table) -> StatisticsState;
 
     /// Changes whenever the epoch of any table does.
     fn version(&self) -> u64;
 }
 
 /// Evaluates built-in expressions for estimates, with the parameters of one execution if they are known. Errors are dropped.
-pub trait Evaluate {
+pub trait ConstantEvaluator {
     /// The value of an expression that reads no row.
     fn value(&self, expr: &Expr) -> Option<Value>;
 
@@ -65,9 +65,9 @@ pub trait Evaluate {
 
 /// The inputs of estimates. With `Default`, the optimizer guesses from the shape of keys.
 #[derive(Clone, Default)]
-pub struct Knowledge {
-    pub source: Option<Arc<dyn Source>>,
-    pub evaluator: Option<Rc<dyn Evaluate>>,
+pub struct EstimateInputs {
+    pub source: Option<Arc<dyn StatisticsSource>>,
+    pub evaluator: Option<Rc<dyn ConstantEvaluator>>,
 }
 
 impl TableStatistics {

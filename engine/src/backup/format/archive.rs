@@ -1,10 +1,12 @@
 //! An open store: its header, its key, and its objects by name, with errors that say which one failed.
 
-use super::chain::{Chain, Link};
-use super::manifest::{Manifest, Piece};
+use super::chain::{BackupChain, ManifestName};
+use super::manifest::{DataFile, Manifest};
 use super::seal::{self, Checksum, MasterKey, VERSION, from_hex, hex};
-use crate::backup::store::objects::{self, HEADER, MOST_BYTES, Objects, Trouble, Verb, shown_url};
-use crate::backup::store::relay::Relays;
+use crate::backup::store::objects::{
+    self, HEADER, MAX_BYTES, ObjectBackend, StoreOperation, TransientError, shown_url,
+};
+use crate::backup::store::relay::StoreRelays;
 use crate::error::{Error, Result, SqlState};
 use bytes::Bytes;
 use quorate_exec::backup::records::NamedStore;
@@ -15,13 +17,13 @@ use std::sync::Arc;
 const TITLE: &str = "quorate backup ";
 /// Rounds of PBKDF2 for a new store, and the most that a header may ask for.
 const ROUNDS: NonZeroU32 = NonZeroU32::MIN.saturating_add(599_999);
-const MOST_ROUNDS: u32 = 20_000_000;
+const MAX_ROUNDS: u32 = 20_000_000;
 pub(super) const MANIFESTS: &str = "manifests";
 pub(in crate::backup) const PIECES: &str = "pieces";
 
 /// The purpose for which a store is opened.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
-pub(crate) enum Access {
+pub(crate) enum ArchiveAccess {
     /// Only the names of objects, for which no key is needed.
     Names,
     Read,
@@ -30,7 +32,7 @@ pub(crate) enum Access {
 }
 
 pub(crate) struct Archive {
-    objects: Box<dyn Objects>,
+    objects: Box<dyn ObjectBackend>,
     pub(in crate::backup) runtime: Runtime,
     /// The store's URL, for messages.
     pub(in crate::backup) url: String,
@@ -44,14 +46,14 @@ impl Archive {
     #[crate::boxed]
     pub(crate) async fn open(
         store: &NamedStore,
-        access: Access,
+        access: ArchiveAccess,
         runtime: &Runtime,
-        relays: Option<&Relays>,
+        relays: Option<&StoreRelays>,
     ) -> Result<Arc<Archive>> {
         let (objects, url) = (objects::connect(&store.spec, runtime, relays)?, shown_url(&store.spec).to_owned());
         let mut archive = Archive { objects, runtime: runtime.clone(), url, id: 0, header: Bytes::new(), key: None };
         let password = store.spec.key.as_ref().map(|key| key.0.clone());
-        match archive.call(Verb::Get, HEADER, Bytes::new()).await? {
+        match archive.call(StoreOperation::Get, HEADER, Bytes::new()).await? {
             Some(header) => archive.read_header(header, password, access).await?,
             None if store.id.is_some() => return Err(archive.not_the_store()),
             None => archive.create(password, access).await?,
@@ -62,7 +64,7 @@ impl Archive {
         Ok(Arc::new(archive))
     }
 
-    async fn create(&mut self, password: Option<String>, access: Access) -> Result<()> {
+    async fn create(&mut self, password: Option<String>, access: ArchiveAccess) -> Result<()> {
         let (names, is_foreign) =
             (self.list("").await?, |name: &&String| *name != "lost+found" && !name.starts_with("BACKUP."));
         if names.iter().any(|name| name == HEADER) {
@@ -73,7 +75,7 @@ impl Archive {
             return Err(Error::new(SqlState::OBJECT_NOT_IN_PREREQUISITE_STATE, message)
                 .with_hint("A new store needs a place that is empty or does not exist."));
         }
-        if access != Access::Write {
+        if access != ArchiveAccess::Write {
             return Err(Error::new(SqlState::UNDEFINED_OBJECT, format!("there is no backup in {}", self.url)));
         }
         self.id = self.runtime.random_u64();
@@ -86,15 +88,15 @@ impl Archive {
         }
         self.header = format!("{text}sha256 {}\n", hex(&seal::checksum(text.as_bytes()))).into();
         // Check again: deriving the key took a while, and not every store refuses a second header.
-        if self.call(Verb::Get, HEADER, Bytes::new()).await?.is_none() {
-            self.call(Verb::Put, HEADER, self.header.clone()).await?;
+        if self.call(StoreOperation::Get, HEADER, Bytes::new()).await?.is_none() {
+            self.call(StoreOperation::Put, HEADER, self.header.clone()).await?;
         }
         self.adopt(password, access).await
     }
 
     /// Adopts the header of a new store: our own, or that of a concurrent first backup that won the race.
-    async fn adopt(&mut self, password: Option<String>, access: Access) -> Result<()> {
-        let header = self.call(Verb::Get, HEADER, Bytes::new()).await?.ok_or_else(|| self.not_the_store())?;
+    async fn adopt(&mut self, password: Option<String>, access: ArchiveAccess) -> Result<()> {
+        let header = self.call(StoreOperation::Get, HEADER, Bytes::new()).await?.ok_or_else(|| self.not_the_store())?;
         if header == self.header {
             return Ok(());
         }
@@ -102,7 +104,7 @@ impl Archive {
         self.read_header(header, password, access).await
     }
 
-    async fn read_header(&mut self, header: Bytes, password: Option<String>, access: Access) -> Result<()> {
+    async fn read_header(&mut self, header: Bytes, password: Option<String>, access: ArchiveAccess) -> Result<()> {
         let whole = String::from_utf8_lossy(&header).into_owned();
         let is_sound = |(text, sum): &(&str, &str)| sum.trim_end() == hex(&seal::checksum(text.as_bytes()));
         let damaged = |archive: &Archive| archive.damaged(HEADER, "is damaged: its checksum does not match");
@@ -118,7 +120,7 @@ impl Archive {
             (None, None) => Ok(()),
             (None, Some(_)) => wrong(format!("a key was given, but the backups in {} are not encrypted", self.url)),
             (Some(None), _) => Err(damaged(self)),
-            (Some(_), None) if access == Access::Names => Ok(()),
+            (Some(_), None) if access == ArchiveAccess::Names => Ok(()),
             (Some(_), None) => wrong(format!("the backups in {} are encrypted, and no key was given", self.url))
                 .map_err(|error| error.with_hint("Give it with --key-file, or in SQL with KEY PASSWORD.")),
             (Some(Some((rounds, salt, witness))), Some(password)) => {
@@ -138,7 +140,7 @@ impl Archive {
 
     /// Fails if the location no longer holds this store: it was emptied, or its disk is not mounted.
     pub(in crate::backup) async fn confirm(&self) -> Result<()> {
-        let header = self.call(Verb::Get, HEADER, Bytes::new()).await?;
+        let header = self.call(StoreOperation::Get, HEADER, Bytes::new()).await?;
         if header.as_ref() == Some(&self.header) { Ok(()) } else { Err(self.not_the_store()) }
     }
 
@@ -148,7 +150,7 @@ impl Archive {
             .with_hint("See that it is mounted on this node. To begin anew there, create the store or its job again.")
     }
 
-    pub(in crate::backup) fn trouble(&self) -> Option<Trouble> {
+    pub(in crate::backup) fn trouble(&self) -> Option<TransientError> {
         self.objects.trouble()
     }
 
@@ -156,7 +158,7 @@ impl Archive {
         Error::new(SqlState::DATA_CORRUPTED, format!("{name} in backup store {} {reason}", self.url))
     }
 
-    async fn call(&self, verb: Verb, name: &str, data: Bytes) -> Result<Option<Bytes>> {
+    async fn call(&self, verb: StoreOperation, name: &str, data: Bytes) -> Result<Option<Bytes>> {
         self.objects.call(verb, name, data).await.map_err(|error| {
             let message = format!("could not {} {}/{name}: {error}", verb.word(), self.url.trim_end_matches('/'));
             let is_full = matches!(error.kind(), std::io::ErrorKind::StorageFull | std::io::ErrorKind::QuotaExceeded);
@@ -166,14 +168,14 @@ impl Archive {
 
     /// The names directly inside a folder, in order.
     pub(in crate::backup) async fn list(&self, folder: &str) -> Result<Vec<String>> {
-        let listed = self.call(Verb::List, folder, Bytes::new()).await?.unwrap_or_default();
+        let listed = self.call(StoreOperation::List, folder, Bytes::new()).await?.unwrap_or_default();
         let mut names: Vec<String> = String::from_utf8_lossy(&listed).lines().map(str::to_owned).collect();
         names.sort_unstable();
         Ok(names)
     }
 
     pub(in crate::backup) async fn delete(&self, name: &str) -> Result<()> {
-        self.call(Verb::Delete, name, Bytes::new()).await.map(drop)
+        self.call(StoreOperation::Delete, name, Bytes::new()).await.map(drop)
     }
 
     /// Writes an object; returns its length and checksum.
@@ -184,18 +186,21 @@ impl Archive {
             Error::new(SqlState::PROGRAM_LIMIT_EXCEEDED, "the catalog takes more than the 512 MiB that a backup allows")
         })?;
         let written = (object.len() as u64, object.last_chunk().copied().unwrap_or_default());
-        self.call(Verb::Put, name, object.into()).await.map(|_| written)
+        self.call(StoreOperation::Put, name, object.into()).await.map(|_| written)
     }
 
     async fn read(&self, name: &str) -> Result<(Vec<u8>, Checksum)> {
-        let object = self.call(Verb::Get, name, Bytes::new()).await?.ok_or_else(|| self.damaged(name, "is missing"))?;
+        let object = self
+            .call(StoreOperation::Get, name, Bytes::new())
+            .await?
+            .ok_or_else(|| self.damaged(name, "is missing"))?;
         let (own, key, sum) = (name.to_owned(), self.key.clone(), object.last_chunk().copied().unwrap_or_default());
         let plain = self.runtime.blocking(move || seal::unseal(&own, &object, key.as_ref())).await;
         Ok((plain.ok_or_else(interrupted)?.map_err(|reason| self.damaged(name, &reason))?, sum))
     }
 
     /// The series of backups in the store, with their manifests.
-    pub(in crate::backup) async fn chains(&self) -> Result<Vec<(String, Chain)>> {
+    pub(in crate::backup) async fn chains(&self) -> Result<Vec<(String, BackupChain)>> {
         let mut chains = Vec::new();
         for source in self.list("").await?.into_iter().filter(|name| super::chain::writer_of(name).is_some()) {
             let chain = self.chain(&source).await?;
@@ -204,24 +209,24 @@ impl Archive {
         Ok(chains)
     }
 
-    pub(in crate::backup) async fn chain(&self, source: &str) -> Result<Chain> {
+    pub(in crate::backup) async fn chain(&self, source: &str) -> Result<BackupChain> {
         let names = self.list(&format!("{source}/{MANIFESTS}")).await?;
-        Ok(Chain::new(names.iter().filter_map(|name| Link::parse(name)).collect()))
+        Ok(BackupChain::new(names.iter().filter_map(|name| ManifestName::parse(name)).collect()))
     }
 
-    pub(in crate::backup) async fn manifest(&self, source: &str, link: Link) -> Result<Manifest> {
+    pub(in crate::backup) async fn manifest(&self, source: &str, link: ManifestName) -> Result<Manifest> {
         let name = link.path(source);
         let (plain, _) = self.read(&name).await?;
         let version = plain.first_chunk().map(|bytes| u16::from_le_bytes(*bytes));
         if version.is_some_and(|version| version > quorate_storage::version::NEWEST) {
             return Err(newer(&self.url));
         }
-        let manifest = codec::decode::<Manifest>(&plain, MOST_BYTES).ok().filter(|manifest| manifest.link == link);
+        let manifest = codec::decode::<Manifest>(&plain, MAX_BYTES).ok().filter(|manifest| manifest.link == link);
         manifest.ok_or_else(|| self.damaged(&name, "is not the manifest that its name says"))
     }
 
     /// The content of a piece.
-    pub(in crate::backup) async fn piece(&self, source: &str, piece: &Piece) -> Result<Bytes> {
+    pub(in crate::backup) async fn piece(&self, source: &str, piece: &DataFile) -> Result<Bytes> {
         let name = piece.path(source);
         match self.read(&name).await? {
             (plain, sum) if sum == piece.checksum => Ok(plain.into()),
@@ -233,7 +238,7 @@ impl Archive {
 /// The rounds, salt and witness in the line `key`.
 fn key_of(line: &str) -> Option<(NonZeroU32, Vec<u8>, String)> {
     let ["pbkdf2-sha256", rounds, salt, witness] = line.split(' ').collect::<Vec<_>>()[..] else { return None };
-    let rounds = rounds.parse::<NonZeroU32>().ok().filter(|rounds| rounds.get() <= MOST_ROUNDS)?;
+    let rounds = rounds.parse::<NonZeroU32>().ok().filter(|rounds| rounds.get() <= MAX_ROUNDS)?;
     Some((rounds, from_hex(salt)?, witness.to_owned()))
 }
 

@@ -16,11 +16,11 @@ use quorate_sort::IndirectSort;
 use std::collections::{BTreeMap, BTreeSet};
 
 /// How long small layers stay after a longer one covers them, in microseconds: a restore may be reading them.
-const GRACE: u64 = 3_600_000_000;
+const GRACE_MICROS: u64 = 3_600_000_000;
 
 /// The name of a manifest.
 #[derive(Clone, Copy, Debug, Default, PartialEq, Eq, PartialOrd, Ord, Encode, Decode)]
-pub(in crate::backup) struct Link {
+pub(in crate::backup) struct ManifestName {
     /// The ID of the point that it leads to.
     pub upto: u64,
     /// The ID of the point that it begins at; 0 for a base.
@@ -34,21 +34,21 @@ pub(in crate::backup) struct Link {
     pub parent: u64,
 }
 
-impl Link {
+impl ManifestName {
     pub fn is_base(&self) -> bool {
         self.after == 0
     }
 
     pub fn path(&self, source: &str) -> String {
-        let Link { upto, after, time, bytes, mark, parent } = self;
+        let ManifestName { upto, after, time, bytes, mark, parent } = self;
         format!("{source}/{MANIFESTS}/{upto:020}-{after}-{time}-{bytes}-{mark:x}-{parent:x}")
     }
 
-    pub fn parse(name: &str) -> Option<Link> {
+    pub fn parse(name: &str) -> Option<ManifestName> {
         let mut fields = name.split('-');
         let mut next = |radix| u64::from_str_radix(fields.next()?, radix).ok();
         let (upto, after, time, bytes) = (next(10)?, next(10)?, next(10)?, next(10)?);
-        let link = Link { upto, after, time, bytes, mark: next(16)?, parent: next(16)? };
+        let link = ManifestName { upto, after, time, bytes, mark: next(16)?, parent: next(16)? };
         (fields.next().is_none() && after < upto).then_some(link)
     }
 }
@@ -71,15 +71,15 @@ pub(in crate::backup) fn writer_of(source: &str) -> Option<u64> {
 
 /// The bits of a cluster's name that its successors inherit: the clusters restored from its backups, or recovered from
 /// it.
-const FAMILY: u64 = 0xffff_ffff_0000_0000;
+const FAMILY_BITS: u64 = 0xffff_ffff_0000_0000;
 
 /// The name under which a successor of the cluster `writer` writes.
 pub(crate) fn successor_of(writer: u64, random: u64) -> u64 {
-    writer & FAMILY | random & !FAMILY
+    writer & FAMILY_BITS | random & !FAMILY_BITS
 }
 
 pub(in crate::backup) fn are_related(one: u64, other: u64) -> bool {
-    one & FAMILY == other & FAMILY
+    one & FAMILY_BITS == other & FAMILY_BITS
 }
 
 /// The escaped name of the database of a series; `None` for a whole cluster.
@@ -89,23 +89,23 @@ pub(in crate::backup) fn database_of(source: &str) -> Option<&str> {
 
 /// A base and the layers that follow it.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
-pub(in crate::backup) struct Run {
-    pub base: Link,
-    pub last: Link,
+pub(in crate::backup) struct BackupRun {
+    pub base: ManifestName,
+    pub last: ManifestName,
     pub layers: u64,
     pub bytes: u64,
 }
 
 #[derive(Debug)]
-pub(in crate::backup) struct Chain {
+pub(in crate::backup) struct BackupChain {
     /// In ascending order.
-    pub links: Vec<Link>,
+    pub links: Vec<ManifestName>,
     /// For each reachable point, the last link of the shortest path there.
-    ways: BTreeMap<(u64, u64), Link>,
+    ways: BTreeMap<(u64, u64), ManifestName>,
 }
 
-impl Chain {
-    pub fn new(mut links: Vec<Link>) -> Chain {
+impl BackupChain {
+    pub fn new(mut links: Vec<ManifestName>) -> BackupChain {
         links.indirect_sort();
         let mut ways = BTreeMap::new();
         for link in &links {
@@ -113,27 +113,27 @@ impl Chain {
                 ways.entry((link.upto, link.mark)).or_insert(*link);
             }
         }
-        Chain { links, ways }
+        BackupChain { links, ways }
     }
 
     /// The last link of the shortest path to the beginning of a layer.
-    pub fn before(&self, link: &Link) -> Option<Link> {
+    pub fn before(&self, link: &ManifestName) -> Option<ManifestName> {
         self.ways.get(&(link.after, link.parent)).copied()
     }
 
     /// Whether no manifest is missing between a base and this one.
-    pub fn is_complete(&self, link: &Link) -> bool {
+    pub fn is_complete(&self, link: &ManifestName) -> bool {
         link.is_base() || self.before(link).is_some()
     }
 
     /// The link to the greatest ID, which need not be complete.
-    pub fn tip(&self) -> Option<Link> {
+    pub fn tip(&self) -> Option<ManifestName> {
         self.links.last().map(|last| self.ways.get(&(last.upto, last.mark)).copied().unwrap_or(*last))
     }
 
     /// The path from a base to a complete link.
-    pub fn path(&self, link: Link) -> Vec<Link> {
-        let mut path: Vec<Link> = std::iter::successors(Some(link), |link| self.before(link)).collect();
+    pub fn path(&self, link: ManifestName) -> Vec<ManifestName> {
+        let mut path: Vec<ManifestName> = std::iter::successors(Some(link), |link| self.before(link)).collect();
         path.reverse();
         path
     }
@@ -147,12 +147,12 @@ impl Chain {
     }
 
     /// The intervals that can be restored, the oldest first.
-    pub fn runs(&self) -> Vec<Run> {
-        let (mut runs, mut places) = (Vec::<Run>::new(), BTreeMap::new());
+    pub fn runs(&self) -> Vec<BackupRun> {
+        let (mut runs, mut places) = (Vec::<BackupRun>::new(), BTreeMap::new());
         for link in &self.links {
             if link.is_base() {
                 places.insert(*link, runs.len());
-                runs.push(Run { base: *link, last: *link, layers: 0, bytes: link.bytes });
+                runs.push(BackupRun { base: *link, last: *link, layers: 0, bytes: link.bytes });
             } else if let Some(place) = self.before(link).and_then(|before| places.get(&before).copied()) {
                 places.insert(*link, place);
                 let run = &mut runs[place];
@@ -163,7 +163,7 @@ impl Chain {
     }
 
     /// The manifests that are needed neither for the times from `since` on nor for the newest backup.
-    pub fn expired(&self, now: u64, since: u64) -> Vec<Link> {
+    pub fn expired(&self, now: u64, since: u64) -> Vec<ManifestName> {
         let mut by_end = self.links.clone();
         by_end.indirect_sort_by_key(|link| (std::cmp::Reverse(link.upto), link.after));
         let (mut wanted, mut covered_from) = (Vec::new(), u64::MAX);
@@ -171,7 +171,7 @@ impl Chain {
             if link.time >= since && (link.is_base() || link.after < covered_from) {
                 wanted.push(link);
             }
-            if !link.is_base() && self.is_complete(&link) && link.time.saturating_add(GRACE) <= now {
+            if !link.is_base() && self.is_complete(&link) && link.time.saturating_add(GRACE_MICROS) <= now {
                 covered_from = covered_from.min(link.after);
             }
         }
@@ -191,12 +191,12 @@ mod tests {
     use super::*;
 
     /// Links whose marks and times are their IDs.
-    fn chain(links: &[(u64, u64)]) -> Chain {
-        let link = |&(after, upto)| Link { upto, after, time: upto, bytes: 1, mark: upto, parent: after };
-        Chain::new(links.iter().map(link).collect())
+    fn chain(links: &[(u64, u64)]) -> BackupChain {
+        let link = |&(after, upto)| ManifestName { upto, after, time: upto, bytes: 1, mark: upto, parent: after };
+        BackupChain::new(links.iter().map(link).collect())
     }
 
-    fn ends(links: Vec<Link>) -> Vec<(u64, u64)> {
+    fn ends(links: Vec<ManifestName>) -> Vec<(u64, u64)> {
         links.iter().map(|link| (link.after, link.upto)).collect()
     }
 
@@ -206,14 +206,14 @@ mod tests {
         assert_eq!(ends(whole.path(whole.tip().unwrap())), [(0, 10), (10, 19), (19, 23)]);
         let broken = chain(&[(0, 10), (14, 19), (19, 23)]);
         assert_eq!((broken.is_complete(&broken.tip().unwrap()), broken.gaps()), (false, vec![14]));
-        assert_eq!(Link::parse(whole.links[1].path("s").rsplit('/').next().unwrap()), Some(whole.links[1]));
+        assert_eq!(ManifestName::parse(whole.links[1].path("s").rsplit('/').next().unwrap()), Some(whole.links[1]));
     }
 
     #[test]
     fn expiry_keeps_the_window_and_the_newest_backup() {
         let chain = chain(&[(0, 10), (10, 14), (14, 19), (10, 19), (0, 19), (19, 23), (23, 30)]);
         assert_eq!(ends(chain.expired(30, 0)), []);
-        assert_eq!(ends(chain.expired(GRACE + 19, 0)), [(10, 14), (14, 19)]);
+        assert_eq!(ends(chain.expired(GRACE_MICROS + 19, 0)), [(10, 14), (14, 19)]);
         assert_eq!(ends(chain.expired(30, 15)), [], "time 15 needs the old base");
         for since in [20, 1_000] {
             assert_eq!(ends(chain.expired(30, since)), [(0, 10), (10, 14), (10, 19), (14, 19)]);

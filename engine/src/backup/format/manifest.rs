@@ -1,7 +1,7 @@
 //! The contents of manifests and pieces, and the writer that cuts rows into pieces. `FORMAT.md` has the bytes.
 
 use super::archive::{Archive, PIECES, interrupted};
-use super::chain::Link;
+use super::chain::ManifestName;
 use super::seal::Checksum;
 use crate::error::Result;
 use bincode::{Decode, Encode};
@@ -17,14 +17,14 @@ const PIECE_BYTES: usize = 8 << 20;
 /// Maximum number of pieces that are sealed and written while the next one is read.
 const IN_FLIGHT: usize = 3;
 /// Stored instead of a value's length, for a deletion.
-const DELETED: u32 = u32::MAX;
+const TOMBSTONE_LENGTH: u32 = u32::MAX;
 
 /// One base or layer.
 #[derive(Clone, Debug, Default, Encode, Decode)]
 pub(in crate::backup) struct Manifest {
     /// The cluster version that its descriptors and rows may need.
     pub version: u16,
-    pub link: Link,
+    pub link: ManifestName,
     /// Times, each with the greatest ID that was handed out by then.
     pub marks: Vec<(u64, u64)>,
     /// Key, ID and value of the catalog's rows, ascending by ID.
@@ -34,12 +34,12 @@ pub(in crate::backup) struct Manifest {
     /// The settings of the cluster that are not at their defaults.
     pub settings: Vec<(String, String)>,
     /// The pieces, in the order in which they are applied.
-    pub pieces: Vec<Piece>,
+    pub pieces: Vec<DataFile>,
 }
 
 /// An object with versions of rows.
 #[derive(Clone, Debug, Encode, Decode)]
-pub(in crate::backup) struct Piece {
+pub(in crate::backup) struct DataFile {
     pub name: String,
     pub bytes: u64,
     pub checksum: Checksum,
@@ -48,7 +48,7 @@ pub(in crate::backup) struct Piece {
     pub indexes: Vec<IndexKey>,
 }
 
-impl Piece {
+impl DataFile {
     pub fn path(&self, source: &str) -> String {
         format!("{source}/{PIECES}/{}", self.name)
     }
@@ -67,7 +67,7 @@ pub(in crate::backup) fn versions(mut rest: Bytes) -> Option<Vec<(Bytes, u64, Op
         let (id, key, value) = (rest.try_get_u64_le().ok()?, rest.try_get_u16_le().ok()?, rest.try_get_u32_le().ok()?);
         let mut take = |length: usize| (length <= rest.len()).then(|| rest.split_to(length));
         let key = take(key.into())?;
-        versions.push((key, id, if value == DELETED { None } else { Some(take(value as usize)?) }));
+        versions.push((key, id, if value == TOMBSTONE_LENGTH { None } else { Some(take(value as usize)?) }));
     }
     Some(versions)
 }
@@ -80,14 +80,14 @@ pub(in crate::backup) struct PieceWriter {
     buffer: Vec<u8>,
     versions: u64,
     indexes: Vec<IndexKey>,
-    writing: VecDeque<AbortOnDropHandle<Result<Piece>>>,
-    written: Vec<Piece>,
+    writing: VecDeque<AbortOnDropHandle<Result<DataFile>>>,
+    written: Vec<DataFile>,
     /// The paths of all pieces that were begun.
     begun: Vec<String>,
 }
 
 impl PieceWriter {
-    pub fn new(archive: &Arc<Archive>, source: &str, link: &Link) -> PieceWriter {
+    pub fn new(archive: &Arc<Archive>, source: &str, link: &ManifestName) -> PieceWriter {
         let (now, attempt) = (archive.runtime.wall(), archive.runtime.random_u64() as u32);
         PieceWriter {
             archive: archive.clone(),
@@ -105,7 +105,7 @@ impl PieceWriter {
     pub fn push(&mut self, key: &[u8], id: u64, value: Option<&[u8]>) {
         self.buffer.extend_from_slice(&id.to_le_bytes());
         self.buffer.extend_from_slice(&(key.len() as u16).to_le_bytes());
-        self.buffer.extend_from_slice(&value.map_or(DELETED, |value| value.len() as u32).to_le_bytes());
+        self.buffer.extend_from_slice(&value.map_or(TOMBSTONE_LENGTH, |value| value.len() as u32).to_le_bytes());
         self.buffer.extend_from_slice(key);
         self.buffer.extend_from_slice(value.unwrap_or_default());
         self.versions += 1;
@@ -126,7 +126,7 @@ impl PieceWriter {
     }
 
     fn begin_piece(&mut self) {
-        let piece = Piece {
+        let piece = DataFile {
             name: format!("{}-{}", self.stem, self.begun.len()),
             bytes: 0,
             checksum: Checksum::default(),
@@ -136,7 +136,7 @@ impl PieceWriter {
         let (archive, path, plain) = (self.archive.clone(), piece.path(&self.source), std::mem::take(&mut self.buffer));
         self.begun.push(path.clone());
         let write = async move {
-            archive.write(&path, plain).await.map(|(bytes, checksum)| Piece { bytes, checksum, ..piece })
+            archive.write(&path, plain).await.map(|(bytes, checksum)| DataFile { bytes, checksum, ..piece })
         };
         self.writing.push_back(AbortOnDropHandle::new(self.archive.runtime.spawn(write)));
     }
@@ -151,7 +151,7 @@ impl PieceWriter {
     }
 
     /// Writes the last piece. From here on the pieces are kept: a manifest may reach the store even if its write fails.
-    pub async fn finish(&mut self) -> Result<Vec<Piece>> {
+    pub async fn finish(&mut self) -> Result<Vec<DataFile>> {
         if self.versions > 0 {
             self.begin_piece();
         }

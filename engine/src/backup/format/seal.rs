@@ -1,6 +1,6 @@
 //! The envelope of every manifest and piece: compressed, perhaps encrypted, and checksummed. `FORMAT.md` has the bytes.
 
-use crate::backup::store::objects::MOST_BYTES;
+use crate::backup::store::objects::MAX_BYTES;
 use ring::aead::{AES_256_GCM, Aad, LessSafeKey, NONCE_LEN, Nonce, UnboundKey};
 use ring::digest::{SHA256, digest};
 use ring::{hkdf, hmac, pbkdf2};
@@ -10,10 +10,10 @@ const MAGIC: &[u8; 4] = b"QBAK";
 /// The version of the backup format, which is also in the header of a store.
 pub(super) const VERSION: u8 = 1;
 /// Magic, version, whether it is encrypted, and the length of the object.
-const HEAD: usize = 14;
+const HEADER_BYTES: usize = 14;
 const SALT: usize = 32;
 /// The most bytes that lz4 can expand one byte to.
-const MOST_EXPANSION: usize = 255;
+const MAX_EXPANSION: usize = 255;
 
 pub(in crate::backup) type Checksum = [u8; 32];
 
@@ -49,13 +49,13 @@ pub(super) fn checksum(bytes: &[u8]) -> Checksum {
 
 /// Builds the object with this name and content; `None` if it is too large.
 pub(in crate::backup) fn seal(name: &str, plain: &[u8], key: Option<&MasterKey>, salt: [u8; SALT]) -> Option<Vec<u8>> {
-    let mut payload = (plain.len() <= MOST_BYTES / 2).then(|| lz4_flex::block::compress_prepend_size(plain))?;
+    let mut payload = (plain.len() <= MAX_BYTES / 2).then(|| lz4_flex::block::compress_prepend_size(plain))?;
     if let Some(key) = key {
         let (key, nonce) = key.of_object(&salt)?;
         key.seal_in_place_append_tag(nonce, Aad::from(name), &mut payload).ok()?;
     }
     let salt = if key.is_some() { &salt[..] } else { &[] };
-    let length = HEAD + salt.len() + payload.len() + size_of::<Checksum>();
+    let length = HEADER_BYTES + salt.len() + payload.len() + size_of::<Checksum>();
     let mut object = Vec::with_capacity(length);
     for part in [&MAGIC[..], &[VERSION, u8::from(key.is_some())], &(length as u64).to_le_bytes(), salt, &payload] {
         object.extend_from_slice(part);
@@ -67,7 +67,7 @@ pub(in crate::backup) fn seal(name: &str, plain: &[u8], key: Option<&MasterKey>,
 /// The content of an object, or the reason why it cannot be read.
 pub(super) fn unseal(name: &str, object: &[u8], key: Option<&MasterKey>) -> Result<Vec<u8>, String> {
     let cut = || format!("is cut off after {} bytes", object.len());
-    let (head, _) = object.split_first_chunk::<HEAD>().ok_or_else(cut)?;
+    let (head, _) = object.split_first_chunk::<HEADER_BYTES>().ok_or_else(cut)?;
     let length = u64::from_le_bytes(head.last_chunk().copied().unwrap_or_default());
     if !head.starts_with(MAGIC) {
         return Err("is damaged: it is no object of a backup".to_owned());
@@ -75,14 +75,14 @@ pub(super) fn unseal(name: &str, object: &[u8], key: Option<&MasterKey>) -> Resu
     if (object.len() as u64) < length {
         return Err(format!("is cut off: it has {} of {length} bytes", object.len()));
     }
-    let (body, sum) = object.split_last_chunk::<32>().filter(|(body, _)| body.len() >= HEAD).ok_or_else(cut)?;
+    let (body, sum) = object.split_last_chunk::<32>().filter(|(body, _)| body.len() >= HEADER_BYTES).ok_or_else(cut)?;
     if checksum(body) != *sum {
         return Err("is damaged: its checksum does not match".to_owned());
     }
     if head[4] != VERSION {
         return Err(format!("has format {}, which only a newer release reads", head[4]));
     }
-    let payload = &body[HEAD..];
+    let payload = &body[HEADER_BYTES..];
     let content = match (key, head[5]) {
         (None, 0) => decompress(payload),
         (Some(key), 1) => decrypt(name, payload, key).and_then(|payload| decompress(&payload)),
@@ -102,7 +102,7 @@ fn decrypt(name: &str, payload: &[u8], key: &MasterKey) -> Option<Vec<u8>> {
 fn decompress(payload: &[u8]) -> Option<Vec<u8>> {
     let (length, block) = payload.split_first_chunk()?;
     let length = u32::from_le_bytes(*length) as usize;
-    let is_possible = length <= MOST_BYTES.min(block.len().saturating_mul(MOST_EXPANSION));
+    let is_possible = length <= MAX_BYTES.min(block.len().saturating_mul(MAX_EXPANSION));
     is_possible.then(|| lz4_flex::block::decompress(block, length).ok()).flatten()
 }
 

@@ -7,18 +7,22 @@
 mod restore;
 pub(crate) mod work;
 
-use crate::backup::{Access, Archive, StoreLocation, inspect, shown_url};
+use crate::backup::{Archive, ArchiveAccess, StoreLocation, inspect, shown_url};
 use crate::error::{Error, Result, SqlState};
-use crate::job::{self, Job};
-use crate::session::cancel::Stop;
+use crate::job::{self, OwnedJob};
+use crate::session::cancel::StopHandle;
 use crate::session::cancel::unless_stopped;
 use crate::session::statement::execution::Execution;
 use crate::session::statement::prepared::describe;
 use crate::session::{ColumnDesc, CommandTag, Notice, Row, Session};
-use quorate_exec::backup::records::{self, BackupWork, Moment, NamedStore, RestoreWork, Stored, StoredJob, Work};
+use quorate_exec::backup::records::{
+    self, BackupWork, JobState, NamedStore, PointInTime, RestoreWork, StoredJob, StoredRecord,
+};
 use quorate_exec::{pg_to_wall, retry, wall_to_pg};
 use quorate_planner::parser::AsOf;
-use quorate_planner::parser::maintenance::{Backup, Maintenance, Restore, StoreName, StoreSpec};
+use quorate_planner::parser::maintenance::{
+    BackupStatement, MaintenanceStatement, RestoreStatement, StoreName, StoreSpec,
+};
 use quorate_planner::plan::OutputColumn;
 use quorate_storage::Feature;
 use quorate_txn::inspect::shown_statement;
@@ -27,15 +31,15 @@ use std::sync::Arc;
 use std::time::{Duration, SystemTime, UNIX_EPOCH};
 
 /// The pause between polls, and their number, while a node that has just started raises the cluster's version.
-const RISING: (Duration, u32) = (Duration::from_millis(50), 40);
+const STARTUP_POLLS: (Duration, u32) = (Duration::from_millis(50), 40);
 
 /// The columns of a statement's result.
-pub(crate) fn columns(statement: &Maintenance) -> Option<Arc<[ColumnDesc]>> {
+pub(crate) fn columns(statement: &MaintenanceStatement) -> Option<Arc<[ColumnDesc]>> {
     const NUMBER: Type = Type::Int8;
     const TEXT: Type = Type::Text;
     const TIME: Type = Type::TIMESTAMPTZ;
     let columns = match statement {
-        Maintenance::Backup(_) => {
+        MaintenanceStatement::Backup(_) => {
             vec![
                 ("kind", TEXT),
                 ("id", NUMBER),
@@ -45,8 +49,8 @@ pub(crate) fn columns(statement: &Maintenance) -> Option<Arc<[ColumnDesc]>> {
                 ("job_id", NUMBER),
             ]
         }
-        Maintenance::Restore(_) => vec![("id", NUMBER), ("time", TIME), ("tables", NUMBER), ("rows", NUMBER)],
-        Maintenance::ShowBackups(_) => vec![
+        MaintenanceStatement::Restore(_) => vec![("id", NUMBER), ("time", TIME), ("tables", NUMBER), ("rows", NUMBER)],
+        MaintenanceStatement::ShowBackups(_) => vec![
             ("source", TEXT),
             ("first_id", NUMBER),
             ("first_time", TIME),
@@ -55,10 +59,12 @@ pub(crate) fn columns(statement: &Maintenance) -> Option<Arc<[ColumnDesc]>> {
             ("layers", NUMBER),
             ("bytes", NUMBER),
         ],
-        Maintenance::Verify(_) => vec![("manifests", NUMBER), ("pieces", NUMBER), ("rows", NUMBER), ("bytes", NUMBER)],
-        Maintenance::Expire(..) => vec![("manifests", NUMBER), ("pieces", NUMBER), ("bytes", NUMBER)],
-        Maintenance::Check(_) => vec![("object", TEXT), ("subject", TEXT), ("status", TEXT), ("detail", TEXT)],
-        Maintenance::Relay { .. } => vec![("verb", TEXT), ("name", TEXT), ("data", TEXT)],
+        MaintenanceStatement::Verify(_) => {
+            vec![("manifests", NUMBER), ("pieces", NUMBER), ("rows", NUMBER), ("bytes", NUMBER)]
+        }
+        MaintenanceStatement::Expire(..) => vec![("manifests", NUMBER), ("pieces", NUMBER), ("bytes", NUMBER)],
+        MaintenanceStatement::Check(_) => vec![("object", TEXT), ("subject", TEXT), ("status", TEXT), ("detail", TEXT)],
+        MaintenanceStatement::Relay { .. } => vec![("verb", TEXT), ("name", TEXT), ("data", TEXT)],
         _ => return None,
     };
     let column = |(name, ty): (&str, Type)| OutputColumn { name: name.into(), ty, origin: None };
@@ -79,16 +85,16 @@ fn system_time(at: SystemTime) -> Value {
 
 impl Session {
     #[crate::boxed]
-    pub(crate) async fn maintain(&mut self, statement: &Maintenance, text: &str) -> Result<Execution> {
+    pub(crate) async fn maintain(&mut self, statement: &MaintenanceStatement, text: &str) -> Result<Execution> {
         self.end_left_statement().await?;
-        let mut stop = Stop { cancel: self.cancel.clone(), left: self.time_left() };
-        if !matches!(statement, Maintenance::Check(tables) if !tables.is_empty()) {
+        let mut stop = StopHandle { cancel: self.cancel.clone(), left: self.time_left() };
+        if !matches!(statement, MaintenanceStatement::Check(tables) if !tables.is_empty()) {
             self.may_maintain(statement).await?;
         }
         let rows = match statement {
-            Maintenance::Backup(backup) => self.back_up(backup, text, &mut stop).await,
-            Maintenance::Restore(restore) => self.restore(restore, text, &mut stop).await,
-            Maintenance::Check(tables) => self.check(tables, text, &mut stop).await,
+            MaintenanceStatement::Backup(backup) => self.back_up(backup, text, &mut stop).await,
+            MaintenanceStatement::Restore(restore) => self.restore(restore, text, &mut stop).await,
+            MaintenanceStatement::Check(tables) => self.check(tables, text, &mut stop).await,
             other => {
                 let runtime = self.gateway.runtime.clone();
                 unless_stopped(&stop.cancel, &runtime, &mut stop.left, std::pin::pin!(self.manage(other))).await
@@ -98,20 +104,20 @@ impl Session {
         Ok(Execution::with_rows(CommandTag::new(statement.tag()), columns(statement), rows))
     }
 
-    async fn may_maintain(&self, statement: &Maintenance) -> Result<()> {
+    async fn may_maintain(&self, statement: &MaintenanceStatement) -> Result<()> {
         let (tag, role) = (statement.tag(), self.identity.actor.role);
         if !self.current_catalog().await?.role(role).is_some_and(|role| role.superuser) {
             return Err(Error::new(SqlState::INSUFFICIENT_PRIVILEGE, format!("must be superuser to run {tag}")));
         }
-        use Maintenance::{CreateStore, DropStore, Expire, Restore};
+        use MaintenanceStatement::{CreateStore, DropStore, Expire, Restore};
         if self.is_read_only() && matches!(statement, CreateStore { .. } | DropStore { .. } | Expire(..) | Restore(_)) {
             let message = format!("cannot execute {tag} in a read-only transaction");
             return Err(Error::new(SqlState::READ_ONLY_SQL_TRANSACTION, message));
         }
-        if !matches!(statement, Maintenance::Relay { .. }) {
+        if !matches!(statement, MaintenanceStatement::Relay { .. }) {
             self.gateway.jobs.wake.notify_one();
         }
-        if !matches!(statement, CreateStore { .. } | Maintenance::Backup(_) | Restore(_)) {
+        if !matches!(statement, CreateStore { .. } | MaintenanceStatement::Backup(_) | Restore(_)) {
             return Ok(());
         }
         self.await_feature(Feature::Backups, tag).await
@@ -119,11 +125,11 @@ impl Session {
 
     /// Fails unless the cluster has a feature that the statement with this tag needs, or gets it in a moment.
     pub(crate) async fn await_feature(&self, feature: Feature, tag: &str) -> Result<()> {
-        for _ in 0..RISING.1 {
+        for _ in 0..STARTUP_POLLS.1 {
             if self.gateway.client.version().has(feature) {
                 return Ok(());
             }
-            self.pause(RISING.0).await;
+            self.pause(STARTUP_POLLS.0).await;
         }
         let message = format!("{tag} needs cluster version {}", feature.since());
         Err(Error::new(SqlState::OBJECT_NOT_IN_PREREQUISITE_STATE, message).with_hint("Upgrade all nodes first."))
@@ -131,18 +137,18 @@ impl Session {
 
     /// Runs the statements that need no job.
     #[crate::boxed]
-    async fn manage(&mut self, statement: &Maintenance) -> Result<Vec<Row>> {
+    async fn manage(&mut self, statement: &MaintenanceStatement) -> Result<Vec<Row>> {
         Ok(match statement {
-            Maintenance::CreateStore { name, spec, if_not_exists } => {
+            MaintenanceStatement::CreateStore { name, spec, if_not_exists } => {
                 self.create_store(name, spec, *if_not_exists).await.map(|()| Vec::new())?
             }
-            Maintenance::DropStore { name, if_exists } => {
+            MaintenanceStatement::DropStore { name, if_exists } => {
                 self.drop_store(name, *if_exists).await.map(|()| Vec::new())?
             }
-            Maintenance::StopBackup { store, database } => {
+            MaintenanceStatement::StopBackup { store, database } => {
                 self.stop_backup(store, database.as_deref()).await.map(|()| Vec::new())?
             }
-            Maintenance::CancelJob(id) => {
+            MaintenanceStatement::CancelJob(id) => {
                 let id = *id;
                 if self.remove_jobs(Arc::new(move |job| job.id == id)).await? == 0 {
                     return Err(Error::new(SqlState::UNDEFINED_OBJECT, format!("job {id} does not exist")).with_hint(
@@ -151,8 +157,8 @@ impl Session {
                 }
                 Vec::new()
             }
-            Maintenance::ShowBackups(store) => {
-                let windows = inspect::list(&*self.open_store(store, Access::Names).await?).await?;
+            MaintenanceStatement::ShowBackups(store) => {
+                let windows = inspect::list(&*self.open_store(store, ArchiveAccess::Names).await?).await?;
                 let row = |it: crate::backup::Window| {
                     let ends = [
                         number(it.first_id),
@@ -164,23 +170,23 @@ impl Session {
                 };
                 windows.into_iter().map(row).collect()
             }
-            Maintenance::Verify(store) => {
-                let found = inspect::verify(&self.open_store(store, Access::Read).await?, &|_, _| ()).await?;
+            MaintenanceStatement::Verify(store) => {
+                let found = inspect::verify(&self.open_store(store, ArchiveAccess::Read).await?, &|_, _| ()).await?;
                 if let Some((first, others)) = found.problems.split_first() {
                     let error = Error::new(SqlState::DATA_CORRUPTED, first.clone());
                     return Err(if others.is_empty() { error } else { error.with_detail(others.join("\n")) });
                 }
                 vec![[found.manifests, found.pieces, found.rows, found.bytes].map(number).to_vec()]
             }
-            Maintenance::Expire(store, keep) => {
-                let gone = inspect::expire(&*self.open_store(store, Access::Names).await?, *keep).await?;
+            MaintenanceStatement::Expire(store, keep) => {
+                let gone = inspect::expire(&*self.open_store(store, ArchiveAccess::Names).await?, *keep).await?;
                 vec![[gone.manifests, gone.pieces, gone.bytes].map(number).to_vec()]
             }
-            Maintenance::Relay { token, answer } => {
+            MaintenanceStatement::Relay { token, answer } => {
                 let request = self.gateway.jobs.relays.next(token, answer.as_ref(), &self.gateway.runtime).await?;
                 request.into_iter().map(|fields| fields.map(Value::from).to_vec()).collect()
             }
-            Maintenance::Backup(_) | Maintenance::Restore(_) | Maintenance::Check(_) => {
+            MaintenanceStatement::Backup(_) | MaintenanceStatement::Restore(_) | MaintenanceStatement::Check(_) => {
                 return Err(Error::internal("a job was taken for a short statement"));
             }
         })
@@ -215,7 +221,7 @@ impl Session {
             .with_hint("Connect to that node. A directory that all nodes see is created with SHARED."))
     }
 
-    async fn open_store(&self, name: &StoreName, access: Access) -> Result<Arc<Archive>> {
+    async fn open_store(&self, name: &StoreName, access: ArchiveAccess) -> Result<Arc<Archive>> {
         Archive::open(&self.store(name).await?, access, &self.gateway.runtime, Some(&self.gateway.jobs.relays)).await
     }
 
@@ -224,7 +230,7 @@ impl Session {
         let mut is_new = self.find_store(&StoreName::Named(name.to_owned())).await.is_err();
         if is_new {
             let store = NamedStore { name: name.to_owned(), ..self.inline_store(spec)? };
-            let id = Some(Archive::open(&store, Access::Write, &self.gateway.runtime, None).await?.id);
+            let id = Some(Archive::open(&store, ArchiveAccess::Write, &self.gateway.runtime, None).await?.id);
             let store = NamedStore { id, ..store };
             let created = retry(&self.gateway.client, |txn| {
                 let store = store.clone();
@@ -305,18 +311,18 @@ impl Session {
         found.map(Some).ok_or_else(missing)
     }
 
-    fn moment(&self, as_of: Option<AsOf>) -> Result<Option<Moment>> {
+    fn moment(&self, as_of: Option<AsOf>) -> Result<Option<PointInTime>> {
         let now = self.gateway.runtime.wall();
         match as_of {
             None => Ok(None),
-            Some(AsOf::Id(id)) => Ok(Some(Moment::Id(id))),
-            Some(AsOf::Ago(age)) => Ok(Some(Moment::Time(now.saturating_sub(age.unsigned_abs())))),
-            Some(AsOf::Time(time)) if pg_to_wall(time) <= now => Ok(Some(Moment::Time(pg_to_wall(time)))),
+            Some(AsOf::Id(id)) => Ok(Some(PointInTime::Id(id))),
+            Some(AsOf::Ago(age)) => Ok(Some(PointInTime::Time(now.saturating_sub(age.unsigned_abs())))),
+            Some(AsOf::Time(time)) if pg_to_wall(time) <= now => Ok(Some(PointInTime::Time(pg_to_wall(time)))),
             Some(_) => Err(Error::new(SqlState::INVALID_PARAMETER_VALUE, "AS OF SYSTEM TIME lies in the future")),
         }
     }
 
-    async fn create_job(&self, work: Work, text: &str) -> Result<(Job, StoredJob)> {
+    async fn create_job(&self, work: JobState, text: &str) -> Result<(OwnedJob, StoredJob)> {
         let gateway = &self.gateway;
         let mut stored = StoredJob {
             id: 0,
@@ -333,19 +339,19 @@ impl Session {
         let is_relayed = work::store_of(&stored)
             .is_some_and(|it| matches!(StoreLocation::of(&it.spec), Ok(StoreLocation::Client(..))));
         stored.needs_client |= is_relayed;
-        Ok((Job::create(gateway, stored.clone(), self.process_id).await?, stored))
+        Ok((OwnedJob::create(gateway, stored.clone(), self.process_id).await?, stored))
     }
 
-    async fn back_up(&mut self, backup: &Backup, text: &str, stop: &mut Stop) -> Result<Vec<Row>> {
-        let Backup { store, database, full, as_of, every, keep } = backup;
+    async fn back_up(&mut self, backup: &BackupStatement, text: &str, stop: &mut StopHandle) -> Result<Vec<Row>> {
+        let BackupStatement { store, database, full, as_of, every, keep } = backup;
         let (store, database) = (self.store(store).await?, self.database_named(database.as_deref()).await?);
         let (gateway, as_of) = (self.gateway.clone(), self.moment(*as_of)?);
         let relays = every.is_none().then_some(&gateway.jobs.relays);
-        let opening = Archive::open(&store, Access::Write, &gateway.runtime, relays);
+        let opening = Archive::open(&store, ArchiveAccess::Write, &gateway.runtime, relays);
         let archive = unless_stopped(&stop.cancel, &gateway.runtime, &mut stop.left, std::pin::pin!(opening)).await?;
         let store = NamedStore { id: Some(archive.id), ..store };
         let work = BackupWork { store, database, full: *full, as_of, every: *every, keep: *keep };
-        let (job, _) = self.create_job(Work::Backup(work.clone()), text).await?;
+        let (job, _) = self.create_job(JobState::Backup(work.clone()), text).await?;
         let mut taken = work::back_up(&job, &archive, &work, &Arc::downgrade(&gateway.cluster), stop).await;
         if let (Ok(first), Some(_)) = (&taken, every) {
             let first = *first;
@@ -361,7 +367,7 @@ impl Session {
         Ok(vec![vec![kind, number(taken.id), time(taken.time), number(taken.rows), number(taken.bytes), job]])
     }
 
-    async fn restore(&mut self, restore: &Restore, text: &str, stop: &mut Stop) -> Result<Vec<Row>> {
+    async fn restore(&mut self, restore: &RestoreStatement, text: &str, stop: &mut StopHandle) -> Result<Vec<Row>> {
         let store = match &restore.store {
             Some(name) => Some(self.store(name).await?),
             None => None,
@@ -369,7 +375,7 @@ impl Session {
         let (source, selection) = (restore.source.clone(), restore.selection.clone());
         let (as_of, schemas) = (self.moment(restore.as_of)?, self.path.schemas.clone());
         let work = RestoreWork { store, source, as_of, selection, schemas };
-        let (job, stored) = self.create_job(Work::Restore(work.clone()), text).await?;
+        let (job, stored) = self.create_job(JobState::Restore(work.clone()), text).await?;
         let restored = restore::run(&self.gateway, &job, &stored, &work, stop).await;
         job.end(restored.as_ref().err(), self.is_stopping(restored.as_ref().err())).await;
         self.notices.extend(job.take_notices());

@@ -6,41 +6,41 @@
 //! The hold keeps the loaded rows from being freed before a descriptor names them. After a failure they are freed like the rows
 //! of a dropped table.
 
-use crate::backup::read::{self, State, Wanted};
-use crate::backup::{Access, Archive};
+use crate::backup::read::{self, ClusterState, RestoreScope};
+use crate::backup::{Archive, ArchiveAccess};
 use crate::error::{Error, Result, SqlState};
-use crate::job::Job;
-use crate::session::cancel::Stop;
+use crate::job::OwnedJob;
+use crate::session::cancel::StopHandle;
 use crate::session::{Gateway, Notice, Session, StartupParams};
-use quorate_exec::backup::records::{Moment, Newest, RestoreWork, Stored, StoredJob};
-use quorate_exec::{Restoration, retry};
-use quorate_planner::parser::maintenance::Selection;
+use quorate_exec::backup::records::{NewestSeries, PointInTime, RestoreWork, StoredJob, StoredRecord};
+use quorate_exec::{CatalogRestore, retry};
+use quorate_planner::parser::maintenance::RestoreSelection;
 use quorate_txn::history::holds;
 use quorate_txn::{Error as TxnError, RetryReason, TxnId};
 use std::sync::Arc;
 
 /// Maximum attempts at the whole restore, and at publishing the rows that one attempt has loaded.
-const LOADS: u32 = 3;
+const MAX_LOAD_ATTEMPTS: u32 = 3;
 const PUBLICATIONS: u32 = 20;
 
 /// The result of a restore.
-pub(super) struct Restored {
+pub(super) struct RestoreResult {
     pub id: u64,
     pub time: Option<u64>,
     pub tables: u64,
     pub rows: u64,
     settings: Vec<(String, String)>,
-    series: Option<Newest>,
+    series: Option<NewestSeries>,
 }
 
 #[crate::boxed]
 pub(crate) async fn run(
     gateway: &Arc<Gateway>,
-    job: &Job,
+    job: &OwnedJob,
     stored: &StoredJob,
     work: &RestoreWork,
-    stop: &mut Stop,
-) -> Result<Restored> {
+    stop: &mut StopHandle,
+) -> Result<RestoreResult> {
     // This session has no client, so it takes no process id.
     let (user, database) = (stored.user.clone(), stored.database.clone());
     let mut session =
@@ -52,18 +52,24 @@ pub(crate) async fn run(
         let restored = session.restore_once(job, work, stop).await;
         session.abandon().await;
         match restored {
-            Err(error) if error.is_retryable() && !error.is(SqlState::ADMIN_SHUTDOWN) && attempt < LOADS => {}
+            Err(error)
+                if error.is_retryable() && !error.is(SqlState::ADMIN_SHUTDOWN) && attempt < MAX_LOAD_ATTEMPTS => {}
             other => break other?,
         }
     };
-    if work.selection == Selection::Cluster {
+    if work.selection == RestoreSelection::Cluster {
         restore_settings(gateway, job, &restored.settings).await;
     }
     Ok(restored)
 }
 
 impl Session {
-    async fn restore_once(&mut self, job: &Job, work: &RestoreWork, stop: &mut Stop) -> Result<Restored> {
+    async fn restore_once(
+        &mut self,
+        job: &OwnedJob,
+        work: &RestoreWork,
+        stop: &mut StopHandle,
+    ) -> Result<RestoreResult> {
         let (restoration, restored) = stop.watch(job, self.load_restored(job, work)).await?;
         for _ in 0..PUBLICATIONS {
             self.begin_own(false).await?;
@@ -88,27 +94,33 @@ impl Session {
     }
 
     #[crate::boxed]
-    async fn load_restored(&mut self, job: &Job, work: &RestoreWork) -> Result<(Restoration, Restored)> {
-        job.report(|pulse| pulse.rows_written = 0);
+    async fn load_restored(&mut self, job: &OwnedJob, work: &RestoreWork) -> Result<(CatalogRestore, RestoreResult)> {
+        job.report(|heartbeat| heartbeat.rows_written = 0);
         let (gateway, database) = (self.gateway.clone(), self.database.clone());
-        let State { id, time, newest_id, image, settings, series, mut rows } =
+        let ClusterState { id, time, newest_id, image, settings, series, mut rows } =
             state(&gateway, job, work, &database).await?;
         self.begin_own(true).await?;
         let mut run = self.bare_run()?;
         let txn = self.block.as_mut().and_then(|block| block.txn.as_mut());
         let mut context = run.context(txn.ok_or_else(|| Error::internal("no transaction is open"))?, &gateway.client);
-        let restoration = Restoration::load(&mut context, &image, &work.selection, &work.schemas, &mut *rows).await?;
-        if work.selection == Selection::Cluster {
+        let restoration =
+            CatalogRestore::load(&mut context, &image, &work.selection, &work.schemas, &mut *rows).await?;
+        if work.selection == RestoreSelection::Cluster {
             // Skip past the backups' IDs, so that an ID means the same in all backups of the store.
             gateway.client.oracle().advance_to(TxnId(newest_id)).await?;
         }
         let (tables, rows) = (restoration.table_count() as u64, restoration.rows);
-        let series = series.filter(|_| work.selection == Selection::Cluster);
-        Ok((restoration, Restored { id, time, tables, rows, settings, series }))
+        let series = series.filter(|_| work.selection == RestoreSelection::Cluster);
+        Ok((restoration, RestoreResult { id, time, tables, rows, settings, series }))
     }
 
     #[crate::boxed]
-    async fn publish_restored(&mut self, job: &Job, restoration: &Restoration, restored: &Restored) -> Result<()> {
+    async fn publish_restored(
+        &mut self,
+        job: &OwnedJob,
+        restoration: &CatalogRestore,
+        restored: &RestoreResult,
+    ) -> Result<()> {
         self.changes_rights();
         let mut run = self.bare_run()?;
         let txn = self.block.as_mut().and_then(|block| block.txn.as_mut());
@@ -120,7 +132,7 @@ impl Session {
         }
         job.end_with(txn).await?;
         if let Some(series) = &restored.series {
-            txn.put(Newest::key(&series.suffix()), series.to_bytes());
+            txn.put(NewestSeries::key(&series.suffix()), series.to_bytes());
         }
         let mut change = restoration.publish(&mut run.context(txn, &self.gateway.client)).await?;
         self.adopt(&mut change);
@@ -129,7 +141,12 @@ impl Session {
 }
 
 /// Takes the hold, and reads the catalog of the moment.
-async fn state<'a>(gateway: &Gateway, job: &'a Job, work: &'a RestoreWork, database: &'a str) -> Result<State<'a>> {
+async fn state<'a>(
+    gateway: &Gateway,
+    job: &'a OwnedJob,
+    work: &'a RestoreWork,
+    database: &'a str,
+) -> Result<ClusterState<'a>> {
     let (client, tenure) = (&gateway.client, job.tenure);
     let held = match (&work.store, work.as_of) {
         (None, Some(moment)) => client.begin_as_of(read::id_of(client, moment).await?).await?.read_id(),
@@ -143,20 +160,20 @@ async fn state<'a>(gateway: &Gateway, job: &'a Job, work: &'a RestoreWork, datab
     })
     .await?;
     let Some(store) = &work.store else {
-        let time = if let Some(Moment::Time(time)) = work.as_of { Some(time) } else { None };
+        let time = if let Some(PointInTime::Time(time)) = work.as_of { Some(time) } else { None };
         return read::from_history(job, held, time).await;
     };
     let database = match &work.selection {
-        Selection::Cluster => None,
-        Selection::Database { name, .. } => Some(name.as_str()),
-        Selection::Table { table, .. } => Some(table.database.as_deref().unwrap_or(database)),
+        RestoreSelection::Cluster => None,
+        RestoreSelection::Database { name, .. } => Some(name.as_str()),
+        RestoreSelection::Table { table, .. } => Some(table.database.as_deref().unwrap_or(database)),
     };
-    let archive = Archive::open(store, Access::Read, &gateway.runtime, Some(&gateway.jobs.relays)).await?;
-    read::from_store(job, archive, Wanted { source: work.source.as_deref(), database, moment: work.as_of }).await
+    let archive = Archive::open(store, ArchiveAccess::Read, &gateway.runtime, Some(&gateway.jobs.relays)).await?;
+    read::from_store(job, archive, RestoreScope { source: work.source.as_deref(), database, moment: work.as_of }).await
 }
 
 /// Applies the backup's settings to those that the cluster has left at their defaults, except the number of replicas.
-async fn restore_settings(gateway: &Gateway, job: &Job, settings: &[(String, String)]) {
+async fn restore_settings(gateway: &Gateway, job: &OwnedJob, settings: &[(String, String)]) {
     let own = gateway.cluster.cluster_settings().await.unwrap_or_default();
     for (name, value) in settings {
         let Some(own) = own.iter().find(|own| own.name == name && own.value != *value) else { continue };

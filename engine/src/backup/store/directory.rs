@@ -1,6 +1,6 @@
 //! A store in a directory. An object is written under another name, synced and renamed, so a crash leaves it whole or absent.
 
-use super::objects::{HEADER, MOST_BYTES, Objects, Verb};
+use super::objects::{HEADER, MAX_BYTES, ObjectBackend, StoreOperation};
 use async_trait::async_trait;
 use bytes::Bytes;
 use quorate_net::Runtime;
@@ -9,26 +9,26 @@ use std::io::{self, Write};
 use std::os::unix::fs::{DirBuilderExt, OpenOptionsExt};
 use std::path::{Component, Path, PathBuf};
 
-pub(in crate::backup) struct Directory {
+pub(in crate::backup) struct DirectoryStore {
     pub root: PathBuf,
     pub runtime: Runtime,
 }
 
 #[async_trait]
-impl Objects for Directory {
-    async fn call(&self, verb: Verb, name: &str, data: Bytes) -> io::Result<Option<Bytes>> {
+impl ObjectBackend for DirectoryStore {
+    async fn call(&self, verb: StoreOperation, name: &str, data: Bytes) -> io::Result<Option<Bytes>> {
         if !Path::new(name).components().all(|part| matches!(part, Component::Normal(_))) {
             return Err(io::Error::new(io::ErrorKind::InvalidInput, "the name leads out of the store"));
         }
         let (root, path, writer) = (self.root.clone(), self.root.join(name), self.runtime.random_u64());
         let done = self.runtime.blocking(move || match verb {
-            Verb::Get => read(&path).map(Some),
-            Verb::Put => write(&root, &path, &data, writer).map(|()| None),
-            Verb::List => list(&path).map(Some),
-            Verb::Delete => fs::remove_file(&path).map(|()| None),
+            StoreOperation::Get => read(&path).map(Some),
+            StoreOperation::Put => write(&root, &path, &data, writer).map(|()| None),
+            StoreOperation::List => list(&path).map(Some),
+            StoreOperation::Delete => fs::remove_file(&path).map(|()| None),
         });
         match done.await {
-            Some(Err(error)) if error.kind() == io::ErrorKind::NotFound && verb != Verb::Put => Ok(None),
+            Some(Err(error)) if error.kind() == io::ErrorKind::NotFound && verb != StoreOperation::Put => Ok(None),
             Some(done) => done,
             None => Err(io::Error::other("the thread that used the disk has ended")),
         }
@@ -36,7 +36,7 @@ impl Objects for Directory {
 }
 
 fn read(path: &Path) -> io::Result<Bytes> {
-    if fs::metadata(path)?.len() > MOST_BYTES as u64 {
+    if fs::metadata(path)?.len() > MAX_BYTES as u64 {
         return Err(io::ErrorKind::FileTooLarge.into());
     }
     fs::read(path).map(Bytes::from)
@@ -98,8 +98,8 @@ mod tests {
     async fn nothing_is_written_where_the_store_has_gone() {
         let mount = tempfile::tempdir().unwrap();
         let root = mount.path().join("a/store");
-        let directory = Directory { root: root.clone(), runtime: Runtime::real() };
-        let put = async |name| directory.call(Verb::Put, name, Bytes::new()).await;
+        let directory = DirectoryStore { root: root.clone(), runtime: Runtime::real() };
+        let put = async |name| directory.call(StoreOperation::Put, name, Bytes::new()).await;
         put(HEADER).await.unwrap();
         put("source/manifests/1").await.unwrap();
 

@@ -1,9 +1,9 @@
 //! The four operations that a backup needs of a store, and the URLs that name one.
 
-use super::directory::Directory;
-use super::relay::Relays;
+use super::directory::DirectoryStore;
+use super::relay::StoreRelays;
 use crate::error::{Error, Result, SqlState};
-pub(in crate::backup) use crate::job::Trouble;
+pub(in crate::backup) use crate::job::TransientError;
 use async_trait::async_trait;
 use bytes::Bytes;
 use quorate_net::Runtime;
@@ -15,11 +15,11 @@ use std::path::Path;
 /// replaced.
 pub(in crate::backup) const HEADER: &str = "BACKUP";
 /// The largest object that is read.
-pub(in crate::backup) const MOST_BYTES: usize = 1 << 30;
+pub(in crate::backup) const MAX_BYTES: usize = 1 << 30;
 
 /// An operation on one object or folder.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
-pub(in crate::backup) enum Verb {
+pub(in crate::backup) enum StoreOperation {
     Get,
     /// Writes an object atomically and durably. An existing [`HEADER`] is left as it is.
     Put,
@@ -28,27 +28,28 @@ pub(in crate::backup) enum Verb {
     Delete,
 }
 
-impl Verb {
-    pub(super) const ALL: [Verb; 4] = [Verb::Get, Verb::Put, Verb::List, Verb::Delete];
+impl StoreOperation {
+    pub(super) const ALL: [StoreOperation; 4] =
+        [StoreOperation::Get, StoreOperation::Put, StoreOperation::List, StoreOperation::Delete];
 
     pub(in crate::backup) fn word(self) -> &'static str {
         match self {
-            Verb::Get => "read",
-            Verb::Put => "write",
-            Verb::List => "list",
-            Verb::Delete => "delete",
+            StoreOperation::Get => "read",
+            StoreOperation::Put => "write",
+            StoreOperation::List => "list",
+            StoreOperation::Delete => "delete",
         }
     }
 }
 
 /// A store of named byte strings.
 #[async_trait]
-pub(in crate::backup) trait Objects: Send + Sync {
+pub(in crate::backup) trait ObjectBackend: Send + Sync {
     /// Runs an operation; `None` if there is no such object or folder, or if the operation has no result.
-    async fn call(&self, verb: Verb, name: &str, data: Bytes) -> io::Result<Option<Bytes>>;
+    async fn call(&self, verb: StoreOperation, name: &str, data: Bytes) -> io::Result<Option<Bytes>>;
 
     /// The slot for retry errors; `None` if this store never retries.
-    fn trouble(&self) -> Option<Trouble> {
+    fn trouble(&self) -> Option<TransientError> {
         None
     }
 }
@@ -120,16 +121,18 @@ pub(crate) fn shown_url(spec: &StoreSpec) -> &str {
 pub(in crate::backup) fn connect(
     spec: &StoreSpec,
     runtime: &Runtime,
-    relays: Option<&Relays>,
-) -> Result<Box<dyn Objects>> {
+    relays: Option<&StoreRelays>,
+) -> Result<Box<dyn ObjectBackend>> {
     match StoreLocation::of(spec)? {
-        StoreLocation::Directory(root) => Ok(Box::new(Directory { root: root.to_owned(), runtime: runtime.clone() })),
+        StoreLocation::Directory(root) => {
+            Ok(Box::new(DirectoryStore { root: root.to_owned(), runtime: runtime.clone() }))
+        }
         StoreLocation::Client(token, _) => {
             let relays = relays.ok_or_else(|| invalid("a client:// store belongs to the command that opened it"))?;
             Ok(Box::new(relays.open(token, runtime)))
         }
         #[cfg(feature = "s3")]
-        StoreLocation::S3 { bucket, prefix } => Ok(Box::new(super::s3::S3::new(spec, bucket, prefix, runtime)?)),
+        StoreLocation::S3 { bucket, prefix } => Ok(Box::new(super::s3::S3Store::new(spec, bucket, prefix, runtime)?)),
         #[cfg(not(feature = "s3"))]
         StoreLocation::S3 { .. } => Err(Error::unsupported(
             "this program was built without S3",

@@ -6,8 +6,8 @@
 //! ```
 //! The outcome is `found` with bytes in hexadecimal, `absent`, or `full` or `failed` with a message.
 
-use super::directory::Directory;
-use super::objects::{Objects, Verb, invalid};
+use super::directory::DirectoryStore;
+use super::objects::{ObjectBackend, StoreOperation, invalid};
 use crate::backup::format::seal::{from_hex, hex};
 use crate::error::Result;
 use async_trait::async_trait;
@@ -23,37 +23,37 @@ use std::time::Duration;
 use tokio::sync::{Notify, oneshot};
 
 /// How long a request waits for the client.
-const PATIENCE: Duration = Duration::from_secs(120);
+const CLIENT_TIMEOUT: Duration = Duration::from_secs(120);
 /// How long BACKUP RELAY waits for a request before it returns no row.
-const POLL: Duration = Duration::from_millis(100);
+const POLL_TIMEOUT: Duration = Duration::from_millis(100);
 
 type Reply = oneshot::Sender<io::Result<Option<Bytes>>>;
 
 /// The relays of a node by their tokens. The locks here are held for one look-up.
 #[derive(Default)]
-pub(crate) struct Relays(Mutex<BTreeMap<String, Weak<Queue>>>);
+pub(crate) struct StoreRelays(Mutex<BTreeMap<String, Weak<Queue>>>);
 
 #[derive(Default)]
 struct Queue {
-    waiting: Mutex<VecDeque<(Verb, String, Bytes, Reply)>>,
+    waiting: Mutex<VecDeque<(StoreOperation, String, Bytes, Reply)>>,
     arrived: Notify,
     /// The reply channel of the request that the client is working on.
     taken: Mutex<Option<Reply>>,
 }
 
 /// The store's end of a relay.
-pub(in crate::backup) struct Relay {
+pub(in crate::backup) struct StoreRelay {
     queue: Arc<Queue>,
     runtime: Runtime,
 }
 
-impl Relays {
-    pub(in crate::backup) fn open(&self, token: &str, runtime: &Runtime) -> Relay {
+impl StoreRelays {
+    pub(in crate::backup) fn open(&self, token: &str, runtime: &Runtime) -> StoreRelay {
         let mut queues = self.0.lock();
         queues.retain(|_, queue| queue.strong_count() > 0);
         let queue = queues.get(token).and_then(Weak::upgrade).unwrap_or_default();
         queues.insert(token.to_owned(), Arc::downgrade(&queue));
-        Relay { queue, runtime: runtime.clone() }
+        StoreRelay { queue, runtime: runtime.clone() }
     }
 
     /// BACKUP RELAY: the verb, name and data of the next request, if one comes soon.
@@ -63,7 +63,7 @@ impl Relays {
         answer: Option<&(String, String)>,
         runtime: &Runtime,
     ) -> Result<Option<[String; 3]>> {
-        let Relay { queue, .. } = self.open(token, runtime);
+        let StoreRelay { queue, .. } = self.open(token, runtime);
         if let Some((outcome, data)) = answer {
             let answer = match outcome.as_str() {
                 "found" => Ok(Some(from_hex(data).ok_or_else(|| invalid("the data are not hexadecimal"))?.into())),
@@ -76,7 +76,7 @@ impl Relays {
             }
         }
         if queue.waiting.lock().is_empty() {
-            runtime.timeout(POLL, queue.arrived.notified()).await;
+            runtime.timeout(POLL_TIMEOUT, queue.arrived.notified()).await;
         }
         let Some((verb, name, data, reply)) = queue.waiting.lock().pop_front() else { return Ok(None) };
         *queue.taken.lock() = Some(reply);
@@ -85,21 +85,21 @@ impl Relays {
 }
 
 #[async_trait]
-impl Objects for Relay {
-    async fn call(&self, verb: Verb, name: &str, data: Bytes) -> io::Result<Option<Bytes>> {
+impl ObjectBackend for StoreRelay {
+    async fn call(&self, verb: StoreOperation, name: &str, data: Bytes) -> io::Result<Option<Bytes>> {
         let (reply, answer) = oneshot::channel();
         self.queue.waiting.lock().push_back((verb, name.to_owned(), data, reply));
         self.queue.arrived.notify_one();
         let silent =
             || io::Error::other("the client does not answer; both of its connections must reach the same node");
-        self.runtime.timeout(PATIENCE, answer).await.and_then(Result::ok).unwrap_or_else(|| Err(silent()))
+        self.runtime.timeout(CLIENT_TIMEOUT, answer).await.and_then(Result::ok).unwrap_or_else(|| Err(silent()))
     }
 }
 
 /// The client's end of a relay, for the `quorate` command.
 #[doc(hidden)]
 pub struct RelayClient {
-    directory: Directory,
+    directory: DirectoryStore,
     token: String,
     may_write: bool,
 }
@@ -109,7 +109,11 @@ impl RelayClient {
     #[must_use]
     pub fn new(root: PathBuf, may_write: bool) -> RelayClient {
         let runtime = Runtime::real();
-        RelayClient { token: hex(&runtime.random_bytes::<16>()), directory: Directory { root, runtime }, may_write }
+        RelayClient {
+            token: hex(&runtime.random_bytes::<16>()),
+            directory: DirectoryStore { root, runtime },
+            may_write,
+        }
     }
 
     /// The URL by which the server reaches the directory.
@@ -122,9 +126,10 @@ impl RelayClient {
     pub async fn statement(&self, request: &[Option<String>]) -> String {
         let head = format!("BACKUP RELAY '{}'", self.token);
         let [Some(verb), Some(name), Some(data)] = request else { return head };
-        let allowed =
-            |known: &Verb| known.word() == verb && (self.may_write || matches!(known, Verb::Get | Verb::List));
-        let answer = match Verb::ALL.into_iter().find(allowed).zip(from_hex(data)) {
+        let allowed = |known: &StoreOperation| {
+            known.word() == verb && (self.may_write || matches!(known, StoreOperation::Get | StoreOperation::List))
+        };
+        let answer = match StoreOperation::ALL.into_iter().find(allowed).zip(from_hex(data)) {
             Some((verb, data)) => self.directory.call(verb, name, data.into()).await,
             None => Err(io::ErrorKind::PermissionDenied.into()),
         };

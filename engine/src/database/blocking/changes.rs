@@ -1,7 +1,7 @@
 //! The feed of changes without `async`.
 
 use super::Database;
-use super::driver::Driver;
+use super::driver::BlockingDriver;
 use crate::database::{Commit, Cursor};
 use crate::error::Result;
 use std::sync::Arc;
@@ -10,7 +10,7 @@ use std::sync::Arc;
 #[derive(Debug)]
 pub struct Changes {
     inner: crate::database::Changes,
-    driver: Arc<Driver>,
+    driver: Arc<BlockingDriver>,
 }
 
 impl Database {

@@ -10,19 +10,19 @@ use tokio::runtime::{Builder, Handle, Runtime, RuntimeFlavor};
 
 /// The runtime of one database. Its threads run the node's background work; statements and lone commits run on the caller's.
 #[derive(Debug)]
-pub(super) struct Driver {
+pub(super) struct BlockingDriver {
     handle: Handle,
     /// Both are taken by `drop`: the database must close while its runtime still runs.
     database: Option<crate::Database>,
     runtime: Option<Runtime>,
 }
 
-impl Driver {
-    pub(super) fn open(builder: crate::Builder) -> Result<(Driver, crate::Database)> {
+impl BlockingDriver {
+    pub(super) fn open(builder: crate::Builder) -> Result<(BlockingDriver, crate::Database)> {
         let runtime = Builder::new_multi_thread().enable_all().thread_name("quorate").build().map_err(|error| {
             Error::of_kind(ErrorKind::Io, format!("cannot start threads: {error}")).with_source(error)
         })?;
-        let mut driver = Driver { handle: runtime.handle().clone(), database: None, runtime: Some(runtime) };
+        let mut driver = BlockingDriver { handle: runtime.handle().clone(), database: None, runtime: Some(runtime) };
         let database = driver.wait(builder.open())?;
         driver.database = Some(database.clone());
         Ok((driver, database))
@@ -41,7 +41,7 @@ impl Driver {
     }
 }
 
-impl Drop for Driver {
+impl Drop for BlockingDriver {
     fn drop(&mut self) {
         if let Some(database) = self.database.take()
             && let Err(error) = self.wait(database.close())
@@ -56,15 +56,15 @@ impl Drop for Driver {
 }
 
 /// A reader or writer that blocks when polled. That holds up the caller's own thread only.
-pub(super) struct Blocking<'a, T>(pub(super) &'a mut T);
+pub(super) struct BlockingIo<'a, T>(pub(super) &'a mut T);
 
-impl<T: Read> AsyncRead for Blocking<'_, T> {
+impl<T: Read> AsyncRead for BlockingIo<'_, T> {
     fn poll_read(mut self: Pin<&mut Self>, _: &mut Context<'_>, buffer: &mut ReadBuf<'_>) -> Poll<io::Result<()>> {
         Poll::Ready(self.0.read(buffer.initialize_unfilled()).map(|length| buffer.advance(length)))
     }
 }
 
-impl<T: Write> AsyncWrite for Blocking<'_, T> {
+impl<T: Write> AsyncWrite for BlockingIo<'_, T> {
     fn poll_write(mut self: Pin<&mut Self>, _: &mut Context<'_>, bytes: &[u8]) -> Poll<io::Result<usize>> {
         Poll::Ready(self.0.write_all(bytes).map(|()| bytes.len()))
     }

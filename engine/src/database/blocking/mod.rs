@@ -22,7 +22,7 @@ pub use changes::Changes;
 use super::{Builder, FromRow, Params, Row, Statement, ToStatement, TxOptions};
 use crate::error::Result;
 use crate::session::{CancelHandle, ColumnDesc, Notice, TransactionStatus};
-use driver::{Blocking, Driver};
+use driver::{BlockingDriver, BlockingIo};
 use std::cell::RefCell;
 use std::io::{Read, Write};
 use std::path::Path;
@@ -32,33 +32,33 @@ use std::sync::Arc;
 #[derive(Clone, Debug)]
 pub struct Database {
     inner: crate::Database,
-    driver: Arc<Driver>,
+    driver: Arc<BlockingDriver>,
 }
 
 /// A session: its calls share settings and the transaction block.
 #[derive(Debug)]
 pub struct Session {
     inner: crate::Session,
-    driver: Arc<Driver>,
+    driver: Arc<BlockingDriver>,
 }
 
 /// A transaction. Dropping it rolls back.
 #[derive(Debug)]
 pub struct Transaction {
     inner: crate::Transaction,
-    driver: Arc<Driver>,
+    driver: Arc<BlockingDriver>,
 }
 
 /// The rows of a query, as an iterator that fetches them in batches. Dropping it cancels the query.
 #[derive(Debug)]
 pub struct Rows<T = Row> {
     inner: crate::Rows<T>,
-    driver: Arc<Driver>,
+    driver: Arc<BlockingDriver>,
 }
 
 impl Database {
     pub(super) fn of(builder: Builder) -> Result<Database> {
-        let (driver, inner) = Driver::open(builder)?;
+        let (driver, inner) = BlockingDriver::open(builder)?;
         Ok(Database { inner, driver: Arc::new(driver) })
     }
 
@@ -207,12 +207,12 @@ macro_rules! statement_methods {
 
             /// Runs `COPY ... FROM STDIN`; see [`crate::Database::copy_in`].
             pub fn copy_in(&self, sql: &str, mut data: impl Read) -> Result<u64> {
-                self.driver.wait(self.inner.copy_in(sql, Blocking(&mut data)))
+                self.driver.wait(self.inner.copy_in(sql, BlockingIo(&mut data)))
             }
 
             /// Runs `COPY ... TO STDOUT`; see [`crate::Database::copy_out`].
             pub fn copy_out(&self, sql: &str, mut out: impl Write) -> Result<u64> {
-                self.driver.wait(self.inner.copy_out(sql, Blocking(&mut out)))
+                self.driver.wait(self.inner.copy_out(sql, BlockingIo(&mut out)))
             }
         }
     )* };

@@ -2,10 +2,10 @@
 
 use super::demo::{self, DemoAction};
 use super::parts::button;
-use super::query::Page;
-use super::{Fields, Kind, PATIENCE};
-use crate::http::listener::{Host, Site};
-use crate::http::logins::Login;
+use super::query::PageBuilder;
+use super::{FormFields, PAGE_TIMEOUT, PageKind};
+use crate::http::listener::{HostNode, SiteState};
+use crate::http::logins::ConsoleLogin;
 use crate::node::Node;
 use maud::Markup;
 
@@ -18,14 +18,14 @@ fn statement(action: &str, target: i64) -> Option<String> {
 }
 
 /// The button of an action.
-pub(super) fn offer(page: &Page<'_>, label: &str, action: &str, target: i64) -> Markup {
+pub(super) fn offer(page: &PageBuilder<'_>, label: &str, action: &str, target: i64) -> Markup {
     button(page.login, page.kind, label, (action, target), statement(action, target).as_deref())
 }
 
 /// Carries out the action of a form, and returns a sentence on its outcome.
-pub(in crate::http) async fn act(site: &Site, login: &Login, form: &Fields) -> Result<String, String> {
+pub(in crate::http) async fn act(site: &SiteState, login: &ConsoleLogin, form: &FormFields) -> Result<String, String> {
     let (action, target) = (form.get("action"), form.get("target").parse().map_err(|_| "The target is no number.")?);
-    if let (Host::Demo(demo), Some(action)) = (&site.host, DemoAction::named(action, target)) {
+    if let (HostNode::Demo(demo), Some(action)) = (&site.host, DemoAction::named(action, target)) {
         return if login.role == demo::OWNER {
             demo.act(action).await
         } else {
@@ -34,7 +34,7 @@ pub(in crate::http) async fn act(site: &Site, login: &Login, form: &Fields) -> R
     }
     let statement = statement(action, target).ok_or("There is no such action.")?;
     let node = site.node().ok_or("No node runs.")?;
-    let outcome = site.runtime.timeout(PATIENCE, run(&node, login, &statement)).await;
+    let outcome = site.runtime.timeout(PAGE_TIMEOUT, run(&node, login, &statement)).await;
     let outcome = outcome.unwrap_or_else(|| Err("no answer in time".to_owned()));
     let result = outcome.as_ref().map_or_else(String::as_str, |()| "done");
     tracing::info!(role = login.role, statement, result, "console action");
@@ -44,9 +44,11 @@ pub(in crate::http) async fn act(site: &Site, login: &Login, form: &Fields) -> R
     outcome.map(|()| format!("Done: {statement}")).map_err(|why| format!("{statement}: {why}"))
 }
 
-async fn run(node: &Node, login: &Login, statement: &str) -> Result<(), String> {
+async fn run(node: &Node, login: &ConsoleLogin, statement: &str) -> Result<(), String> {
     let told = |error: &crate::Error| error.message().to_owned();
-    let mut page = Page::open(node, login, Kind::Overview, Fields::default()).await.map_err(|error| told(&error))?;
+    let mut page = PageBuilder::open(node, login, PageKind::Overview, FormFields::default())
+        .await
+        .map_err(|error| told(&error))?;
     page.query("SET default_transaction_read_only = off", &[]).await.rows.map_err(|error| told(&error))?;
     let rows = page.query(statement, &[]).await.rows.map_err(|error| told(&error))?;
     let warnings = page.close().await;

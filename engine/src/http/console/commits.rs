@@ -1,9 +1,9 @@
 //! The page of commits: the last ones coloured by their path, and the steps of one as a timeline.
 
-use super::Kind;
+use super::PageKind;
 use super::chart::{Unit, grouped};
 use super::parts::{card, link, plain_card};
-use super::query::{Page, Query, Row};
+use super::query::{ConsoleQuery, NamedRow, PageBuilder};
 use maud::{Markup, html};
 
 const RECENT: &str = "SELECT * FROM quorate.recent_commits ORDER BY commit_id DESC LIMIT 120";
@@ -22,7 +22,7 @@ const COLOURS: [(&str, &str); 3] = [
     ("three-phase", "where a round will not do"),
 ];
 
-pub(super) async fn page(page: &mut Page<'_>) -> Markup {
+pub(super) async fn page(page: &mut PageBuilder<'_>) -> Markup {
     let recent = page.query(RECENT, &[]).await;
     let paths = page.query(PATHS, &[]).await;
     let asked = page.fields.get("id").parse::<i64>().ok();
@@ -52,13 +52,13 @@ pub(super) async fn page(page: &mut Page<'_>) -> Markup {
     }
 }
 
-fn colour(commit: Row<'_>) -> String {
+fn colour(commit: NamedRow<'_>) -> String {
     format!("c{}", COLOURS.iter().position(|(path, _)| *path == commit.text("path")).unwrap_or(0))
 }
 
 /// One bar for each commit, as high as the square root of its duration, so that a slow one does not flatten the others.
-fn bars(recent: &Query, chosen: &str) -> Markup {
-    let took = |row: Row<'_>| row.number("duration_ms").unwrap_or(0.0);
+fn bars(recent: &ConsoleQuery, chosen: &str) -> Markup {
+    let took = |row: NamedRow<'_>| row.number("duration_ms").unwrap_or(0.0);
     let longest = recent.rows().map(took).fold(1e-3, f64::max);
     html! {
         .chart {
@@ -66,7 +66,7 @@ fn bars(recent: &Query, chosen: &str) -> Markup {
             .plot { svg.commits viewBox="0 0 1200 100" preserveAspectRatio="none" {
                 @for (back, row) in recent.rows().enumerate() {
                     @let (id, height) = (row.text("commit_id"), ((took(row) / longest).sqrt() * 100.0).max(3.0));
-                    a href=(link(Kind::Commits, &[("id", &id)])) class=(colour(row)) aria-current=[(id == chosen).then_some("true")] {
+                    a href=(link(PageKind::Commits, &[("id", &id)])) class=(colour(row)) aria-current=[(id == chosen).then_some("true")] {
                         title { "commit " (id) ": " (row.text("path")) ", " (Unit::Milliseconds.show(took(row))) }
                         rect x=(1191 - back * 10) y=(format!("{:.1}", 100.0 - height)) width="8" height=(format!("{height:.1}")) {}
                     }
@@ -77,9 +77,9 @@ fn bars(recent: &Query, chosen: &str) -> Markup {
     }
 }
 
-fn timeline(commit: Row<'_>, steps: &Query) -> Markup {
+fn timeline(commit: NamedRow<'_>, steps: &ConsoleQuery) -> Markup {
     let whole = commit.number("duration_ms").unwrap_or(0.0).max(1e-3);
-    let share = |row: Row<'_>, column: &str| row.number(column).unwrap_or(0.0) / whole * 100.0;
+    let share = |row: NamedRow<'_>, column: &str| row.number(column).unwrap_or(0.0) / whole * 100.0;
     let rounds = commit.int("rounds");
     html! {
         p { (commit.text("description")) ". " span.dim { "Node " (commit.text("node_id")) " answered after " (rounds) @if rounds == 1 { " Raft round" } @else { " Raft rounds" } " and " (Unit::Milliseconds.show(whole)) "." } }

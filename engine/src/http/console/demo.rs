@@ -1,9 +1,9 @@
 //! The buttons that only `quorate demo` has: a workload, and nodes that come and go.
 
-use super::Kind;
+use super::PageKind;
 use super::chart::grouped;
 use super::parts::{badge, button};
-use crate::http::logins::Login;
+use crate::http::logins::ConsoleLogin;
 use crate::node::Node;
 use async_trait::async_trait;
 use maud::{Markup, html};
@@ -85,7 +85,7 @@ impl DemoAction {
     }
 }
 
-pub(super) fn controls(state: &DemoState, login: &Login, back: Kind) -> Markup {
+pub(super) fn controls(state: &DemoState, login: &ConsoleLogin, back: PageKind) -> Markup {
     let offer =
         |label: &str, action: &str, target: u64| button(login, back, label, (action, target.cast_signed()), None);
     html! {

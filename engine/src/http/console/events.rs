@@ -6,7 +6,7 @@
 //! ```
 
 use super::parts::{badge, lapse};
-use super::query::{Page, Query, Row};
+use super::query::{ConsoleQuery, NamedRow, PageBuilder};
 use maud::{Markup, html};
 use std::collections::BTreeSet;
 
@@ -14,7 +14,7 @@ pub(super) const EVENTS: &str =
     "SELECT time, node_id, kind, message\nFROM quorate.events\nORDER BY time DESC LIMIT 1000";
 const LINES: usize = 8;
 /// Seconds within which a node's events of one kind make one line.
-const BURST: f64 = 10.0;
+const BURST_SECONDS: f64 = 10.0;
 /// The kinds of events whose message names a range as its second word, with the text before and after the number of
 /// ranges.
 const SUMMED: [(&str, &str, &str); 4] = [
@@ -24,7 +24,7 @@ const SUMMED: [(&str, &str, &str); 4] = [
     ("replica", "gave up its copy of", ""),
 ];
 
-pub(super) struct Event {
+pub(super) struct ConsoleEvent {
     /// Seconds since it happened.
     pub(super) age: f64,
     pub(super) node: i64,
@@ -34,13 +34,13 @@ pub(super) struct Event {
 
 /// The newest event of a burst, and the ranges of all its events.
 struct Line {
-    event: Event,
+    event: ConsoleEvent,
     ranges: BTreeSet<String>,
 }
 
 impl Line {
     fn text(&self) -> String {
-        let Event { node, kind, message, .. } = &self.event;
+        let ConsoleEvent { node, kind, message, .. } = &self.event;
         let Some((_, verb, end)) = SUMMED.iter().find(|(summed, ..)| summed == kind) else { return message.clone() };
         let noun = if self.ranges.len() == 1 { "range" } else { "ranges" };
         format!("node {node} {verb} {} {noun}{end}", self.ranges.len())
@@ -48,8 +48,8 @@ impl Line {
 }
 
 /// The rows of [`EVENTS`].
-pub(super) fn of_query(page: &Page<'_>, query: &Query) -> Vec<Event> {
-    let event = |row: Row<'_>| Event {
+pub(super) fn of_query(page: &PageBuilder<'_>, query: &ConsoleQuery) -> Vec<ConsoleEvent> {
+    let event = |row: NamedRow<'_>| ConsoleEvent {
         age: page.age(row, "time").unwrap_or(0.0),
         node: row.int("node_id"),
         kind: row.text("kind"),
@@ -59,7 +59,7 @@ pub(super) fn of_query(page: &Page<'_>, query: &Query) -> Vec<Event> {
 }
 
 /// A table of events, which come newest first.
-pub(super) fn table(events: Vec<Event>) -> Markup {
+pub(super) fn table(events: Vec<ConsoleEvent>) -> Markup {
     html! {
         .scroll { table {
             thead { tr { th { "When" } th { "Node" } th { "Kind" } th { "Event" } } }
@@ -76,13 +76,16 @@ pub(super) fn table(events: Vec<Event>) -> Markup {
     }
 }
 
-fn lines(events: Vec<Event>) -> Vec<Line> {
+fn lines(events: Vec<ConsoleEvent>) -> Vec<Line> {
     let mut lines: Vec<Line> = Vec::new();
     for event in events {
         let is_summed = SUMMED.iter().any(|(kind, ..)| *kind == event.kind);
         let range = event.message.split(' ').nth(1).filter(|_| is_summed).map(str::to_owned);
         let burst = lines.iter().position(|Line { event: newest, .. }| {
-            is_summed && newest.node == event.node && newest.kind == event.kind && event.age - newest.age <= BURST
+            is_summed
+                && newest.node == event.node
+                && newest.kind == event.kind
+                && event.age - newest.age <= BURST_SECONDS
         });
         match burst {
             Some(at) => lines[at].ranges.extend(range),
@@ -108,8 +111,12 @@ mod tests {
             (60.0, 2, "leader", "leads r2 in term 6"),
             (61.0, 2, "split", "split r8 off r5"),
         ];
-        let events =
-            events.map(|(age, node, kind, message)| Event { age, node, kind: kind.into(), message: message.into() });
+        let events = events.map(|(age, node, kind, message)| ConsoleEvent {
+            age,
+            node,
+            kind: kind.into(),
+            message: message.into(),
+        });
         let expected = [
             "node 2 took over 2 ranges",
             "node 3 took over 1 range",

@@ -1,7 +1,7 @@
 //! The frame around all pages, and the page of the login.
 
-use super::{Kind, PAGES};
-use crate::http::logins::Login;
+use super::{PAGES, PageKind};
+use crate::http::logins::ConsoleLogin;
 use crate::node::Node;
 use maud::{DOCTYPE, Markup, html};
 
@@ -22,7 +22,7 @@ fn document(title: &str, body: &Markup) -> Markup {
     }
 }
 
-pub(super) fn frame(node: Option<&Node>, kind: Kind, login: &Login, body: &Markup) -> Markup {
+pub(super) fn frame(node: Option<&Node>, kind: PageKind, login: &ConsoleLogin, body: &Markup) -> Markup {
     let page = html! {
         .app {
             aside {
@@ -45,7 +45,7 @@ pub(super) fn frame(node: Option<&Node>, kind: Kind, login: &Login, body: &Marku
                     None => {},
                 }
                 p #offline.note.bad hidden { "This node does not answer. The page shows what it said last." }
-                main data-live[!matches!(kind, Kind::Plan | Kind::Settings)] {
+                main data-live[!matches!(kind, PageKind::Plan | PageKind::Settings)] {
                     header {
                         h1 { (kind.title()) }
                         @if let Some(node) = node {

@@ -1,9 +1,9 @@
 //! The page of heat: requests by key and time. Each table is a map of its own, with its keys from top to bottom.
 
-use super::Kind;
+use super::PageKind;
 use super::chart::Unit;
 use super::parts::{card, lapse, link, tabs};
-use super::query::{Page, Row};
+use super::query::{NamedRow, PageBuilder};
 use crate::sql::types::Value;
 use maud::{Markup, html};
 use quorate_sort::IndirectSort;
@@ -13,11 +13,11 @@ const HEAT: &str = "SELECT time, relid, table_name, start_key, reads, writes, st
 FROM quorate.heat
 WHERE time > now() - interval '15 minutes'";
 /// The number of tables drawn, the busiest first.
-const TABLES: usize = 12;
+const MAX_TABLES: usize = 12;
 /// The most columns and rows of a map.
-const SIZE: (usize, usize) = (60, 24);
+const MAP_SIZE: (usize, usize) = (60, 24);
 /// Microseconds between two samples of a node.
-const PERIOD: i64 = 5_000_000;
+const SAMPLE_INTERVAL_MICROS: i64 = 5_000_000;
 /// The number of shades in the style sheet.
 const SHADES: f64 = 8.0;
 
@@ -42,14 +42,17 @@ struct Columns {
     count: usize,
 }
 
-pub(super) async fn page(page: &mut Page<'_>) -> Markup {
+pub(super) async fn page(page: &mut PageBuilder<'_>) -> Markup {
     let heat = page.query(HEAT, &[]).await;
     let of = page.fields.get("of");
     let oldest = heat.rows().filter_map(|row| row.time("time")).min().unwrap_or(page.now);
-    let width = ((page.now - oldest) / SIZE.0 as i64 / PERIOD + 1) * PERIOD;
-    let columns =
-        Columns { now: page.now, width, count: ((page.now - oldest) / width + 1).clamp(12, SIZE.0 as i64) as usize };
-    let mut tables = BTreeMap::<i64, Vec<Row<'_>>>::new();
+    let width = ((page.now - oldest) / MAP_SIZE.0 as i64 / SAMPLE_INTERVAL_MICROS + 1) * SAMPLE_INTERVAL_MICROS;
+    let columns = Columns {
+        now: page.now,
+        width,
+        count: ((page.now - oldest) / width + 1).clamp(12, MAP_SIZE.0 as i64) as usize,
+    };
+    let mut tables = BTreeMap::<i64, Vec<NamedRow<'_>>>::new();
     heat.rows()
         .filter(|row| requests(*row, of) > 0.0)
         .for_each(|row| tables.entry(row.int("relid")).or_default().push(row));
@@ -57,9 +60,9 @@ pub(super) async fn page(page: &mut Page<'_>) -> Markup {
     maps.indirect_sort_by(|one, other| other.total.total_cmp(&one.total));
     let most = maps.iter().flat_map(|map| map.cells.values().copied()).fold(1.0, f64::max);
     let body = html! {
-        (tabs(Kind::Heat, ("of", of), &[("", "All requests"), ("reads", "Reads"), ("writes", "Writes")]))
+        (tabs(PageKind::Heat, ("of", of), &[("", "All requests"), ("reads", "Reads"), ("writes", "Writes")]))
         .heat {
-            @for map in maps.iter().take(TABLES) { (map.draw(columns, most, if maps.len() <= 2 { 14 } else { 5 })) }
+            @for map in maps.iter().take(MAX_TABLES) { (map.draw(columns, most, if maps.len() <= 2 { 14 } else { 5 })) }
             span {}
             .ends { span { (lapse((width * columns.count as i64) as f64 / 1e6)) " ago" } span { "now" } }
         }
@@ -76,23 +79,24 @@ pub(super) async fn page(page: &mut Page<'_>) -> Markup {
     )
 }
 
-fn requests(bucket: Row<'_>, of: &str) -> f64 {
+fn requests(bucket: NamedRow<'_>, of: &str) -> f64 {
     match of {
         "reads" | "writes" => bucket.int(of) as f64,
         _ => (bucket.int("reads") + bucket.int("writes")) as f64,
     }
 }
 
-fn bytes<'a>(bucket: Row<'a>, column: &str) -> &'a [u8] {
+fn bytes<'a>(bucket: NamedRow<'a>, column: &str) -> &'a [u8] {
     if let Value::Bytea(bytes) = bucket.value(column) { bytes } else { &[] }
 }
 
 impl Map {
     /// `buckets` are those of one table, and at least one.
-    fn of(buckets: &[Row<'_>], of: &str, columns: Columns) -> Map {
-        let firsts: BTreeMap<&[u8], Row<'_>> = buckets.iter().map(|row| (bytes(*row, "start_bytes"), *row)).collect();
-        let bands: Vec<(&[u8], Row<'_>)> =
-            firsts.iter().step_by(firsts.len().div_ceil(SIZE.1)).map(|(key, row)| (*key, *row)).collect();
+    fn of(buckets: &[NamedRow<'_>], of: &str, columns: Columns) -> Map {
+        let firsts: BTreeMap<&[u8], NamedRow<'_>> =
+            buckets.iter().map(|row| (bytes(*row, "start_bytes"), *row)).collect();
+        let bands: Vec<(&[u8], NamedRow<'_>)> =
+            firsts.iter().step_by(firsts.len().div_ceil(MAP_SIZE.1)).map(|(key, row)| (*key, *row)).collect();
         let band = |key: &[u8]| bands.partition_point(|(first, _)| *first <= key).saturating_sub(1);
         let (mut cells, mut singles, mut total) = (BTreeMap::new(), BTreeMap::<&[u8], f64>::new(), 0.0);
         for bucket in buckets {
@@ -119,7 +123,7 @@ impl Map {
     }
 
     fn draw(&self, columns: Columns, most: f64, row_pixels: usize) -> Markup {
-        let statements = link(Kind::Statements, &[("table", &self.relid), ("name", &self.name)]);
+        let statements = link(PageKind::Statements, &[("table", &self.relid), ("name", &self.name)]);
         let hot = self.hottest.as_ref().filter(|(_, requests)| *requests > self.total / 10.0 && *requests > 1_000.0);
         html! {
             div {

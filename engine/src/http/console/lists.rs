@@ -1,7 +1,7 @@
 //! The pages that are lists as SQL gives them: jobs and settings.
 
 use super::parts::plain_card;
-use super::query::Page;
+use super::query::PageBuilder;
 use maud::{Markup, html};
 
 /// The title of a list, its query, and the sentence for when it is empty.
@@ -32,16 +32,16 @@ const SETTINGS: [List; 2] = [
     ),
 ];
 
-pub(super) async fn jobs(page: &mut Page<'_>) -> Markup {
+pub(super) async fn jobs(page: &mut PageBuilder<'_>) -> Markup {
     lists(page, &JOBS).await
 }
 
-pub(super) async fn settings(page: &mut Page<'_>) -> Markup {
+pub(super) async fn settings(page: &mut PageBuilder<'_>) -> Markup {
     let lists = lists(page, &SETTINGS).await;
     html! { (lists) p.dim { "To change one: " code { "quorate cluster settings --set NAME=VALUE TARGET" } } }
 }
 
-async fn lists(page: &mut Page<'_>, lists: &[List]) -> Markup {
+async fn lists(page: &mut PageBuilder<'_>, lists: &[List]) -> Markup {
     let mut cards = Vec::new();
     for (title, sql, if_empty) in lists {
         cards.push(plain_card(title, &page.query(sql, &[]).await, if_empty));

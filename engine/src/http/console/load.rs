@@ -2,7 +2,7 @@
 
 use super::chart::Unit;
 use super::parts::{amount, bar, card, first_key, table};
-use super::query::{Page, Row};
+use super::query::{NamedRow, PageBuilder};
 use maud::{Markup, html};
 
 const BY_NODE: &str = "SELECT node_id, cpu_cores, cpu_cores / nullif(avg(cpu_cores) OVER (), 0) AS of_mean, statements,
@@ -23,10 +23,10 @@ ORDER BY share DESC, range_id
 LIMIT 10";
 
 /// The card of each node's load.
-pub(super) async fn by_node(page: &mut Page<'_>) -> Markup {
+pub(super) async fn by_node(page: &mut PageBuilder<'_>) -> Markup {
     let nodes = page.query(BY_NODE, &[]).await;
     let busiest = nodes.rows().filter_map(|row| row.number("cpu_cores")).fold(f64::MIN_POSITIVE, f64::max);
-    let node = |row: Row<'_>| {
+    let node = |row: NamedRow<'_>| {
         html! {
             td { b { (row.text("node_id")) } }
             (amount(row.number("statements"), Unit::Count))
@@ -43,9 +43,9 @@ pub(super) async fn by_node(page: &mut Page<'_>) -> Markup {
 }
 
 /// The card of the ranges whose leaders get the most requests.
-pub(super) async fn hottest_ranges(page: &mut Page<'_>) -> Markup {
+pub(super) async fn hottest_ranges(page: &mut PageBuilder<'_>) -> Markup {
     let ranges = page.query(HOTTEST, &[]).await;
-    let range = |row: Row<'_>| {
+    let range = |row: NamedRow<'_>| {
         html! {
             td { b { "r" (row.text("range_id")) } }
             td.wide { span.text { (row.text("tables")) } }

@@ -1,9 +1,9 @@
 //! The page of charts, from the samples that nodes keep of their metrics.
 
-use super::Kind;
+use super::PageKind;
 use super::chart::{Line, Unit, chart};
 use super::parts::{card, lapse, tabs};
-use super::query::{Page, Query, Row};
+use super::query::{ConsoleQuery, NamedRow, PageBuilder};
 use maud::{Markup, html};
 use std::collections::BTreeMap;
 
@@ -11,7 +11,7 @@ const SAMPLES: &str = "SELECT * FROM quorate.metrics WHERE time > now() - $1::te
 /// The number of values in a line.
 const POINTS: i64 = 90;
 /// How long a sample stays valid at least, in microseconds: a little more than the time until the next.
-const LASTING: i64 = 6_000_000;
+const SAMPLE_TTL_MICROS: i64 = 6_000_000;
 /// How long one of the averages that are kept after an hour stays valid, in microseconds.
 const AVERAGE_LASTING: i64 = 360_000_000;
 const HOUR: i64 = 3_600_000_000;
@@ -34,31 +34,31 @@ const CHARTS: [(&str, &str, Unit); 12] = [
 
 /// How the values of the nodes combine into that of the cluster.
 #[derive(Clone, Copy)]
-pub(super) enum Combine {
+pub(super) enum Aggregation {
     Sum,
     Most,
 }
 
 /// The samples of a window of time.
-pub(super) struct Samples {
-    pub(super) query: Query,
+pub(super) struct MetricSamples {
+    pub(super) query: ConsoleQuery,
     from: i64,
     to: i64,
 }
 
-impl Samples {
+impl MetricSamples {
     /// Reads the samples of the last `seconds`. The window is narrower if they do not reach that far back.
-    pub(super) async fn read(page: &mut Page<'_>, seconds: u32) -> Samples {
+    pub(super) async fn read(page: &mut PageBuilder<'_>, seconds: u32) -> MetricSamples {
         let query = page.query(SAMPLES, &[&format!("{seconds} seconds")]).await;
         let oldest = query.rows().filter_map(|row| row.time("time")).min().unwrap_or(page.now);
-        Samples { query, from: oldest.min(page.now - 60_000_000), to: page.now }
+        MetricSamples { query, from: oldest.min(page.now - 60_000_000), to: page.now }
     }
 
     /// A line for each node.
     fn lines(&self, column: &str) -> Vec<Line> {
         let mut nodes = BTreeMap::<i64, Vec<(i64, f64)>>::new();
         for row in self.query.rows() {
-            let sample = |row: Row<'_>| row.time("time").zip(row.number(column));
+            let sample = |row: NamedRow<'_>| row.time("time").zip(row.number(column));
             nodes.entry(row.int("node_id")).or_default().extend(sample(row));
         }
         nodes
@@ -72,7 +72,7 @@ impl Samples {
         let step = (self.to - self.from) / POINTS;
         let value = |point: i64| {
             let end = self.to - step * (POINTS - point);
-            let reach = step.max(if self.to - end > HOUR { AVERAGE_LASTING } else { LASTING });
+            let reach = step.max(if self.to - end > HOUR { AVERAGE_LASTING } else { SAMPLE_TTL_MICROS });
             let [first, last] = [end - reach, end].map(|bound| samples.partition_point(|(time, _)| *time <= bound));
             let within = samples.get(first..last).filter(|within| !within.is_empty())?;
             Some(within.iter().map(|(_, value)| value).sum::<f64>() / within.len() as f64)
@@ -81,20 +81,21 @@ impl Samples {
     }
 
     /// One line for the cluster.
-    pub(super) fn combined(&self, column: &str, combine: Combine) -> Line {
+    pub(super) fn combined(&self, column: &str, combine: Aggregation) -> Line {
         let lines = self.lines(column);
-        let both = |one: f64, other: f64| if matches!(combine, Combine::Sum) { one + other } else { one.max(other) };
+        let both =
+            |one: f64, other: f64| if matches!(combine, Aggregation::Sum) { one + other } else { one.max(other) };
         let value = |at: usize| lines.iter().filter_map(|line| line.values[at]).reduce(both);
         Line { name: column.to_owned(), values: (0..=POINTS as usize).map(value).collect() }
     }
 }
 
-pub(super) async fn page(page: &mut Page<'_>) -> Markup {
+pub(super) async fn page(page: &mut PageBuilder<'_>) -> Markup {
     let seconds = page.fields.get("last").parse().unwrap_or(900_u32).min(86_400);
-    let samples = Samples::read(page, seconds).await;
+    let samples = MetricSamples::read(page, seconds).await;
     let begin = format!("{} ago", lapse((samples.to - samples.from) as f64 / 1e6));
     html! {
-        (tabs(Kind::Metrics, ("last", &seconds.to_string()), &[("900", "15 minutes"), ("3600", "1 hour"), ("86400", "24 hours")]))
+        (tabs(PageKind::Metrics, ("last", &seconds.to_string()), &[("900", "15 minutes"), ("3600", "1 hour"), ("86400", "24 hours")]))
         @if samples.query.first().is_none() {
             (card("Charts", &samples.query, "Nodes measure themselves every five seconds. The first figures are on their way.", Markup::default()))
         } @else {

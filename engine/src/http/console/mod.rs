@@ -34,24 +34,24 @@ pub(super) use action::act;
 pub use demo::{Demo, DemoAction, DemoNode, DemoState, Workload};
 pub(super) use frame::login_page;
 
-use super::listener::{Host, Site};
-use super::logins::Login;
+use super::listener::{HostNode, SiteState};
+use super::logins::ConsoleLogin;
 use crate::error::{Error, SqlState};
 use crate::node::Node;
 use futures::FutureExt as _;
 use futures::future::BoxFuture;
 use maud::{Markup, html};
-use query::Page;
+use query::PageBuilder;
 use quorate_storage::{CATALOG_RANGE, ORACLE_RANGE};
 use std::collections::BTreeMap;
 use std::time::Duration;
 
 /// How long the queries of a page may take together.
-const PATIENCE: Duration = Duration::from_secs(5);
+const PAGE_TIMEOUT: Duration = Duration::from_secs(5);
 
 /// The pages.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
-pub(super) enum Kind {
+pub(super) enum PageKind {
     Overview,
     Nodes,
     Sessions,
@@ -66,22 +66,22 @@ pub(super) enum Kind {
 }
 
 /// Each page with its path and its title, in the order of the menu.
-pub(super) const PAGES: [(Kind, &str, &str); 11] = [
-    (Kind::Overview, "/", "Overview"),
-    (Kind::Nodes, "/nodes", "Nodes"),
-    (Kind::Sessions, "/sessions", "Sessions"),
-    (Kind::Statements, "/statements", "Statements"),
-    (Kind::Plan, "/plan", "Plan"),
-    (Kind::Ranges, "/ranges", "Ranges"),
-    (Kind::Heat, "/heat", "Heat"),
-    (Kind::Commits, "/commits", "Commits"),
-    (Kind::Jobs, "/jobs", "Jobs"),
-    (Kind::Metrics, "/charts", "Metrics"),
-    (Kind::Settings, "/settings", "Settings"),
+pub(super) const PAGES: [(PageKind, &str, &str); 11] = [
+    (PageKind::Overview, "/", "Overview"),
+    (PageKind::Nodes, "/nodes", "Nodes"),
+    (PageKind::Sessions, "/sessions", "Sessions"),
+    (PageKind::Statements, "/statements", "Statements"),
+    (PageKind::Plan, "/plan", "Plan"),
+    (PageKind::Ranges, "/ranges", "Ranges"),
+    (PageKind::Heat, "/heat", "Heat"),
+    (PageKind::Commits, "/commits", "Commits"),
+    (PageKind::Jobs, "/jobs", "Jobs"),
+    (PageKind::Metrics, "/charts", "Metrics"),
+    (PageKind::Settings, "/settings", "Settings"),
 ];
 
-impl Kind {
-    pub(super) fn at(path: &str) -> Option<Kind> {
+impl PageKind {
+    pub(super) fn at(path: &str) -> Option<PageKind> {
         PAGES.iter().find(|page| page.1 == path).map(|page| page.0)
     }
 
@@ -93,30 +93,30 @@ impl Kind {
         PAGES[self as usize].2
     }
 
-    fn body<'a>(self, page: &'a mut Page<'_>) -> BoxFuture<'a, Markup> {
+    fn body<'a>(self, page: &'a mut PageBuilder<'_>) -> BoxFuture<'a, Markup> {
         match self {
-            Kind::Overview => overview::page(page).boxed(),
-            Kind::Nodes => nodes::page(page).boxed(),
-            Kind::Sessions => sessions::page(page).boxed(),
-            Kind::Statements => statements::page(page).boxed(),
-            Kind::Plan => plan::page(page).boxed(),
-            Kind::Ranges => ranges::page(page).boxed(),
-            Kind::Heat => heat::page(page).boxed(),
-            Kind::Commits => commits::page(page).boxed(),
-            Kind::Jobs => lists::jobs(page).boxed(),
-            Kind::Metrics => metrics::page(page).boxed(),
-            Kind::Settings => lists::settings(page).boxed(),
+            PageKind::Overview => overview::page(page).boxed(),
+            PageKind::Nodes => nodes::page(page).boxed(),
+            PageKind::Sessions => sessions::page(page).boxed(),
+            PageKind::Statements => statements::page(page).boxed(),
+            PageKind::Plan => plan::page(page).boxed(),
+            PageKind::Ranges => ranges::page(page).boxed(),
+            PageKind::Heat => heat::page(page).boxed(),
+            PageKind::Commits => commits::page(page).boxed(),
+            PageKind::Jobs => lists::jobs(page).boxed(),
+            PageKind::Metrics => metrics::page(page).boxed(),
+            PageKind::Settings => lists::settings(page).boxed(),
         }
     }
 }
 
 /// The fields of a form or of a query string.
 #[derive(Default)]
-pub(super) struct Fields(BTreeMap<String, String>);
+pub(super) struct FormFields(BTreeMap<String, String>);
 
-impl Fields {
-    pub(super) fn parse(encoded: &[u8]) -> Fields {
-        Fields(form_urlencoded::parse(encoded).into_owned().collect())
+impl FormFields {
+    pub(super) fn parse(encoded: &[u8]) -> FormFields {
+        FormFields(form_urlencoded::parse(encoded).into_owned().collect())
     }
 
     /// A field that is missing is empty.
@@ -136,18 +136,18 @@ pub(super) fn asset(path: &str) -> Option<(&'static str, &'static str)> {
 }
 
 /// A whole page.
-pub(super) async fn page(site: &Site, kind: Kind, login: &Login, fields: Fields) -> Markup {
+pub(super) async fn page(site: &SiteState, kind: PageKind, login: &ConsoleLogin, fields: FormFields) -> Markup {
     let node = site.node();
     let controls = match &site.host {
-        Host::Demo(demo)
-            if matches!(kind, Kind::Overview | Kind::Nodes | Kind::Ranges) && login.role == demo::OWNER =>
+        HostNode::Demo(demo)
+            if matches!(kind, PageKind::Overview | PageKind::Nodes | PageKind::Ranges) && login.role == demo::OWNER =>
         {
             demo::controls(&demo.state(), login, kind)
         }
         _ => Markup::default(),
     };
     let body = match &node {
-        Some(node) if !lacks_quorum(node) => site.runtime.timeout(PATIENCE, body(node, kind, login, fields)).await,
+        Some(node) if !lacks_quorum(node) => site.runtime.timeout(PAGE_TIMEOUT, body(node, kind, login, fields)).await,
         _ => None,
     };
     let body = match body {
@@ -165,8 +165,8 @@ fn lacks_quorum(node: &Node) -> bool {
         .is_some_and(|outage| outage.unavailable.iter().any(|id| [ORACLE_RANGE.0, CATALOG_RANGE.0].contains(id)))
 }
 
-async fn body(node: &Node, kind: Kind, login: &Login, fields: Fields) -> Result<Markup, Error> {
-    let mut page = Page::open(node, login, kind, fields).await?;
+async fn body(node: &Node, kind: PageKind, login: &ConsoleLogin, fields: FormFields) -> Result<Markup, Error> {
+    let mut page = PageBuilder::open(node, login, kind, fields).await?;
     let body = kind.body(&mut page).await;
     Ok(html! { @for warning in page.close().await { p.note.warn { (warning) } } (body) })
 }

@@ -4,7 +4,7 @@ use super::action::offer;
 use super::chart::Unit;
 use super::load;
 use super::parts::{amount, badge, card, table};
-use super::query::{Page, Row};
+use super::query::{NamedRow, PageBuilder};
 use maud::{Markup, html};
 
 pub(super) const NODES: &str = "SELECT * FROM quorate.nodes ORDER BY node_id";
@@ -31,13 +31,13 @@ const MEASURED: [(&str, &str, Unit); 8] = [
     (">Followers lack", "replica_lag", Unit::Count),
 ];
 
-pub(super) async fn page(page: &mut Page<'_>) -> Markup {
+pub(super) async fn page(page: &mut PageBuilder<'_>) -> Markup {
     let nodes = page.query(NODES, &[]).await;
     let ailments = page.query(AILMENTS, &[]).await;
     let latest = page.query(LATEST, &[]).await;
     let memory = page.query(MEMORY, &[]).await;
     let load = load::by_node(page).await;
-    let part = |row: Row<'_>| {
+    let part = |row: NamedRow<'_>| {
         html! {
             td { b { (row.text("node_id")) } }
             td { (row.text("part")) }
@@ -46,7 +46,7 @@ pub(super) async fn page(page: &mut Page<'_>) -> Markup {
             td { (super::parts::bar(row.number("fraction").unwrap_or_default())) }
         }
     };
-    let member = |row: Row<'_>| {
+    let member = |row: NamedRow<'_>| {
         html! {
             td { b { (row.text("node_id")) } }
             td { (status(row)) }
@@ -59,7 +59,7 @@ pub(super) async fn page(page: &mut Page<'_>) -> Markup {
             td.actions { @if row.text("status") == "live" { (offer(page, "Drain", "drain", row.int("node_id"))) } }
         }
     };
-    let measured = |row: Row<'_>| {
+    let measured = |row: NamedRow<'_>| {
         html! { td { b { (row.text("node_id")) } } @for (_, column, unit) in MEASURED { (amount(row.number(column), unit)) } }
     };
     let headings = ["Node", "Status", "For clients", "For nodes", "Locality", "Release", ">Replicas", ">Leads", ""];
@@ -75,7 +75,7 @@ pub(super) async fn page(page: &mut Page<'_>) -> Markup {
     }
 }
 
-fn status(node: Row<'_>) -> Markup {
+fn status(node: NamedRow<'_>) -> Markup {
     match (node.text("status").as_str(), node.text("standing").as_str()) {
         ("live", "member") => badge("ok", "live"),
         ("live", standing) => badge("warn", standing),

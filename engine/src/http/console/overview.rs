@@ -1,35 +1,35 @@
 //! The first page: whether all is well, the load, the ranges by node, and the last events.
 
 use super::chart::{Unit, spark};
-use super::events::{self, EVENTS, Event};
-use super::metrics::{Combine, Samples};
+use super::events::{self, ConsoleEvent, EVENTS};
+use super::metrics::{Aggregation, MetricSamples};
 use super::parts::{badge, card, lapse};
-use super::query::{Page, Query, Row};
+use super::query::{ConsoleQuery, NamedRow, PageBuilder};
 use super::{nodes, ranges};
-use crate::http::logins::Login;
+use crate::http::logins::ConsoleLogin;
 use crate::node::{Health, Node};
 use maud::{Markup, html};
-use quorate_planner::catalog::{Actor, DatabaseId};
+use quorate_planner::catalog::{ActingRole, DatabaseId};
 
 const FACTOR: &str = "SELECT value::int8 AS factor FROM quorate.cluster_settings WHERE name = 'replication_factor'";
 const BACKUP: &str = "SELECT max(restorable_time) AS newest FROM quorate.backups";
 
 /// Title, column of `quorate.metrics`, unit, and how the nodes add up.
-const TILES: [(&str, &str, Unit, Combine); 4] = [
-    ("Statements a second", "statements", Unit::Count, Combine::Sum),
-    ("Commits a second", "commits", Unit::Count, Combine::Sum),
-    ("Latency, p99", "p99_ms", Unit::Milliseconds, Combine::Most),
-    ("Retries a second", "retries", Unit::Count, Combine::Sum),
+const TILES: [(&str, &str, Unit, Aggregation); 4] = [
+    ("Statements a second", "statements", Unit::Count, Aggregation::Sum),
+    ("Commits a second", "commits", Unit::Count, Aggregation::Sum),
+    ("Latency, p99", "p99_ms", Unit::Milliseconds, Aggregation::Most),
+    ("Retries a second", "retries", Unit::Count, Aggregation::Sum),
 ];
 
-pub(super) async fn page(page: &mut Page<'_>) -> Markup {
+pub(super) async fn page(page: &mut PageBuilder<'_>) -> Markup {
     let nodes = page.query(nodes::NODES, &[]).await;
     let ranges = page.query(ranges::PLACES, &[]).await;
     let factor = page.query(FACTOR, &[]).await.first().map_or(3, |row| row.int("factor"));
     let damaged = page.query(Health::DAMAGED, &[]).await;
     let ailments = page.query(nodes::AILMENTS, &[]).await;
     let backup = page.query(BACKUP, &[]).await;
-    let samples = Samples::read(page, 900).await;
+    let samples = MetricSamples::read(page, 900).await;
     let events = page.query(EVENTS, &[]).await;
     let backup = backup.first().map(|row| match page.age(row, "newest") {
         Some(age) => format!(" The newest backup is {} old.", lapse(age)),
@@ -51,7 +51,13 @@ pub(super) async fn page(page: &mut Page<'_>) -> Markup {
     }
 }
 
-fn verdict(nodes: &Query, ranges: &Query, damaged: &Query, ailments: &Query, factor: i64) -> (&'static str, String) {
+fn verdict(
+    nodes: &ConsoleQuery,
+    ranges: &ConsoleQuery,
+    damaged: &ConsoleQuery,
+    ailments: &ConsoleQuery,
+    factor: i64,
+) -> (&'static str, String) {
     let members: Vec<_> =
         nodes.rows().map(|row| (row.int("node_id").unsigned_abs(), row.text("status") == "live")).collect();
     if ranges.error().is_some() {
@@ -62,7 +68,7 @@ fn verdict(nodes: &Query, ranges: &Query, damaged: &Query, ailments: &Query, fac
             format!("{up} of {} nodes are up. Your role sees no more of the cluster's health.", members.len()),
         );
     }
-    let ids = |row: Row<'_>, name| row.ints(name).into_iter().map(i64::unsigned_abs).collect();
+    let ids = |row: NamedRow<'_>, name| row.ints(name).into_iter().map(i64::unsigned_abs).collect();
     let placed = ranges.rows().map(|row| crate::node::Voters {
         all: ids(row, "replicas"),
         lagging: ids(row, "lagging"),
@@ -89,7 +95,7 @@ fn hero(state: &str, sentences: &str) -> Markup {
 }
 
 /// The content of every page while no query can run: this node's local knowledge.
-pub(super) fn without_quorum(node: Option<&Node>, login: &Login) -> Markup {
+pub(super) fn without_quorum(node: Option<&Node>, login: &ConsoleLogin) -> Markup {
     let Some(node) = node else { return hero("bad", "Not available. No node runs.") };
     let Some(outage) = node.outage() else {
         return hero("warn", "No answer in time. The queries of this page took too long; it tries again.");
@@ -101,10 +107,11 @@ pub(super) fn without_quorum(node: Option<&Node>, login: &Login) -> Markup {
     );
     let gateway = node.gateway();
     let may_see = gateway.catalog.latest().is_some_and(|view| {
-        view.role_named(&login.role).is_some_and(|role| Actor::new(&view, DatabaseId::default(), role.id).sees_others())
+        view.role_named(&login.role)
+            .is_some_and(|role| ActingRole::new(&view, DatabaseId::default(), role.id).sees_others())
     });
     let history = &gateway.monitor.history;
-    let event = |past: quorate_exec::monitor::Event| Event {
+    let event = |past: quorate_exec::monitor::MonitorEvent| ConsoleEvent {
         age: (history.now() - past.time) as f64 / 1e6,
         node: node.id().cast_signed(),
         kind: past.kind,

@@ -1,14 +1,14 @@
 //! The parts that pages are made of: cards, tables, buttons, and numbers with units.
 
-use super::Kind;
+use super::PageKind;
 use super::chart::Unit;
-use super::query::{Query, Row};
+use super::query::{ConsoleQuery, NamedRow};
 use crate::error::{Error, SqlState};
-use crate::http::logins::Login;
+use crate::http::logins::ConsoleLogin;
 use maud::{Markup, html};
 
 /// A card with the result of a query: `body`, or a sentence if it has failed or has no rows.
-pub(super) fn card(title: &str, query: &Query, if_empty: &str, body: Markup) -> Markup {
+pub(super) fn card(title: &str, query: &ConsoleQuery, if_empty: &str, body: Markup) -> Markup {
     html! {
         section.card {
             h2 { (title) }
@@ -37,8 +37,8 @@ pub(super) fn failure(error: &Error) -> Markup {
 /// A table. Headings that begin with `>` are those of numbers, and are aligned right.
 pub(super) fn table<'a>(
     headings: &[&str],
-    rows: impl Iterator<Item = Row<'a>>,
-    cells: &dyn Fn(Row<'a>) -> Markup,
+    rows: impl Iterator<Item = NamedRow<'a>>,
+    cells: &dyn Fn(NamedRow<'a>) -> Markup,
 ) -> Markup {
     html! {
         .scroll { table {
@@ -49,10 +49,11 @@ pub(super) fn table<'a>(
 }
 
 /// A card with all columns of a query as they are.
-pub(super) fn plain_card(title: &str, query: &Query, if_empty: &str) -> Markup {
+pub(super) fn plain_card(title: &str, query: &ConsoleQuery, if_empty: &str) -> Markup {
     let headings: Vec<String> = query.columns.iter().map(|column| column.name.replace('_', " ")).collect();
     let headings: Vec<&str> = headings.iter().map(String::as_str).collect();
-    let cells = |row: Row<'_>| html! { @for column in query.columns.iter() { td.wraps { (row.text(&column.name)) } } };
+    let cells =
+        |row: NamedRow<'_>| html! { @for column in query.columns.iter() { td.wraps { (row.text(&column.name)) } } };
     card(title, query, if_empty, table(&headings, query.rows(), &cells))
 }
 
@@ -85,8 +86,8 @@ pub(super) fn bar(share: f64) -> Markup {
 
 /// A button that posts an action. With a statement, it shows that and asks first.
 pub(super) fn button(
-    login: &Login,
-    back: Kind,
+    login: &ConsoleLogin,
+    back: PageKind,
     label: &str,
     (action, target): (&str, i64),
     statement: Option<&str>,
@@ -102,12 +103,12 @@ pub(super) fn button(
 }
 
 /// The address of a page with these fields.
-pub(super) fn link(page: Kind, fields: &[(&str, &str)]) -> String {
+pub(super) fn link(page: PageKind, fields: &[(&str, &str)]) -> String {
     format!("{}?{}", page.path(), form_urlencoded::Serializer::new(String::new()).extend_pairs(fields).finish())
 }
 
 /// Links that choose the value of a field.
-pub(super) fn tabs(page: Kind, (field, chosen): (&str, &str), choices: &[(&str, &str)]) -> Markup {
+pub(super) fn tabs(page: PageKind, (field, chosen): (&str, &str), choices: &[(&str, &str)]) -> Markup {
     html! {
         nav.tabs {
             @for (value, label) in choices {

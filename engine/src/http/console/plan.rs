@@ -1,7 +1,7 @@
 //! The plan of a statement as a tree. The statement is not run.
 
 use super::parts::card;
-use super::query::Page;
+use super::query::PageBuilder;
 use maud::{Markup, html};
 use serde_json::Value as Json;
 
@@ -10,7 +10,7 @@ const TEXT: &str = "SELECT query FROM pg_stat_statements WHERE queryid::text = $
 const HEADING: [&str; 8] =
     ["Node Type", "Relation Name", "Index Name", "Startup Cost", "Total Cost", "Plan Rows", "Plan Width", "Plans"];
 
-pub(super) async fn page(page: &mut Page<'_>) -> Markup {
+pub(super) async fn page(page: &mut PageBuilder<'_>) -> Markup {
     let (mut sql, id) = (page.fields.get("sql").trim().to_owned(), page.fields.get("id").to_owned());
     if !id.is_empty() {
         sql = page.query(TEXT, &[&id]).await.first().map(|row| row.text("query")).unwrap_or_default();

@@ -1,8 +1,8 @@
 //! The session behind a page, and the rows of its queries.
 
-use super::{Fields, Kind};
+use super::{FormFields, PageKind};
 use crate::error::{Error, Result};
-use crate::http::logins::Login;
+use crate::http::logins::ConsoleLogin;
 use crate::node::Node;
 use crate::session::{ColumnDesc, ExecuteMode, Session, StartupParams};
 use crate::sql::types::{TypeContext, Value};
@@ -14,17 +14,17 @@ use std::sync::Arc;
 const APPLICATION: &str = "quorate console";
 
 /// A page under construction.
-pub(super) struct Page<'a> {
-    pub(super) login: &'a Login,
-    pub(super) kind: Kind,
-    pub(super) fields: Fields,
+pub(super) struct PageBuilder<'a> {
+    pub(super) login: &'a ConsoleLogin,
+    pub(super) kind: PageKind,
+    pub(super) fields: FormFields,
     /// Microseconds since 2000.
     pub(super) now: i64,
     session: Session,
 }
 
 /// A query with its outcome.
-pub(super) struct Query {
+pub(super) struct ConsoleQuery {
     pub(super) sql: String,
     pub(super) columns: Arc<[ColumnDesc]>,
     pub(super) rows: Result<Vec<Vec<Value>>>,
@@ -32,14 +32,19 @@ pub(super) struct Query {
 
 /// A row whose columns are found by name. A column that it lacks is NULL.
 #[derive(Clone, Copy)]
-pub(super) struct Row<'a> {
+pub(super) struct NamedRow<'a> {
     columns: &'a [ColumnDesc],
     values: &'a [Value],
 }
 
-impl<'a> Page<'a> {
+impl<'a> PageBuilder<'a> {
     /// Opens a session of the visitor's role, in the database that the field `db` names or else in that of the login.
-    pub(super) async fn open(node: &Node, login: &'a Login, kind: Kind, fields: Fields) -> Result<Page<'a>> {
+    pub(super) async fn open(
+        node: &Node,
+        login: &'a ConsoleLogin,
+        kind: PageKind,
+        fields: FormFields,
+    ) -> Result<PageBuilder<'a>> {
         let database = Some(fields.get("db")).filter(|name| !name.is_empty()).unwrap_or(&login.database).to_owned();
         let settings = [("application_name", APPLICATION), ("default_transaction_read_only", "on")];
         let settings = settings.map(|(name, value)| (name.to_owned(), value.to_owned())).into();
@@ -48,14 +53,14 @@ impl<'a> Page<'a> {
         session.leave_uncounted();
         session.start().await?;
         let now = node.gateway().monitor.history.now();
-        let mut page = Page { login, kind, fields, now, session };
+        let mut page = PageBuilder { login, kind, fields, now, session };
         // Other roles may create objects in the schemas of the path, and the owner of a database may set it.
         page.query("SET search_path = pg_catalog", &[]).await.rows?;
         Ok(page)
     }
 
     /// The plan of a statement, with its names looked up on the visitor's own path. Planning calls no routine.
-    pub(super) async fn explain(&mut self, sql: &str) -> Query {
+    pub(super) async fn explain(&mut self, sql: &str) -> ConsoleQuery {
         let reset = self.query("RESET search_path", &[]).await;
         if reset.error().is_some() { reset } else { self.query(&format!("EXPLAIN (FORMAT JSON) {sql}"), &[]).await }
     }
@@ -67,11 +72,11 @@ impl<'a> Page<'a> {
     }
 
     /// Runs a query. The parameters that it has beyond `params` are NULL.
-    pub(super) fn query<'s>(&'s mut self, sql: &'s str, params: &'s [&str]) -> BoxFuture<'s, Query> {
+    pub(super) fn query<'s>(&'s mut self, sql: &'s str, params: &'s [&str]) -> BoxFuture<'s, ConsoleQuery> {
         Box::pin(async move {
             let mut columns = Arc::default();
             let rows = self.rows(sql, params, &mut columns).await;
-            Query { sql: sql.to_owned(), columns, rows }
+            ConsoleQuery { sql: sql.to_owned(), columns, rows }
         })
     }
 
@@ -92,18 +97,18 @@ impl<'a> Page<'a> {
     }
 
     /// Seconds since the time in a column.
-    pub(super) fn age(&self, row: Row<'_>, column: &str) -> Option<f64> {
+    pub(super) fn age(&self, row: NamedRow<'_>, column: &str) -> Option<f64> {
         row.time(column).map(|time| (self.now - time).max(0) as f64 / 1e6)
     }
 }
 
-impl Query {
+impl ConsoleQuery {
     /// The rows; none if the query has failed.
-    pub(super) fn rows(&self) -> impl DoubleEndedIterator<Item = Row<'_>> + ExactSizeIterator + Clone {
-        self.rows.as_deref().unwrap_or_default().iter().map(|values| Row { columns: &self.columns, values })
+    pub(super) fn rows(&self) -> impl DoubleEndedIterator<Item = NamedRow<'_>> + ExactSizeIterator + Clone {
+        self.rows.as_deref().unwrap_or_default().iter().map(|values| NamedRow { columns: &self.columns, values })
     }
 
-    pub(super) fn first(&self) -> Option<Row<'_>> {
+    pub(super) fn first(&self) -> Option<NamedRow<'_>> {
         self.rows().next()
     }
 
@@ -112,7 +117,7 @@ impl Query {
     }
 }
 
-impl<'a> Row<'a> {
+impl<'a> NamedRow<'a> {
     pub(super) fn value(self, column: &str) -> &'a Value {
         let place = self.columns.iter().position(|known| &*known.name == column);
         place.and_then(|place| self.values.get(place)).unwrap_or(&Value::Null)

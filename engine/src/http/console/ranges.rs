@@ -2,8 +2,8 @@
 
 use super::chart::{Unit, grouped};
 use super::parts::{amount, card, first_key, link, table, tabs};
-use super::query::{Page, Query, Row};
-use super::{Kind, load, nodes};
+use super::query::{ConsoleQuery, NamedRow, PageBuilder};
+use super::{PageKind, load, nodes};
 use maud::{Markup, html};
 use quorate_sort::IndirectSort;
 
@@ -11,9 +11,9 @@ pub(super) const PLACES: &str =
     "SELECT range_id, lease_holder, replicas, learners, copies, lagging FROM quorate.ranges";
 const RANGES: &str = "SELECT * FROM quorate.ranges";
 /// Columns of the grid; with more ranges, each stands for several.
-const GRID: usize = 120;
+const GRID_COLUMNS: usize = 120;
 /// Rows of one page of the list.
-const LISTED: usize = 50;
+const ROWS_PER_PAGE: usize = 50;
 
 /// A node's role in a range. A cell that stands for several ranges shows the greatest.
 #[derive(Clone, Copy, PartialEq, Eq, PartialOrd, Ord)]
@@ -29,7 +29,7 @@ enum Part {
 type Member = (i64, bool);
 
 impl Part {
-    fn of(range: Row<'_>, (node, is_live): Member) -> Part {
+    fn of(range: NamedRow<'_>, (node, is_live): Member) -> Part {
         let is_in = |column| range.ints(column).contains(&node);
         match (is_in("replicas"), is_in("learners") || is_in("copies")) {
             (false, false) => Part::Absent,
@@ -45,14 +45,14 @@ impl Part {
     }
 }
 
-fn members(nodes: &Query) -> Vec<Member> {
+fn members(nodes: &ConsoleQuery) -> Vec<Member> {
     nodes.rows().map(|row| (row.int("node_id"), row.text("status") == "live")).collect()
 }
 
 /// A row for each node, with the ranges in the order of their keys.
-pub(super) fn grid(nodes: &Query, ranges: &Query) -> Markup {
-    let ranges: Vec<Row<'_>> = ranges.rows().collect();
-    let together = ranges.len().div_ceil(GRID).max(1);
+pub(super) fn grid(nodes: &ConsoleQuery, ranges: &ConsoleQuery) -> Markup {
+    let ranges: Vec<NamedRow<'_>> = ranges.rows().collect();
+    let together = ranges.len().div_ceil(GRID_COLUMNS).max(1);
     html! {
         .grid.dense[ranges.len() > 40] {
             @for (member, row) in members(nodes).into_iter().zip(nodes.rows()) {
@@ -71,20 +71,21 @@ pub(super) fn grid(nodes: &Query, ranges: &Query) -> Markup {
     }
 }
 
-pub(super) async fn page(page: &mut Page<'_>) -> Markup {
+pub(super) async fn page(page: &mut PageBuilder<'_>) -> Markup {
     let nodes = page.query(nodes::NODES, &[]).await;
     let ranges = page.query(RANGES, &[]).await;
     let hottest = load::hottest_ranges(page).await;
     let (members, show) = (members(&nodes), page.fields.get("show"));
-    let is_troubled = |range: &Row<'_>| {
+    let is_troubled = |range: &NamedRow<'_>| {
         range.value("lease_holder").is_null() || members.iter().any(|member| Part::of(*range, *member) == Part::Down)
     };
-    let mut chosen: Vec<Row<'_>> = ranges.rows().filter(|range| show != "troubled" || is_troubled(range)).collect();
+    let mut chosen: Vec<NamedRow<'_>> =
+        ranges.rows().filter(|range| show != "troubled" || is_troubled(range)).collect();
     if show == "largest" {
         chosen.indirect_sort_by_key(|range| std::cmp::Reverse(range.int("size_mb")));
     }
     let from = page.fields.get("from").parse().unwrap_or(0_usize).min(chosen.len());
-    let range = |row: Row<'_>| {
+    let range = |row: NamedRow<'_>| {
         let (start, tables) = (row.text("start_key"), row.text("table_name"));
         html! {
             td { b { "r" (row.text("range_id")) } }
@@ -97,17 +98,17 @@ pub(super) async fn page(page: &mut Page<'_>) -> Markup {
     let names: Vec<String> = members.iter().map(|(id, _)| format!("n{id}")).collect();
     let headings: Vec<&str> =
         ["Range", "Holds", "First key"].into_iter().chain(names.iter().map(String::as_str)).chain([">Size"]).collect();
-    let turn = |to: usize, label: &str| html! { a href=(link(Kind::Ranges, &[("show", show), ("from", &to.to_string())])) { (label) } };
+    let turn = |to: usize, label: &str| html! { a href=(link(PageKind::Ranges, &[("show", show), ("from", &to.to_string())])) { (label) } };
     let list = html! {
-        (tabs(Kind::Ranges, ("show", show), &[("", "By key"), ("largest", "Largest"), ("troubled", "Need attention")]))
+        (tabs(PageKind::Ranges, ("show", show), &[("", "By key"), ("largest", "Largest"), ("troubled", "Need attention")]))
         @if chosen.is_empty() {
             p.empty { "Every range has a leader, and all its replicas are on live nodes." }
         } @else {
-            (table(&headings, chosen.iter().copied().skip(from).take(LISTED), &range))
+            (table(&headings, chosen.iter().copied().skip(from).take(ROWS_PER_PAGE), &range))
         }
         nav.tabs {
-            @if from > 0 { (turn(from.saturating_sub(LISTED), "Previous")) }
-            @if from + LISTED < chosen.len() { (turn(from + LISTED, "Next")) }
+            @if from > 0 { (turn(from.saturating_sub(ROWS_PER_PAGE), "Previous")) }
+            @if from + ROWS_PER_PAGE < chosen.len() { (turn(from + ROWS_PER_PAGE, "Next")) }
         }
     };
     html! {

@@ -3,7 +3,7 @@
 use super::action::offer;
 use super::chart::Unit;
 use super::parts::{amount, badge, card, table};
-use super::query::{Page, Row};
+use super::query::{NamedRow, PageBuilder};
 use maud::{Markup, html};
 
 const SESSIONS: &str =
@@ -19,11 +19,12 @@ FROM (SELECT *, unnest(pg_blocking_pids(pid)) AS blocker
 LEFT JOIN pg_stat_activity holder ON holder.pid = waiter.blocker
 ORDER BY waiter.query_start";
 
-pub(super) async fn page(page: &mut Page<'_>) -> Markup {
+pub(super) async fn page(page: &mut PageBuilder<'_>) -> Markup {
     let waits = page.query(WAITS, &[]).await;
     let sessions = page.query(SESSIONS, &[]).await;
-    let since = |row: Row<'_>, column: &str| amount(page.age(row, column).map(|age| age * 1e3), Unit::Milliseconds);
-    let wait = |row: Row<'_>| {
+    let since =
+        |row: NamedRow<'_>, column: &str| amount(page.age(row, column).map(|age| age * 1e3), Unit::Milliseconds);
+    let wait = |row: NamedRow<'_>| {
         html! {
             td.wide { .who { b { (row.text("pid")) } (badge("warn", &row.text("wait_event"))) } code.text { (row.text("query")) } }
             (since(row, "query_start"))
@@ -31,7 +32,7 @@ pub(super) async fn page(page: &mut Page<'_>) -> Markup {
             td.actions { @if row.int("blocker") != 0 { (offer(page, "End the blocker", "terminate", row.int("blocker"))) } }
         }
     };
-    let session = |row: Row<'_>| {
+    let session = |row: NamedRow<'_>| {
         let client = [row.text("application_name"), row.text("client_addr")];
         html! {
             td { b { (row.text("pid")) } small { "node " (row.text("node_id")) } }

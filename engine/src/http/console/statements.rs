@@ -1,9 +1,9 @@
 //! The page of statements: those that take the most time, the slow ones, and the tables.
 
-use super::Kind;
+use super::PageKind;
 use super::chart::Unit;
 use super::parts::{amount, bar, card, lapse, link, table};
-use super::query::{Page, Row};
+use super::query::{NamedRow, PageBuilder};
 use maud::{Markup, html};
 
 const TOP: &str = "SELECT queryid, datname, query, calls, total_exec_time, mean_exec_time, p99_exec_time, rows, retries, errors, lock_wait_time
@@ -14,11 +14,11 @@ const SLOW: &str = "SELECT * FROM quorate.slow_statements ORDER BY time DESC LIM
 const TABLES: &str = "SELECT *, pg_total_relation_size(relid) AS bytes
 FROM (SELECT * FROM pg_stat_user_tables ORDER BY seq_tup_read + coalesce(idx_tup_fetch, 0) + n_tup_ins DESC LIMIT 10) busiest";
 
-pub(super) async fn page(page: &mut Page<'_>) -> Markup {
+pub(super) async fn page(page: &mut PageBuilder<'_>) -> Markup {
     let relation = page.fields.get("table").to_owned();
     let top = page.query(TOP, &[&relation]).await;
     let most = top.first().and_then(|row| row.number("total_exec_time")).unwrap_or(0.0).max(1e-9);
-    let statement = |row: Row<'_>| {
+    let statement = |row: NamedRow<'_>| {
         let time = |column: &str| amount(row.number(column), Unit::Milliseconds);
         let count = |column: &str| amount(row.number(column), Unit::Count);
         html! {
@@ -31,11 +31,11 @@ pub(super) async fn page(page: &mut Page<'_>) -> Markup {
     let list = table(&headings, top.rows(), &statement);
     if !relation.is_empty() {
         let title = format!("Statements on {}", page.fields.get("name"));
-        return html! { (card(&title, &top, "No statement that you may see has used this table.", list)) p { a href=(Kind::Statements.path()) { "All statements" } } };
+        return html! { (card(&title, &top, "No statement that you may see has used this table.", list)) p { a href=(PageKind::Statements.path()) { "All statements" } } };
     }
     let slow = page.query(SLOW, &[]).await;
     let tables = page.query(TABLES, &[]).await;
-    let late = |row: Row<'_>| {
+    let late = |row: NamedRow<'_>| {
         html! {
             td.dim { (lapse(page.age(row, "time").unwrap_or(0.0))) " ago" }
             td.wide { (to_plan(row, "database")) }
@@ -44,9 +44,9 @@ pub(super) async fn page(page: &mut Page<'_>) -> Markup {
             td { @if row.value("sqlstate").is_null() { span.dim { "done" } } @else { "error " (row.text("sqlstate")) } }
         }
     };
-    let used = |row: Row<'_>| {
+    let used = |row: NamedRow<'_>| {
         html! {
-            td.wide { a href=(link(Kind::Statements, &[("table", &row.text("relid")), ("name", &row.text("relname"))])) { (row.text("relname")) } }
+            td.wide { a href=(link(PageKind::Statements, &[("table", &row.text("relid")), ("name", &row.text("relname"))])) { (row.text("relname")) } }
             (amount(row.number("bytes"), Unit::Bytes))
             @for column in ["seq_scan", "idx_scan", "n_tup_ins", "n_tup_upd", "n_tup_del"] { (amount(row.number(column), Unit::Count)) }
         }
@@ -59,6 +59,6 @@ pub(super) async fn page(page: &mut Page<'_>) -> Markup {
     }
 }
 
-fn to_plan(row: Row<'_>, database: &str) -> Markup {
-    html! { a href=(link(Kind::Plan, &[("id", &row.text("queryid")), ("db", &row.text(database))])) { code.text { (row.text("query")) } } }
+fn to_plan(row: NamedRow<'_>, database: &str) -> Markup {
+    html! { a href=(link(PageKind::Plan, &[("id", &row.text("queryid")), ("db", &row.text(database))])) { code.text { (row.text("query")) } } }
 }

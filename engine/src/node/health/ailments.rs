@@ -1,17 +1,17 @@
 //! Tells operators and load balancers of the [`Diagnosis`].
 
-use super::diagnosis::{Ailment, Diagnosis, HANG, VERY_LATE};
+use super::diagnosis::{Diagnosis, HANG_THRESHOLD, HealthProblem, VERY_LATE};
 use crate::node::upkeep::rest;
-use crate::node::{Inner, Node};
-use quorate_exec::cluster::Warning;
+use crate::node::{Node, NodeInner};
+use quorate_exec::cluster::ClusterWarning;
 use quorate_storage::NodeId;
 use std::sync::{Arc, Weak};
 use std::time::Duration;
 
-const ROUND: Duration = Duration::from_millis(500);
+const ROUND_INTERVAL: Duration = Duration::from_millis(500);
 
 /// Logs each change of the diagnosis until the node ends.
-pub(in crate::node) async fn announce(node: Weak<Inner>) {
+pub(in crate::node) async fn announce(node: Weak<NodeInner>) {
     let mut before = Arc::<Diagnosis>::default();
     while let Some(inner) = node.upgrade() {
         let now = inner.prober.diagnosis();
@@ -20,12 +20,12 @@ pub(in crate::node) async fn announce(node: Weak<Inner>) {
             inner.monitor.history.event("health", change);
         }
         before = now;
-        rest(inner, ROUND).await;
+        rest(inner, ROUND_INTERVAL).await;
     }
 }
 
 fn changes(before: &Diagnosis, now: &Diagnosis) -> Vec<String> {
-    let is_new = |node, ailment: &Ailment| before.ailing.get(node).is_none_or(|was| was.name() != ailment.name());
+    let is_new = |node, ailment: &HealthProblem| before.ailing.get(node).is_none_or(|was| was.name() != ailment.name());
     let ailments = now.ailing.iter().filter(|(node, ailment)| is_new(*node, ailment));
     let ailments = ailments.filter_map(|(node, ailment)| ailment.message(*node));
     let cuts = now.cuts.difference(&before.cuts).map(cut_message);
@@ -33,7 +33,8 @@ fn changes(before: &Diagnosis, now: &Diagnosis) -> Vec<String> {
     let healed = healed.map(|(one, other)| {
         format!("the link between node {} and node {} is no longer reported as cut", one.0, other.0)
     });
-    let ended = before.ailing.iter().filter(|(node, was)| !now.ailing.contains_key(node) && **was != Ailment::Cut);
+    let ended =
+        before.ailing.iter().filter(|(node, was)| !now.ailing.contains_key(node) && **was != HealthProblem::Cut);
     let ended = ended.map(|(node, _)| format!("node {} reports no symptoms any more, and is on probation", node.0));
     let fit = before.recovering.difference(&now.recovering).filter(|node| !now.ailing.contains_key(node));
     let fit = fit.map(|node| format!("the probation of node {} has ended", node.0));
@@ -44,13 +45,15 @@ fn cut_message((one, other): &(NodeId, NodeId)) -> String {
     format!("the link between node {} and node {} is cut; check the network and the firewalls", one.0, other.0)
 }
 
-impl Inner {
+impl NodeInner {
     /// The rows of `quorate.warnings` on sick nodes and cut links.
-    pub(super) fn warnings_of_health(&self) -> Vec<Warning> {
+    pub(super) fn warnings_of_health(&self) -> Vec<ClusterWarning> {
         let diagnosis = self.prober.diagnosis();
         let nodes = diagnosis.ailing.iter().filter_map(|(node, ailment)| ailment.message(*node));
-        let nodes = nodes.map(|message| Warning { kind: "node", message });
-        nodes.chain(diagnosis.cuts.iter().map(|cut| Warning { kind: "link", message: cut_message(cut) })).collect()
+        let nodes = nodes.map(|message| ClusterWarning { kind: "node", message });
+        nodes
+            .chain(diagnosis.cuts.iter().map(|cut| ClusterWarning { kind: "link", message: cut_message(cut) }))
+            .collect()
     }
 }
 
@@ -61,8 +64,10 @@ impl Node {
         let inner = &self.inner;
         let hang = inner.running.store.check_hang(inner.runtime.now().into_std());
         let ailment = match inner.prober.diagnosis().ailing.get(&inner.id) {
-            _ if hang >= HANG => Ailment::Hung(hang),
-            Some(&ailment @ (Ailment::Paused(delay) | Ailment::Late(delay))) if delay >= VERY_LATE => ailment,
+            _ if hang >= HANG_THRESHOLD => HealthProblem::Hung(hang),
+            Some(&ailment @ (HealthProblem::Paused(delay) | HealthProblem::Late(delay))) if delay >= VERY_LATE => {
+                ailment
+            }
             _ => return None,
         };
         ailment.message(inner.id)

@@ -11,7 +11,7 @@ use crate::error::Result;
 use crate::node::membership::records::NodeRecord;
 use crate::node::placement::{NodeState, voters_among};
 use crate::node::upkeep::rest;
-use crate::node::{Inner, Node};
+use crate::node::{Node, NodeInner};
 use futures::future::join_all;
 use quorate_storage::{NodeId, RangeDescriptor, RangeId, ReplicaRole};
 use std::collections::BTreeSet;
@@ -20,7 +20,7 @@ use std::time::Duration;
 use tokio::sync::watch;
 
 /// The pause between two checks.
-const PAUSE: Duration = Duration::from_secs(1);
+const POLL_INTERVAL: Duration = Duration::from_secs(1);
 
 /// The reason why the node has not caught up, or `None` once it has. Empty until the first question.
 #[derive(Default)]
@@ -58,8 +58,8 @@ impl Share {
 }
 
 impl Node {
-    /// Why this node has not caught up since its start, if it has not done so within `patience`.
-    pub(crate) async fn backlog(&self, patience: Duration) -> Option<String> {
+    /// Why this node has not caught up since its start, if it has not done so within `timeout`.
+    pub(crate) async fn backlog(&self, timeout: Duration) -> Option<String> {
         let inner = &self.inner;
         let begin = || {
             let (verdicts, verdict) = watch::channel(Some("the replicas are being checked".to_owned()));
@@ -67,12 +67,12 @@ impl Node {
             verdict
         };
         let mut verdict = inner.catch_up.0.get_or_init(begin).clone();
-        inner.runtime.timeout(patience, async { verdict.wait_for(Option::is_none).await.is_ok() }).await;
+        inner.runtime.timeout(timeout, async { verdict.wait_for(Option::is_none).await.is_ok() }).await;
         verdict.borrow().clone()
     }
 }
 
-async fn check_until_caught_up(node: Weak<Inner>, verdicts: watch::Sender<Option<String>>) {
+async fn check_until_caught_up(node: Weak<NodeInner>, verdicts: watch::Sender<Option<String>>) {
     while let Some(inner) = node.upgrade() {
         let verdict = inner.find_backlog().await;
         let verdict = verdict.unwrap_or_else(|_| Some("the replicas cannot be checked now".to_owned()));
@@ -80,11 +80,11 @@ async fn check_until_caught_up(node: Weak<Inner>, verdicts: watch::Sender<Option
         if verdicts.borrow().is_none() {
             return;
         }
-        rest(inner, PAUSE).await;
+        rest(inner, POLL_INTERVAL).await;
     }
 }
 
-impl Inner {
+impl NodeInner {
     async fn find_backlog(&self) -> Result<Option<String>> {
         if self.running.transport.is_none() {
             return Ok(None);

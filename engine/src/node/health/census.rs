@@ -1,7 +1,7 @@
 //! A node's census of all ranges and nodes, with a quorum and without one.
 
 use crate::error::Result;
-use crate::node::Inner;
+use crate::node::NodeInner;
 use quorate_sort::IndirectSort;
 use quorate_storage::keys::{DIRECTORY_PREFIX, END_PREFIX};
 use quorate_storage::store::ReplicaView;
@@ -16,7 +16,7 @@ use std::sync::Arc;
 const NAMED_RANGES: usize = 8;
 
 /// All ranges, and the nodes that answered just now.
-pub(in crate::node) struct Census {
+pub(in crate::node) struct RangeCensus {
     /// The ranges, in key order.
     pub(in crate::node) ranges: Vec<KnownRange>,
     pub(in crate::node) answering: BTreeSet<NodeId>,
@@ -30,7 +30,7 @@ pub(crate) struct KnownRange {
     pub(in crate::node) bytes: Option<u64>,
 }
 
-impl Census {
+impl RangeCensus {
     pub(in crate::node) fn ranges_on(&self, node: NodeId) -> impl Iterator<Item = &KnownRange> {
         self.ranges.iter().filter(move |range| range.descriptor.replica_on(node).is_some())
     }
@@ -87,7 +87,7 @@ impl fmt::Display for Outage {
     }
 }
 
-impl Inner {
+impl NodeInner {
     pub(in crate::node) fn find_outage(&self) -> Option<Outage> {
         let (connected, addresses) = (self.sound_nodes(), self.members.addresses());
         if addresses.keys().all(|node| connected.contains(node)) {
@@ -125,7 +125,7 @@ impl Inner {
     }
 
     /// Asks the directory, this node's replicas and all leaders; of each range the newest descriptor counts.
-    pub(in crate::node) async fn census(&self) -> Result<Census> {
+    pub(in crate::node) async fn census(&self) -> Result<RangeCensus> {
         let listed = self.listed_ranges().await?.into_iter().map(|descriptor| (descriptor, None, None));
         // Read first, so that none is newer than the report of its leader.
         let views = self.running.store.all_views();
@@ -161,7 +161,7 @@ impl Inner {
             }
             earlier.descriptor.supersedes(&later.descriptor)
         });
-        Ok(Census { ranges, answering, draining })
+        Ok(RangeCensus { ranges, answering, draining })
     }
 
     /// Asks for the led ranges by inspection, since older releases send no reports.

@@ -3,41 +3,43 @@
 //! ```text
 //!   Expect(token) to all replicas ─► Propose(token) to the leader ─► Digest(token) to all: each hashes the view that it kept
 //! ```
-//! A proposal may be repeated, and a replica that gets an image in between keeps its view at the second entry. So only digests of
+//! A proposal may be repeated, and a replica that gets a snapshot in between keeps its view at the second entry. So only digests of
 //! one index are compared, and the range gets another round. So does a range without a leader, after the time of an election.
 //!
 //! Invariant: a range that fails in one round is reported as failed, and stops no node. A replica without a digest is "not checked".
 
 use super::census::has_majority;
 use crate::error::Result;
-use crate::node::Inner;
+use crate::node::NodeInner;
 use crate::node::dispatch::CHECKSUM;
 use bincode::{Decode, Encode};
 use futures::future::join_all;
-use quorate_exec::check::{Finding, Verdict};
-use quorate_storage::range::Admin;
-use quorate_storage::store::Captured;
-use quorate_storage::{Command, Feature, Keyspace, NodeId, Outcome, RangeDescriptor, RangeId, Role, Span, codec};
+use quorate_exec::check::{CheckFinding, CheckVerdict};
+use quorate_storage::range::AdminAction;
+use quorate_storage::store::CapturedReplica;
+use quorate_storage::{
+    Command, Feature, Keyspace, NodeId, ProposalOutcome, RangeDescriptor, RangeId, Role, Span, codec,
+};
 use quorate_txn::timing::UNSTABLE_FOR;
 use ring::digest::{Context, SHA256};
 use std::collections::{BTreeMap, BTreeSet};
 use std::time::Duration;
 
 /// Time limit for a short call, and for a replica to apply the entry.
-const PATIENCE: Duration = Duration::from_secs(5);
+const CALL_TIMEOUT: Duration = Duration::from_secs(5);
 /// Time limit for reading a whole replica.
-const HASHING: Duration = Duration::from_secs(600);
+const HASH_TIMEOUT: Duration = Duration::from_secs(600);
 /// A view that is not asked for is dropped after this time.
-const KEPT: Duration = Duration::from_secs(30);
-const POLL: Duration = Duration::from_millis(5);
+const VIEW_TTL: Duration = Duration::from_secs(30);
+const POLL_INTERVAL: Duration = Duration::from_millis(5);
 /// Maximum rounds for a range whose leader or members change meanwhile.
-const ROUNDS: usize = 3;
+const MAX_ROUNDS: usize = 3;
 /// Number of ranges that are hashed at once. A small one spends its time waiting for the heartbeat that lets followers apply the entry.
 const AT_ONCE: usize = 4;
 
 /// Known since `Feature::Backups`.
 #[derive(Clone, Copy, Debug, Encode, Decode)]
-pub(in crate::node) enum Request {
+pub(in crate::node) enum ChecksumRequest {
     Expect(u64),
     Propose(RangeId, u64),
     Digest(u64),
@@ -46,7 +48,7 @@ pub(in crate::node) enum Request {
 }
 
 #[derive(Clone, Debug, PartialEq, Eq, Encode, Decode)]
-pub(in crate::node) enum Reply {
+pub(in crate::node) enum ChecksumReply {
     Done,
     NotNow,
     Digest(Span, Sums),
@@ -58,89 +60,100 @@ pub(in crate::node) enum Reply {
 /// For each keyspace the number of its pairs and their SHA-256.
 type Sums = Vec<(u64, Vec<u8>)>;
 
-impl Inner {
-    pub(in crate::node) async fn serve_checksum(&self, request: Request) -> Reply {
+impl NodeInner {
+    pub(in crate::node) async fn serve_checksum(&self, request: ChecksumRequest) -> ChecksumReply {
         let store = &self.running.store;
         match request {
-            Request::Expect(token) => {
+            ChecksumRequest::Expect(token) => {
                 store.expect_checksum(token);
                 let (store, runtime) = (store.clone(), self.runtime.clone());
                 self.running.tasks.spawn(async move {
-                    runtime.sleep(KEPT).await;
+                    runtime.sleep(VIEW_TTL).await;
                     store.forget_checksum(token);
                 });
-                Reply::Done
+                ChecksumReply::Done
             }
-            Request::Propose(range, token) => {
+            ChecksumRequest::Propose(range, token) => {
                 let Some(view) = store.view(range).filter(|view| view.role == Role::Leader) else {
-                    return Reply::NotNow;
+                    return ChecksumReply::NotNow;
                 };
-                let (generation, admin) = (view.descriptor.generation, Some(Admin::Checksum(token)));
+                let (generation, admin) = (view.descriptor.generation, Some(AdminAction::Checksum(token)));
                 let command = Command { generation, term: view.term, guards: Vec::new(), ops: Vec::new(), admin };
-                match self.runtime.timeout(PATIENCE, store.propose(range, command)).await {
-                    Some(Outcome::Applied { .. }) => Reply::Done,
-                    _ => Reply::NotNow,
+                match self.runtime.timeout(CALL_TIMEOUT, store.propose(range, command)).await {
+                    Some(ProposalOutcome::Applied { .. }) => ChecksumReply::Done,
+                    _ => ChecksumReply::NotNow,
                 }
             }
-            Request::Digest(token) | Request::IndexedDigest(token) => {
+            ChecksumRequest::Digest(token) | ChecksumRequest::IndexedDigest(token) => {
                 let applied = async {
                     loop {
                         match store.captured(token) {
                             Some(captured) => return captured,
-                            None => self.runtime.sleep(POLL).await,
+                            None => self.runtime.sleep(POLL_INTERVAL).await,
                         }
                     }
                 };
-                let Some(captured) = self.runtime.timeout(PATIENCE, applied).await else { return Reply::NotNow };
+                let Some(captured) = self.runtime.timeout(CALL_TIMEOUT, applied).await else {
+                    return ChecksumReply::NotNow;
+                };
                 let (index, span) = (captured.index, captured.span.clone());
                 match (self.runtime.blocking(move || sums(&captured)).await, request) {
-                    (Some(Ok(sums)), Request::Digest(_)) => Reply::Digest(span, sums),
-                    (Some(Ok(sums)), _) => Reply::IndexedDigest(index, span, sums),
-                    (Some(Err(error)), _) => Reply::Unreadable(error.to_string()),
-                    (None, _) => Reply::NotNow,
+                    (Some(Ok(sums)), ChecksumRequest::Digest(_)) => ChecksumReply::Digest(span, sums),
+                    (Some(Ok(sums)), _) => ChecksumReply::IndexedDigest(index, span, sums),
+                    (Some(Err(error)), _) => ChecksumReply::Unreadable(error.to_string()),
+                    (None, _) => ChecksumReply::NotNow,
                 }
             }
         }
     }
 
-    async fn ask_replica(&self, node: NodeId, request: Request) -> Reply {
+    async fn ask_replica(&self, node: NodeId, request: ChecksumRequest) -> ChecksumReply {
         if node == self.id {
             return self.serve_checksum(request).await;
         }
-        let deadline =
-            if matches!(request, Request::Digest(_) | Request::IndexedDigest(_)) { HASHING } else { PATIENCE };
+        let deadline = if matches!(request, ChecksumRequest::Digest(_) | ChecksumRequest::IndexedDigest(_)) {
+            HASH_TIMEOUT
+        } else {
+            CALL_TIMEOUT
+        };
         let answer = self.call(node, CHECKSUM, codec::encode(&request), deadline).await;
-        answer.and_then(|answer| codec::decode(&answer).ok()).unwrap_or(Reply::NotNow)
+        answer.and_then(|answer| codec::decode(&answer).ok()).unwrap_or(ChecksumReply::NotNow)
     }
 
     /// The digests of those replicas that give one.
-    async fn digests(&self, range: &RangeDescriptor, answering: &BTreeSet<NodeId>) -> BTreeMap<NodeId, Reply> {
+    async fn digests(&self, range: &RangeDescriptor, answering: &BTreeSet<NodeId>) -> BTreeMap<NodeId, ChecksumReply> {
         let token = self.runtime.random_u64();
         let nodes: Vec<NodeId> = range.replicas.iter().map(|it| it.node).filter(|it| answering.contains(it)).collect();
         let ask_all = |request| join_all(Vec::from_iter(nodes.iter().map(|node| self.ask_replica(*node, request))));
-        ask_all(Request::Expect(token)).await;
-        if !ask_all(Request::Propose(range.id, token)).await.contains(&Reply::Done) {
+        ask_all(ChecksumRequest::Expect(token)).await;
+        if !ask_all(ChecksumRequest::Propose(range.id, token)).await.contains(&ChecksumReply::Done) {
             return BTreeMap::new();
         }
         let is_indexed = self.running.store.version().has(Feature::DigestIndex);
-        let replies = ask_all(if is_indexed { Request::IndexedDigest(token) } else { Request::Digest(token) }).await;
+        let replies =
+            ask_all(if is_indexed { ChecksumRequest::IndexedDigest(token) } else { ChecksumRequest::Digest(token) })
+                .await;
         comparable(nodes.iter().copied().zip(replies).collect())
     }
 
     /// Compares the replicas of the ranges that share a key with `span`.
     #[crate::boxed]
-    pub(super) async fn compare_replicas(&self, span: &Span) -> Result<Vec<Finding>> {
+    pub(super) async fn compare_replicas(&self, span: &Span) -> Result<Vec<CheckFinding>> {
         if !self.running.store.version().has(Feature::Backups) {
             let detail = format!("comparing replicas needs cluster version {}", Feature::Backups.since());
-            return Ok(vec![finding("ranges".to_owned(), Verdict::NotChecked, detail)]);
+            return Ok(vec![finding("ranges".to_owned(), CheckVerdict::NotChecked, detail)]);
         }
         let (mut census, mut findings, mut from) = (self.census().await?, Vec::new(), span.start.clone());
         let (mut ranges, mut replicas, mut round, mut judged) = (0, 0, 1, BTreeMap::new());
-        let mut ahead: Vec<(RangeDescriptor, BTreeMap<NodeId, Reply>)> = Vec::new();
+        let mut ahead: Vec<(RangeDescriptor, BTreeMap<NodeId, ChecksumReply>)> = Vec::new();
         while from < span.end {
             let found = census.ranges.iter().rfind(|range| range.descriptor.span.start <= from);
             let Some(range) = found.map(|range| range.descriptor.clone()).filter(|it| it.span.contains(&from)) else {
-                findings.push(finding("ranges".to_owned(), Verdict::NotChecked, "a range is not listed".to_owned()));
+                findings.push(finding(
+                    "ranges".to_owned(),
+                    CheckVerdict::NotChecked,
+                    "a range is not listed".to_owned(),
+                ));
                 break;
             };
             let digests = if round > 1 {
@@ -158,9 +171,10 @@ impl Inner {
                 digests
             };
             let expected = range.replicas.iter().filter(|it| census.answering.contains(&it.node)).count();
-            let has_split = digests.values().any(|it| matches!(it, Reply::Digest(span, _) if *span != range.span));
+            let has_split =
+                digests.values().any(|it| matches!(it, ChecksumReply::Digest(span, _) if *span != range.span));
             judge(&range, &digests, &mut judged);
-            if (digests.len() < expected || has_split) && round < ROUNDS {
+            if (digests.len() < expected || has_split) && round < MAX_ROUNDS {
                 // No node has taken the proposal, though enough of them run to elect a leader.
                 if digests.is_empty() && has_majority(&range, &census.answering) {
                     self.runtime.sleep(UNSTABLE_FOR).await;
@@ -171,7 +185,7 @@ impl Inner {
             findings.extend(std::mem::take(&mut judged).into_values());
             if has_split {
                 let detail = "its boundaries keep changing".to_owned();
-                findings.push(finding(format!("range {}", range.id.0), Verdict::NotChecked, detail));
+                findings.push(finding(format!("range {}", range.id.0), CheckVerdict::NotChecked, detail));
             }
             (ranges, replicas, round, from) = (ranges + 1, replicas + digests.len(), 1, range.span.end);
         }
@@ -179,7 +193,7 @@ impl Inner {
         if findings.is_empty() {
             findings.push(finding(
                 "ranges".to_owned(),
-                Verdict::Passed,
+                CheckVerdict::Passed,
                 format!("ranges: {ranges}, replicas: {replicas}"),
             ));
         }
@@ -187,11 +201,11 @@ impl Inner {
     }
 }
 
-fn finding(object: String, verdict: Verdict, detail: String) -> Finding {
-    Finding { object, subject: "replicas".to_owned(), verdict, detail }
+fn finding(object: String, verdict: CheckVerdict, detail: String) -> CheckFinding {
+    CheckFinding { object, subject: "replicas".to_owned(), verdict, detail }
 }
 
-fn sums(captured: &Captured) -> Result<Sums, quorate_storage::Error> {
+fn sums(captured: &CapturedReplica) -> Result<Sums, quorate_storage::Error> {
     let of_keyspace = |keyspace| {
         let (mut count, mut hash) = (0, Context::new(&SHA256));
         captured.read(keyspace, &mut |key, value| {
@@ -207,13 +221,17 @@ fn sums(captured: &Captured) -> Result<Sums, quorate_storage::Error> {
 }
 
 /// The informative replies, without digests taken at another index than the majority's.
-fn comparable(replies: Vec<(NodeId, Reply)>) -> BTreeMap<NodeId, Reply> {
-    let index = |(_, reply): &(NodeId, Reply)| if let Reply::IndexedDigest(at, ..) = reply { Some(*at) } else { None };
+fn comparable(replies: Vec<(NodeId, ChecksumReply)>) -> BTreeMap<NodeId, ChecksumReply> {
+    let index = |(_, reply): &(NodeId, ChecksumReply)| {
+        if let ChecksumReply::IndexedDigest(at, ..) = reply { Some(*at) } else { None }
+    };
     let indexes = || replies.iter().filter_map(index);
     let common = indexes().max_by_key(|index| indexes().filter(|other| other == index).count());
     let kept = replies.into_iter().filter_map(|(node, reply)| match reply {
-        Reply::IndexedDigest(index, span, sums) => (Some(index) == common).then_some((node, Reply::Digest(span, sums))),
-        Reply::NotNow => None,
+        ChecksumReply::IndexedDigest(index, span, sums) => {
+            (Some(index) == common).then_some((node, ChecksumReply::Digest(span, sums)))
+        }
+        ChecksumReply::NotNow => None,
         reply => Some((node, reply)),
     });
     kept.collect()
@@ -221,19 +239,24 @@ fn comparable(replies: Vec<(NodeId, Reply)>) -> BTreeMap<NodeId, Reply> {
 
 /// Names the replicas that are silent, unreadable, or differ from most others. Failures of earlier rounds stay in
 /// `judged` until a round finds a failure with all replicas answering.
-fn judge(range: &RangeDescriptor, digests: &BTreeMap<NodeId, Reply>, judged: &mut BTreeMap<NodeId, Finding>) {
-    let readable =
-        digests.iter().filter_map(|(node, it)| if let Reply::Digest(_, sums) = it { Some((node, sums)) } else { None });
+fn judge(
+    range: &RangeDescriptor,
+    digests: &BTreeMap<NodeId, ChecksumReply>,
+    judged: &mut BTreeMap<NodeId, CheckFinding>,
+) {
+    let readable = digests
+        .iter()
+        .filter_map(|(node, it)| if let ChecksumReply::Digest(_, sums) = it { Some((node, sums)) } else { None });
     let readable: Vec<_> = readable.collect();
     // The previous release has no keyspace of large values, and sends one sum less.
     let shared =
         |sums: &Sums| readable.iter().filter(|(_, other)| other.iter().zip(sums).all(|it| it.0 == it.1)).count();
     let common = readable.iter().max_by_key(|(_, sums)| shared(sums));
     let of_replica = |node: NodeId| match digests.get(&node) {
-        Some(Reply::Unreadable(error)) => {
-            Some((Verdict::Failed, format!("node {} cannot read its replica: {error}", node.0)))
+        Some(ChecksumReply::Unreadable(error)) => {
+            Some((CheckVerdict::Failed, format!("node {} cannot read its replica: {error}", node.0)))
         }
-        Some(Reply::Digest(_, own)) => {
+        Some(ChecksumReply::Digest(_, own)) => {
             let (other, usual) = common?;
             let is_tie = shared(own) == shared(usual);
             let mut pairs = Keyspace::BY_KEY.iter().zip(own.iter().zip(usual.iter()));
@@ -241,14 +264,14 @@ fn judge(range: &RangeDescriptor, digests: &BTreeMap<NodeId, Reply>, judged: &mu
             let (keyspace, other) = (keyspace.name(), other.0);
             let counts = format!("{} keys there, {} on node {other}", own.0, usual.0);
             let detail = format!("the replica on node {} differs in keyspace {keyspace}: {counts}", node.0);
-            Some((Verdict::Failed, if is_tie { format!("{detail}; either may be the sound one") } else { detail }))
+            Some((CheckVerdict::Failed, if is_tie { format!("{detail}; either may be the sound one") } else { detail }))
         }
-        _ => Some((Verdict::NotChecked, format!("the replica on node {} did not answer", node.0))),
+        _ => Some((CheckVerdict::NotChecked, format!("the replica on node {} did not answer", node.0))),
     };
     let found: Vec<_> = range.replicas.iter().filter_map(|it| Some((it.node, of_replica(it.node)?))).collect();
     let is_whole = !found.is_empty() && digests.len() == range.replicas.len();
     judged.retain(|node, finding| {
-        matches!(finding.verdict, Verdict::Failed) && !(is_whole && digests.contains_key(node))
+        matches!(finding.verdict, CheckVerdict::Failed) && !(is_whole && digests.contains_key(node))
     });
     for (node, (verdict, detail)) in found {
         judged.entry(node).or_insert_with(|| finding(format!("range {}", range.id.0), verdict, detail));
@@ -268,10 +291,10 @@ mod tests {
         let voter = |id| ReplicaDescriptor { node: NodeId(id), replica: ReplicaId(id), role: ReplicaRole::Voter };
         let (span, replicas, next_replica) = (Span::all(), (1..=3).map(voter).collect(), ReplicaId(4));
         let range = RangeDescriptor { id: RangeId(4), span, generation: 1, conf_ver: 1, replicas, next_replica };
-        let digest = |(index, keys)| Reply::IndexedDigest(index, Span::all(), vec![(keys, Vec::new())]);
+        let digest = |(index, keys)| ChecksumReply::IndexedDigest(index, Span::all(), vec![(keys, Vec::new())]);
         let mut judged = BTreeMap::new();
         for round in rounds {
-            let replies = (1..).map(NodeId).zip(round.map(|answer| answer.map_or(Reply::NotNow, digest)));
+            let replies = (1..).map(NodeId).zip(round.map(|answer| answer.map_or(ChecksumReply::NotNow, digest)));
             judge(&range, &comparable(replies.collect()), &mut judged);
         }
         judged.into_values().map(|finding| finding.detail).collect()

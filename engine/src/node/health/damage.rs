@@ -1,22 +1,22 @@
 //! A node's part in finding and repairing damage: it paces the scrub, and reports what the engine has found.
 //!
 //! ```text
-//!   node with damaged replicas ──DAMAGED, every second──► all nodes
-//!   planner that has heard it  ──Question::Scrubs───────► all nodes, in every round: which replicas are damaged
+//!   node with damaged replicas ──DAMAGED, every second───► all nodes
+//!   planner that has heard it  ──MonitorRequest::Scrubs──► all nodes, in every round: which replicas are damaged
 //! ```
 //! So a healthy cluster sends nothing, and the planner considers a replica intact only if its node has just said so.
 //! `node/placement/replicas.rs` replaces the replicas; `store/damage.rs` of the storage crate says what they do until
 //! then. A damaged table of the keyspace Local concerns all replicas, so the node rejoins
 //! (`node/membership/rejoin.rs`).
 
-use crate::node::Inner;
+use crate::node::NodeInner;
 use crate::node::dispatch::DAMAGED;
 use crate::node::upkeep::rest;
 use futures::future::join_all;
 use parking_lot::Mutex;
-use quorate_exec::monitor::{Answers, Question, ScrubStatus};
+use quorate_exec::monitor::{MonitorReplies, MonitorRequest, ScrubStatus};
 use quorate_net::runtime::Instant;
-use quorate_storage::engine::Damage;
+use quorate_storage::engine::TableDamage;
 use quorate_storage::{Error, Feature, Keyspace, NodeId, RangeId, ReplicaId, codec};
 use std::collections::{BTreeMap, BTreeSet};
 use std::sync::atomic::{AtomicBool, AtomicU64, Ordering};
@@ -25,14 +25,14 @@ use std::time::Duration;
 use tokio::sync::Notify;
 
 /// The time from the beginning of one scrub to that of the next.
-const PERIOD: Duration = Duration::from_secs(7 * 86_400);
+const SCRUB_INTERVAL: Duration = Duration::from_secs(7 * 86_400);
 /// How often a node checks whether a scrub is due. The first check comes after this time, so short-lived programs do
 /// none.
 const DUE_CHECK: Duration = Duration::from_secs(600);
 /// The pace of a scrub that was not requested.
 const BYTES_PER_SECOND: u64 = 8_000_000;
 /// How often a node checks for new damage, and reports the damage that it has.
-const REPORT: Duration = Duration::from_secs(1);
+const REPORT_INTERVAL: Duration = Duration::from_secs(1);
 /// For how long after a report the planner asks all nodes.
 const HEARD_FOR: Duration = Duration::from_secs(5);
 
@@ -49,7 +49,7 @@ pub(in crate::node) struct Scrubber {
 }
 
 /// Scrubs once a week and on request, until the node ends.
-pub(in crate::node) async fn scrub(node: Weak<Inner>) {
+pub(in crate::node) async fn scrub(node: Weak<NodeInner>) {
     while let Some(inner) = node.upgrade() {
         let (runtime, wake) = (inner.runtime.clone(), inner.scrubber.wake.clone());
         drop(inner);
@@ -57,7 +57,7 @@ pub(in crate::node) async fn scrub(node: Weak<Inner>) {
         let Some(inner) = node.upgrade() else { return };
         let progress = inner.engine.scrub_progress();
         let age = Duration::from_micros(runtime.wall().abs_diff(progress.began));
-        if progress.left_bytes == 0 && age >= PERIOD {
+        if progress.left_bytes == 0 && age >= SCRUB_INTERVAL {
             inner.begin_scrub().await;
         }
         drop(inner);
@@ -69,7 +69,7 @@ pub(in crate::node) async fn scrub(node: Weak<Inner>) {
 }
 
 /// Tells operators of damage when it is found and when it is gone, and other nodes as long as it lasts.
-pub(in crate::node) async fn report(node: Weak<Inner>) {
+pub(in crate::node) async fn report(node: Weak<NodeInner>) {
     let mut known = BTreeSet::new();
     while let Some(inner) = node.upgrade() {
         let damage = inner.engine.damage();
@@ -85,9 +85,9 @@ pub(in crate::node) async fn report(node: Weak<Inner>) {
         if !store.damaged_replicas().is_empty() && store.version().has(Feature::Repair) {
             inner.hear_of_damage(inner.id);
             let others = inner.connected_nodes().into_iter().filter(|other| *other != inner.id);
-            join_all(others.map(|other| inner.call(other, DAMAGED, Vec::new(), REPORT))).await;
+            join_all(others.map(|other| inner.call(other, DAMAGED, Vec::new(), REPORT_INTERVAL))).await;
         }
-        rest(inner, REPORT).await;
+        rest(inner, REPORT_INTERVAL).await;
     }
 }
 
@@ -95,7 +95,7 @@ fn file_name(table: u64) -> String {
     format!("state/{table}.table")
 }
 
-impl Inner {
+impl NodeInner {
     /// Begins a scrub at once, at the speed of the disk.
     pub(super) async fn request_scrub(&self) {
         self.begin_scrub().await;
@@ -132,7 +132,7 @@ impl Inner {
     }
 
     /// Adds an event for each damaged table that has appeared or disappeared since `known`.
-    fn note_damage(&self, damage: &[Damage], known: &mut BTreeSet<u64>) {
+    fn note_damage(&self, damage: &[TableDamage], known: &mut BTreeSet<u64>) {
         let history = &self.monitor.history;
         for table in damage.iter().filter(|table| !known.contains(&table.table)) {
             self.scrubber.found.fetch_add(1, Ordering::Relaxed);
@@ -164,7 +164,7 @@ impl Inner {
         if self.running.transport.is_none() || !self.running.store.version().has(Feature::Repair) {
             return false;
         }
-        let Answers { answers, silent } = self.ask_all(&Question::Scrubs).await;
+        let MonitorReplies { answers, silent } = self.ask_all(&MonitorRequest::Scrubs).await;
         let is_sound = |answer: &[u8]| {
             codec::decode::<ScrubStatus>(answer)
                 .is_ok_and(|status| status.files.is_empty() && status.replicas.is_empty())
@@ -190,7 +190,7 @@ impl Inner {
         if self.damaged_nodes().is_empty() {
             return None;
         }
-        let answers = self.ask_all(&Question::Scrubs).await.answers.into_iter().filter_map(|(node, answer)| {
+        let answers = self.ask_all(&MonitorRequest::Scrubs).await.answers.into_iter().filter_map(|(node, answer)| {
             let replicas = codec::decode::<ScrubStatus>(&answer).ok()?.replicas.into_iter();
             Some((NodeId(node), replicas.map(|(range, replica)| (RangeId(range), ReplicaId(replica))).collect()))
         });

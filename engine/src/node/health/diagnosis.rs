@@ -13,8 +13,8 @@
 //!
 //! Invariant: a diagnosis only moves leaders and chooses routes; no result depends on it.
 
-use super::vitals::{LONG_PAUSE, SLOW_FSYNC, STOP, Vitals};
-use crate::node::placement::Fitness;
+use super::vitals::{HealthReport, LONG_PAUSE, SLOW_FSYNC, STALL_THRESHOLD};
+use crate::node::placement::LeaderFitness;
 use quorate_net::runtime::Instant;
 use quorate_storage::NodeId;
 use quorate_storage::mutation::planted;
@@ -22,23 +22,23 @@ use std::collections::{BTreeMap, BTreeSet};
 use std::time::Duration;
 
 /// A node is much worse than the others from this factor on.
-const WORSE: u32 = 5;
+const OUTLIER_FACTOR: u32 = 5;
 /// A store whose loop has stood for this long hangs.
-pub(super) const HANG: Duration = Duration::from_secs(5);
+pub(super) const HANG_THRESHOLD: Duration = Duration::from_secs(5);
 /// Answers that are this late count even if their node runs well. Less may be the queue of a link that is in full use.
 pub(super) const VERY_LATE: Duration = Duration::from_millis(250);
 /// How long a finding must last, and how long it must be gone.
-const LASTING: Duration = Duration::from_secs(3);
+const DEBOUNCE_TIME: Duration = Duration::from_secs(3);
 /// The first probation, and how often it is doubled at most.
 const PROBATION: (Duration, u32) = (Duration::from_secs(30), 5);
 /// The time after the end of a probation from which the next one is a first one again.
-const FORGIVEN: Duration = Duration::from_secs(600);
+const PROBATION_RESET: Duration = Duration::from_secs(600);
 
-pub(super) type Reports<'a> = BTreeMap<NodeId, &'a Vitals>;
+pub(super) type HealthReports<'a> = BTreeMap<NodeId, &'a HealthReport>;
 
 /// What is wrong with a node.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
-pub(in crate::node) enum Ailment {
+pub(in crate::node) enum HealthProblem {
     /// The store's loop has stood for this long.
     Hung(Duration),
     /// The process is held up for this long, again and again.
@@ -51,38 +51,40 @@ pub(in crate::node) enum Ailment {
     Cut,
 }
 
-impl Ailment {
-    pub(in crate::node) fn fitness(self) -> Fitness {
+impl HealthProblem {
+    pub(in crate::node) fn fitness(self) -> LeaderFitness {
         match self {
-            Ailment::Hung(_) | Ailment::Paused(_) | Ailment::SlowDisk(_) => Fitness::Sick,
-            Ailment::Late(_) | Ailment::Cut => Fitness::BadlyLinked,
+            HealthProblem::Hung(_) | HealthProblem::Paused(_) | HealthProblem::SlowDisk(_) => LeaderFitness::Sick,
+            HealthProblem::Late(_) | HealthProblem::Cut => LeaderFitness::BadlyLinked,
         }
     }
 
     /// A keyword for programs.
     pub(super) fn name(self) -> &'static str {
         match self {
-            Ailment::Hung(_) => "hung",
-            Ailment::Paused(_) => "paused",
-            Ailment::SlowDisk(_) => "slow_disk",
-            Ailment::Late(_) => "late",
-            Ailment::Cut => "cut",
+            HealthProblem::Hung(_) => "hung",
+            HealthProblem::Paused(_) => "paused",
+            HealthProblem::SlowDisk(_) => "slow_disk",
+            HealthProblem::Late(_) => "late",
+            HealthProblem::Cut => "cut",
         }
     }
 
     /// The ailment of `node` for an operator. A cut is told of its link instead.
     pub(in crate::node) fn message(self, NodeId(node): NodeId) -> Option<String> {
         Some(match self {
-            Ailment::Hung(time) => format!("the disk of node {node} has hung for {} s", time.as_secs()),
-            Ailment::Paused(time) => format!(
+            HealthProblem::Hung(time) => format!("the disk of node {node} has hung for {} s", time.as_secs()),
+            HealthProblem::Paused(time) => format!(
                 "node {node} is held up for {} ms at a time; check the processors and the memory of its machine",
                 time.as_millis()
             ),
-            Ailment::SlowDisk(time) => format!("an fsync of node {node} takes {} ms; check its disk", time.as_millis()),
-            Ailment::Late(time) => {
+            HealthProblem::SlowDisk(time) => {
+                format!("an fsync of node {node} takes {} ms; check its disk", time.as_millis())
+            }
+            HealthProblem::Late(time) => {
                 format!("the answers of node {node} come {} ms late; check its network", time.as_millis())
             }
-            Ailment::Cut => return None,
+            HealthProblem::Cut => return None,
         })
     }
 }
@@ -90,7 +92,7 @@ impl Ailment {
 /// The health of the cluster, as one node sees it.
 #[derive(Clone, Debug, Default)]
 pub(in crate::node) struct Diagnosis {
-    pub(in crate::node) ailing: BTreeMap<NodeId, Ailment>,
+    pub(in crate::node) ailing: BTreeMap<NodeId, HealthProblem>,
     /// The nodes that were ailing, and are still on probation.
     pub(in crate::node) recovering: BTreeSet<NodeId>,
     /// The cut links, each with the lower id first.
@@ -99,23 +101,27 @@ pub(in crate::node) struct Diagnosis {
 
 impl Diagnosis {
     /// The fitness of all nodes that are not fit.
-    pub(in crate::node) fn unfit(&self) -> BTreeMap<NodeId, Fitness> {
-        let recovering = self.recovering.iter().map(|node| (*node, Fitness::Recovering));
+    pub(in crate::node) fn unfit(&self) -> BTreeMap<NodeId, LeaderFitness> {
+        let recovering = self.recovering.iter().map(|node| (*node, LeaderFitness::Recovering));
         recovering.chain(self.ailing.iter().map(|(node, ailment)| (*node, ailment.fitness()))).collect()
     }
 
     pub(in crate::node) fn sick(&self) -> BTreeSet<NodeId> {
-        self.ailing.iter().filter(|(_, ailment)| ailment.fitness() == Fitness::Sick).map(|(node, _)| *node).collect()
+        self.ailing
+            .iter()
+            .filter(|(_, ailment)| ailment.fitness() == LeaderFitness::Sick)
+            .map(|(node, _)| *node)
+            .collect()
     }
 
     pub(super) fn is_hung(&self, node: NodeId) -> bool {
-        matches!(self.ailing.get(&node), Some(Ailment::Hung(_)))
+        matches!(self.ailing.get(&node), Some(HealthProblem::Hung(_)))
     }
 }
 
 /// The findings of the past, which keep a diagnosis from changing with every report.
 #[derive(Debug, Default)]
-pub(super) struct History {
+pub(super) struct DiagnosisHistory {
     cases: BTreeMap<NodeId, Case>,
     probations: BTreeMap<NodeId, Probation>,
 }
@@ -123,12 +129,12 @@ pub(super) struct History {
 #[derive(Debug)]
 struct Case {
     /// The fitness that the last finding has led to, and since when none has been better.
-    fitness: Fitness,
+    fitness: LeaderFitness,
     since: Instant,
     first_found: Instant,
     last_found: Instant,
     /// The last finding that has lasted.
-    confirmed: Option<Ailment>,
+    confirmed: Option<HealthProblem>,
 }
 
 #[derive(Debug)]
@@ -137,24 +143,24 @@ struct Probation {
     end: Instant,
 }
 
-impl History {
-    pub(super) fn diagnose(&mut self, reports: &Reports<'_>, now: Instant) -> Diagnosis {
+impl DiagnosisHistory {
+    pub(super) fn diagnose(&mut self, reports: &HealthReports<'_>, now: Instant) -> Diagnosis {
         let mut cuts = cut_links(reports);
-        let mut found: BTreeMap<NodeId, Ailment> = blamed(&cuts).map(|node| (node, Ailment::Cut)).collect();
+        let mut found: BTreeMap<NodeId, HealthProblem> = blamed(&cuts).map(|node| (node, HealthProblem::Cut)).collect();
         let examination = Examination::of(reports);
         found.extend(reports.iter().filter_map(|(node, own)| Some((*node, examination.ailment(*node, own)?))));
-        let lingers = |case: &Case| case.confirmed.is_some() && now < case.last_found + LASTING;
+        let lingers = |case: &Case| case.confirmed.is_some() && now < case.last_found + DEBOUNCE_TIME;
         self.cases.retain(|node, case| found.contains_key(node) || lingers(case));
-        self.probations.retain(|_, probation| now < probation.end + FORGIVEN);
+        self.probations.retain(|_, probation| now < probation.end + PROBATION_RESET);
         found.into_iter().for_each(|(node, ailment)| self.note(node, ailment, now));
         let confirmed = self.cases.iter().filter_map(|(node, case)| Some((*node, case.confirmed?)));
-        let ailing: BTreeMap<NodeId, Ailment> = confirmed.collect();
+        let ailing: BTreeMap<NodeId, HealthProblem> = confirmed.collect();
         cuts.retain(|(one, other)| ailing.contains_key(one) || ailing.contains_key(other));
         let on_probation = self.probations.iter().filter(|(node, it)| now < it.end && !ailing.contains_key(node));
         Diagnosis { recovering: on_probation.map(|(node, _)| *node).collect(), ailing, cuts }
     }
 
-    fn note(&mut self, node: NodeId, ailment: Ailment, now: Instant) {
+    fn note(&mut self, node: NodeId, ailment: HealthProblem, now: Instant) {
         let fitness = ailment.fitness();
         let case = self.cases.entry(node).or_insert(Case {
             fitness,
@@ -168,8 +174,8 @@ impl History {
         }
         (case.fitness, case.last_found) = (fitness, now);
         // Worse findings in between count towards a mild one, or a node that alternates would never be found.
-        let since = if fitness == Fitness::Sick { case.since } else { case.first_found };
-        if now < since + LASTING {
+        let since = if fitness == LeaderFitness::Sick { case.since } else { case.first_found };
+        if now < since + DEBOUNCE_TIME {
             return;
         }
         let is_new = case.confirmed.replace(ailment).is_none();
@@ -179,7 +185,7 @@ impl History {
     }
 }
 
-fn cut_links(reports: &Reports<'_>) -> BTreeSet<(NodeId, NodeId)> {
+fn cut_links(reports: &HealthReports<'_>) -> BTreeSet<(NodeId, NodeId)> {
     let unanswered = reports.iter().flat_map(|(node, own)| own.silent.iter().map(move |peer| (*node, *peer)));
     let is_mutual = |node, peer| reports.get(&peer).is_some_and(|theirs| theirs.silent.contains(&node));
     unanswered.filter(|(node, peer)| node < peer && is_mutual(*node, *peer)).collect()
@@ -194,13 +200,13 @@ fn blamed(cuts: &BTreeSet<(NodeId, NodeId)>) -> impl Iterator<Item = NodeId> {
 
 /// Compares each node with the others.
 struct Examination<'a> {
-    reports: &'a Reports<'a>,
+    reports: &'a HealthReports<'a>,
     /// The lateness that a majority of the other nodes find, for each node that some find late.
     lateness: BTreeMap<NodeId, Duration>,
 }
 
 impl<'a> Examination<'a> {
-    fn of(reports: &'a Reports<'a>) -> Examination<'a> {
+    fn of(reports: &'a HealthReports<'a>) -> Examination<'a> {
         let named: BTreeSet<NodeId> = reports.values().flat_map(|vitals| vitals.late.keys().copied()).collect();
         let by_majority = |node: NodeId| {
             let found = sorted(reports, node, |_, vitals| Some(vitals.late.get(&node).copied().unwrap_or_default()));
@@ -209,26 +215,30 @@ impl<'a> Examination<'a> {
         Examination { reports, lateness: named.into_iter().filter_map(by_majority).collect() }
     }
 
-    fn ailment(&self, node: NodeId, own: &Vitals) -> Option<Ailment> {
+    fn ailment(&self, node: NodeId, own: &HealthReport) -> Option<HealthProblem> {
         let lateness = |node: NodeId| self.lateness.get(&node).copied().unwrap_or_default();
-        let excess = |least: Duration, measure: &dyn Fn(NodeId, &Vitals) -> Option<Duration>| {
+        let excess = |least: Duration, measure: &dyn Fn(NodeId, &HealthReport) -> Option<Duration>| {
             let value = measure(node, own).filter(|value| *value >= least)?;
             let others = sorted(self.reports, node, measure);
             let usual = others.get(others.len() / 2)?;
-            (value >= usual.saturating_mul(WORSE) || planted("sick-like-all")).then_some(value)
+            (value >= usual.saturating_mul(OUTLIER_FACTOR) || planted("sick-like-all")).then_some(value)
         };
         // The peers of a node that stops get no late answers, but none at all.
-        let is_noticed = |pause: &Duration| lateness(node) >= LONG_PAUSE || *pause >= STOP;
+        let is_noticed = |pause: &Duration| lateness(node) >= LONG_PAUSE || *pause >= STALL_THRESHOLD;
         let paused = || excess(LONG_PAUSE, &|_, vitals| Some(vitals.pause)).filter(is_noticed);
-        (excess(HANG, &|_, vitals| Some(vitals.hang)).map(Ailment::Hung))
-            .or_else(|| paused().map(Ailment::Paused))
-            .or_else(|| excess(SLOW_FSYNC, &|_, vitals| vitals.fsync).map(Ailment::SlowDisk))
-            .or_else(|| excess(VERY_LATE, &|node, _| Some(lateness(node))).map(Ailment::Late))
+        (excess(HANG_THRESHOLD, &|_, vitals| Some(vitals.hang)).map(HealthProblem::Hung))
+            .or_else(|| paused().map(HealthProblem::Paused))
+            .or_else(|| excess(SLOW_FSYNC, &|_, vitals| vitals.fsync).map(HealthProblem::SlowDisk))
+            .or_else(|| excess(VERY_LATE, &|node, _| Some(lateness(node))).map(HealthProblem::Late))
     }
 }
 
 /// The measures of all nodes but one, in ascending order.
-fn sorted(reports: &Reports<'_>, but: NodeId, measure: impl Fn(NodeId, &Vitals) -> Option<Duration>) -> Vec<Duration> {
+fn sorted(
+    reports: &HealthReports<'_>,
+    but: NodeId,
+    measure: impl Fn(NodeId, &HealthReport) -> Option<Duration>,
+) -> Vec<Duration> {
     let others = reports.iter().filter(|(node, _)| **node != but);
     let mut values: Vec<Duration> = others.filter_map(|(node, vitals)| measure(*node, vitals)).collect();
     values.sort_unstable();
@@ -243,19 +253,19 @@ mod tests {
         Duration::from_millis(count)
     }
 
-    fn well(count: usize) -> Vec<Vitals> {
-        vec![Vitals { pause: ms(1), fsync: Some(ms(2)), ..Vitals::default() }; count]
+    fn well(count: usize) -> Vec<HealthReport> {
+        vec![HealthReport { pause: ms(1), fsync: Some(ms(2)), ..HealthReport::default() }; count]
     }
 
-    fn reports(all: &[Vitals]) -> Reports<'_> {
+    fn reports(all: &[HealthReport]) -> HealthReports<'_> {
         (0..).map(NodeId).zip(all).collect()
     }
 
     /// The ailments that lasting reports lead to, as `node:name`.
-    fn ailments(all: &[Vitals]) -> String {
-        let (mut history, began) = (History::default(), Instant::now());
+    fn ailments(all: &[HealthReport]) -> String {
+        let (mut history, began) = (DiagnosisHistory::default(), Instant::now());
         assert!(history.diagnose(&reports(all), began).ailing.is_empty(), "a finding must last");
-        let ailing = history.diagnose(&reports(all), began + LASTING).ailing;
+        let ailing = history.diagnose(&reports(all), began + DEBOUNCE_TIME).ailing;
         Vec::from_iter(ailing.iter().map(|(node, ailment)| format!("{}:{}", node.0, ailment.name()))).join(" ")
     }
 
@@ -277,10 +287,10 @@ mod tests {
 
     #[test]
     fn idle_disks_are_no_measure() {
-        let mut all = vec![Vitals::default(); 9];
+        let mut all = vec![HealthReport::default(); 9];
         all[..3].iter_mut().for_each(|vitals| vitals.fsync = Some(ms(500)));
         assert_eq!(ailments(&all), "");
-        all[0].hang = HANG;
+        all[0].hang = HANG_THRESHOLD;
         assert_eq!(ailments(&all), "0:hung");
     }
 
@@ -313,30 +323,31 @@ mod tests {
 
     #[test]
     fn a_worse_finding_must_last_too() {
-        let (mut history, began, mut all) = (History::default(), Instant::now(), well(3));
+        let (mut history, began, mut all) = (DiagnosisHistory::default(), Instant::now(), well(3));
         (all[0].silent, all[1].silent) = ([NodeId(1)].into(), [NodeId(0)].into());
         history.diagnose(&reports(&all), began);
-        history.diagnose(&reports(&all), began + LASTING);
+        history.diagnose(&reports(&all), began + DEBOUNCE_TIME);
         all[0].fsync = Some(ms(500));
-        let found = [2, 3].map(|times| history.diagnose(&reports(&all), began + LASTING * times).ailing[&NodeId(0)]);
-        assert_eq!(found, [Ailment::Cut, Ailment::SlowDisk(ms(500))]);
+        let found =
+            [2, 3].map(|times| history.diagnose(&reports(&all), began + DEBOUNCE_TIME * times).ailing[&NodeId(0)]);
+        assert_eq!(found, [HealthProblem::Cut, HealthProblem::SlowDisk(ms(500))]);
     }
 
     #[test]
     fn alternating_findings_confirm_the_milder() {
-        let (mut history, began, mut all) = (History::default(), Instant::now(), well(3));
+        let (mut history, began, mut all) = (DiagnosisHistory::default(), Instant::now(), well(3));
         (all[0].silent, all[1].silent) = ([NodeId(1)].into(), [NodeId(0)].into());
         let mut found = Vec::new();
         for second in 0..6 {
             all[0].fsync = Some(ms(2 + second % 2 * 500));
             found.push(history.diagnose(&reports(&all), began + ms(1000 * second)).ailing.get(&NodeId(0)).copied());
         }
-        assert_eq!(found[3..], [None, Some(Ailment::Cut), Some(Ailment::Cut)]);
+        assert_eq!(found[3..], [None, Some(HealthProblem::Cut), Some(HealthProblem::Cut)]);
     }
 
     #[test]
     fn a_relapse_doubles_the_probation() {
-        let (mut history, mut now) = (History::default(), Instant::now());
+        let (mut history, mut now) = (DiagnosisHistory::default(), Instant::now());
         let mut sick = well(3);
         sick[0].fsync = Some(ms(500));
         for expected in [30, 60, 120] {

@@ -3,17 +3,17 @@
 use super::census::KnownRange;
 use crate::error::{Error, Result, SqlState};
 use crate::node::dispatch::{CANCEL, DRAIN};
-use crate::node::membership::records::{NodeRecord, Standing};
+use crate::node::membership::records::{MemberLifecycle, NodeRecord};
 use crate::node::membership::{self, hold, version};
 use crate::node::placement::NodeState;
 use crate::node::placement::preference;
 use crate::node::start::storage::storage_error;
-use crate::node::{Inner, isolation, passwords, settings};
+use crate::node::{NodeInner, isolation, passwords, settings};
 use crate::session::{ClusterInfo, NodeStatus, RangeStatus, gives_out};
 use async_trait::async_trait;
 use quorate_exec::catalog::detached::{PreparedTransaction, detached_span, prepared};
-use quorate_exec::cluster::{Boundary, SettingStatus, Trust, Warning, no_authority};
-use quorate_exec::monitor::{Answers, Monitor, Question};
+use quorate_exec::cluster::{ClusterWarning, SettingStatus, SplitRequest, TrustPolicy, no_authority};
+use quorate_exec::monitor::{Monitor, MonitorReplies, MonitorRequest};
 use quorate_net::identity::ServerCertificate;
 use quorate_sort::IndirectSort;
 
@@ -29,14 +29,14 @@ use std::time::Duration;
 const PASSING_ON: Duration = Duration::from_secs(2);
 
 /// How long a node that removes itself waits for its clients; less than the grace that the asking session gets.
-const LEAVING: Duration = Duration::from_secs(8);
+const LEAVE_TIMEOUT: Duration = Duration::from_secs(8);
 
 /// How often and at what interval the census is repeated while it lacks a range; together longer than an election.
 const GAP_RETRIES: usize = 20;
 const GAP_PAUSE: Duration = Duration::from_millis(200);
 
 #[async_trait]
-impl ClusterInfo for Inner {
+impl ClusterInfo for NodeInner {
     fn node_id(&self) -> u64 {
         self.id.0
     }
@@ -49,7 +49,7 @@ impl ClusterInfo for Inner {
         let mut presets = Vec::from_iter(self.cluster_name.clone().map(|name| ("cluster_name", name)));
         match directory {
             Some(directory) => {
-                let cache = quorate_exec::settings::Unit::Blocks.show((self.budget.cache / 8_192) as f64);
+                let cache = quorate_exec::settings::SettingUnit::Blocks.show((self.budget.cache / 8_192) as f64);
                 presets.extend([("data_directory", directory), ("shared_buffers", cache)]);
             }
             None => presets.push(("fsync", "off".to_owned())),
@@ -142,10 +142,10 @@ impl ClusterInfo for Inner {
         self.running.store.failure().map(storage_error)
     }
 
-    async fn set_boundary(&self, boundary: Boundary) -> Result<()> {
+    async fn set_boundary(&self, boundary: SplitRequest) -> Result<()> {
         match boundary {
-            Boundary::Pin(key) => self.split(key, self.running.store.version().has(Feature::Merges)).await,
-            Boundary::Unpin(span) => self.unpin(span).await,
+            SplitRequest::Pin(key) => self.split(key, self.running.store.version().has(Feature::Merges)).await,
+            SplitRequest::Unpin(span) => self.unpin(span).await,
         }
     }
 
@@ -172,7 +172,7 @@ impl ClusterInfo for Inner {
         Some(self.monitor.clone())
     }
 
-    async fn ask(&self, question: &Question) -> Answers {
+    async fn ask(&self, question: &MonitorRequest) -> MonitorReplies {
         self.ask_all(question).await
     }
 
@@ -204,11 +204,11 @@ impl ClusterInfo for Inner {
         self.level_of_sessions().await
     }
 
-    fn note_listener(&self, trust: Trust) {
+    fn note_listener(&self, trust: TrustPolicy) {
         self.note_own_listener(trust);
     }
 
-    async fn warnings(&self) -> Result<Vec<Warning>> {
+    async fn warnings(&self) -> Result<Vec<ClusterWarning>> {
         self.find_warnings().await
     }
 
@@ -217,7 +217,7 @@ impl ClusterInfo for Inner {
     }
 
     async fn decommission(&self, node: u64, leaves: bool) -> Result<()> {
-        let standing = if leaves { Standing::Leaves } else { Standing::Stays };
+        let standing = if leaves { MemberLifecycle::Leaves } else { MemberLifecycle::Stays };
         self.read_roster().await?;
         let dead = self
             .member_states()
@@ -292,7 +292,7 @@ impl ClusterInfo for Inner {
         if name == passwords::NAME && value.is_some() {
             self.may_require_passwords().await?;
         }
-        let change = |mut values: settings::Values| {
+        let change = |mut values: settings::ClusterSettingValues| {
             values.remove(name);
             values.extend(value.map(|value| (name.to_owned(), value)));
             values
@@ -308,7 +308,7 @@ impl ClusterInfo for Inner {
         Ok(())
     }
 
-    async fn check_replicas(&self, span: &Span) -> Result<Vec<quorate_exec::check::Finding>> {
+    async fn check_replicas(&self, span: &Span) -> Result<Vec<quorate_exec::check::CheckFinding>> {
         self.compare_replicas(span).await
     }
 
@@ -334,7 +334,7 @@ impl ClusterInfo for Inner {
             self.end_other_transactions().await;
         }
         self.membership
-            .set_standing(node, Standing::Removed, &BTreeSet::new(), self.settings().replication_factor())
+            .set_standing(node, MemberLifecycle::Removed, &BTreeSet::new(), self.settings().replication_factor())
             .await
     }
 
@@ -372,7 +372,7 @@ fn status(KnownRange { descriptor: range, leader, bytes }: KnownRange) -> RangeS
     }
 }
 
-impl Inner {
+impl NodeInner {
     /// Makes `key` the first key of a range, if it is not. With `pins`, no merge may undo that.
     pub(in crate::node) async fn split(&self, key: Vec<u8>, pins: bool) -> Result<()> {
         let (size, limit) = (key.len(), MAX_KEY_BYTES);
@@ -409,10 +409,10 @@ impl Inner {
         self.draining.cancel();
         let ended = async {
             while self.running.client.open_transactions() > 1 {
-                self.runtime.sleep(LEAVING / 100).await;
+                self.runtime.sleep(LEAVE_TIMEOUT / 100).await;
             }
         };
-        self.runtime.timeout(LEAVING, ended).await;
+        self.runtime.timeout(LEAVE_TIMEOUT, ended).await;
     }
 
     /// Refuses an operation that nodes of older releases would ignore.

@@ -3,22 +3,22 @@
 //! Under load some follower always lacks the newest entry. So a leader notes its commit index, and names the voters that have
 //! not reached it a moment later.
 
-use crate::node::Inner;
+use crate::node::NodeInner;
 use futures::future::join_all;
-use quorate_storage::store::Lag;
+use quorate_storage::store::LaggingVoter;
 use quorate_storage::{Feature, NodeId, RangeId, codec};
 use std::collections::BTreeMap;
 use std::time::Duration;
 
-/// Kind of a call that asks a node for the lagging voters of the ranges that it leads. Known since `Feature::Marks`.
+/// Kind of a call that asks a node for the lagging voters of the ranges that it leads. Known since `Feature::LogPositions`.
 pub(in crate::node) const LAGGING: u16 = 0x0109;
 
 /// The pauses between a leader's checks; a voter has their sum to catch up.
 const LOOKS_MS: [u64; 7] = [5, 15, 30, 50, 100, 300, 500];
 /// How long a node may take to answer.
-const ANSWER: Duration = Duration::from_secs(2);
+const REQUEST_TIMEOUT: Duration = Duration::from_secs(2);
 
-impl Inner {
+impl NodeInner {
     /// The lagging voters of the ranges of those `leaders` that answer. In a cluster with older releases only this node does.
     pub(super) async fn all_lagging(&self, leaders: Vec<NodeId>) -> Vec<(RangeId, NodeId)> {
         let answers = join_all(leaders.into_iter().map(|leader| self.lagging_of(leader))).await;
@@ -28,23 +28,24 @@ impl Inner {
     /// The lagging voters of the ranges that one node leads, if it answers.
     pub(super) async fn lagging_of(&self, leader: NodeId) -> Option<Vec<(RangeId, NodeId)>> {
         if leader == self.id {
-            return self.runtime.timeout(ANSWER, self.lagging()).await;
+            return self.runtime.timeout(REQUEST_TIMEOUT, self.lagging()).await;
         }
-        self.running.store.version().has(Feature::Marks).then_some(())?;
-        codec::decode(&self.call(leader, LAGGING, Vec::new(), ANSWER).await?).ok()
+        self.running.store.version().has(Feature::LogPositions).then_some(())?;
+        codec::decode(&self.call(leader, LAGGING, Vec::new(), REQUEST_TIMEOUT).await?).ok()
     }
 
     /// The lagging voters of the ranges that this node leads.
     pub(in crate::node) async fn lagging(&self) -> Vec<(RangeId, NodeId)> {
         let (store, connected) = (&self.running.store, self.sound_nodes());
-        let goal = |lag: Lag| ((lag.range, lag.node), lag.committed);
+        let goal = |lag: LaggingVoter| ((lag.range, lag.node), lag.committed);
         let mut goals: BTreeMap<_, _> = store.lagging_voters().await.into_iter().map(goal).collect();
         for pause in LOOKS_MS {
             if !goals.keys().any(|(_, node)| connected.contains(node)) {
                 break;
             }
             self.runtime.sleep(Duration::from_millis(pause)).await;
-            let is_short = |lag: &Lag| goals.get(&(lag.range, lag.node)).is_some_and(|goal| lag.matched < *goal);
+            let is_short =
+                |lag: &LaggingVoter| goals.get(&(lag.range, lag.node)).is_some_and(|goal| lag.matched < *goal);
             let short = store.lagging_voters().await.into_iter().filter(is_short).map(|lag| (lag.range, lag.node));
             goals = short.map(|voter| (voter, goals[&voter])).collect();
         }

@@ -4,22 +4,22 @@
 //! Invariant: reading metrics needs no quorum; without one, those of backups and holds keep their last values.
 
 use super::census::has_majority;
-use super::diagnosis::Ailment;
+use super::diagnosis::HealthProblem;
 use crate::node::placement::voters_among;
 use crate::node::start::machine::{self, Process};
-use crate::node::{Inner, Node};
+use crate::node::{Node, NodeInner};
 use prometheus_client::collector::Collector;
 use prometheus_client::encoding::{DescriptorEncoder, MetricEncoder, NoLabelSet, text};
 use prometheus_client::metrics::MetricType;
 use prometheus_client::registry::Registry;
 use quorate_exec::backup::records;
-use quorate_exec::monitor::{Counts, Sample, State};
+use quorate_exec::monitor::{ActivityCounts, ActivityState, MetricSample};
 use quorate_exec::subscription;
 use quorate_net::runtime::Instant;
 use quorate_sort::IndirectSort;
-use quorate_storage::{Histogram, NodeId, ReplicaRole, Role, Space};
+use quorate_storage::{DiskSpace, Histogram, NodeId, ReplicaRole, Role};
 use quorate_txn::TxnId;
-use quorate_txn::admission::{Admission, Totals};
+use quorate_txn::admission::{AdmissionControl, AdmissionTotals};
 use quorate_txn::history::holds;
 use std::collections::BTreeMap;
 use std::fmt;
@@ -27,27 +27,27 @@ use std::sync::atomic::Ordering;
 use std::time::Duration;
 
 /// How long a scrape waits for a store that is stuck.
-const PATIENCE: Duration = Duration::from_secs(1);
+const STORE_TIMEOUT: Duration = Duration::from_secs(1);
 
 /// How long a scrape waits for the catalog.
-const READING: Duration = Duration::from_millis(250);
+const CATALOG_TIMEOUT: Duration = Duration::from_millis(250);
 
 /// The figures that are stored in the catalog's range. Times are microseconds since 1970.
 #[derive(Clone, Default)]
-pub(in crate::node) struct Stored {
+pub(in crate::node) struct StoredMetrics {
     /// The newest restorable time, by store.
     backups: BTreeMap<String, u64>,
     /// The time of the oldest state that is held, by the kind of hold.
     holds: BTreeMap<String, u64>,
     lost_holds: usize,
-    subscriptions: Vec<subscription::Status>,
+    subscriptions: Vec<subscription::SubscriptionStatus>,
 }
 
 /// The numbers of a node at one moment.
-pub(super) struct Readings {
+pub(super) struct MetricReadings {
     at: Instant,
-    counts: Counts,
-    sessions: BTreeMap<State, u64>,
+    counts: ActivityCounts,
+    sessions: BTreeMap<ActivityState, u64>,
     /// Commits by commit path.
     commits: BTreeMap<String, u64>,
     syncs: Histogram,
@@ -61,27 +61,27 @@ pub(super) struct Readings {
     under_replicated: usize,
     elections: u64,
     store_bytes: u64,
-    space: Option<Space>,
+    space: Option<DiskSpace>,
     process: Option<Process>,
 }
 
-impl Inner {
-    async fn stored(&self) -> Stored {
-        if let Some(Ok(stored)) = self.runtime.timeout(READING, self.read_stored()).await {
+impl NodeInner {
+    async fn stored(&self) -> StoredMetrics {
+        if let Some(Ok(stored)) = self.runtime.timeout(CATALOG_TIMEOUT, self.read_stored()).await {
             *self.stored.lock() = stored;
         }
         self.stored.lock().clone()
     }
 
-    async fn read_stored(&self) -> crate::Result<Stored> {
-        let (client, mut stored) = (&self.running.client, Stored::default());
+    async fn read_stored(&self) -> crate::Result<StoredMetrics> {
+        let (client, mut stored) = (&self.running.client, StoredMetrics::default());
         for backup in records::newest(client).await? {
             let time = stored.backups.entry(backup.store).or_default();
             *time = backup.time.max(*time);
         }
         let mut txn = records::reading(client).await?;
         let mut all = holds::list(&mut txn).await?;
-        stored.subscriptions = subscription::Status::all(&mut txn, self.runtime.wall()).await?;
+        stored.subscriptions = subscription::SubscriptionStatus::all(&mut txn, self.runtime.wall()).await?;
         txn.rollback().await;
         stored.lost_holds = all.iter().filter(|hold| hold.lost).count();
         all.indirect_sort_by_key(|hold| hold.id);
@@ -95,9 +95,9 @@ impl Inner {
         Ok(stored)
     }
 
-    pub(super) async fn readings(&self) -> Readings {
+    pub(super) async fn readings(&self) -> MetricReadings {
         let store = &self.running.store;
-        let lags = self.runtime.timeout(PATIENCE, store.lags()).await.unwrap_or_default();
+        let lags = self.runtime.timeout(STORE_TIMEOUT, store.lags()).await.unwrap_or_default();
         let (connected, views) = (self.connected_nodes(), store.all_views());
         let round_trip = |node: NodeId| {
             let transport = self.running.transport.as_ref().filter(|_| connected.contains(&node))?;
@@ -117,7 +117,7 @@ impl Inner {
             *commits.entry(path).or_default() += count;
         }
         let (counts, sessions) = self.monitor.totals();
-        Readings {
+        MetricReadings {
             at: self.runtime.now(),
             counts,
             sessions,
@@ -138,11 +138,11 @@ impl Inner {
     }
 }
 
-impl Readings {
+impl MetricReadings {
     /// The row of `quorate.metrics` for the time since `before`.
-    pub(in crate::node) fn sample(&self, before: &Readings, time: i64) -> Sample {
+    pub(in crate::node) fn sample(&self, before: &MetricReadings, time: i64) -> MetricSample {
         let seconds = (self.at - before.at).as_secs_f64();
-        let rate = |of: fn(&Readings) -> u64| of(self).saturating_sub(of(before)) as f64 / seconds;
+        let rate = |of: fn(&MetricReadings) -> u64| of(self).saturating_sub(of(before)) as f64 / seconds;
         let milliseconds = |duration: Option<Duration>| duration.map_or(f64::NAN, |it| it.as_secs_f64() * 1e3);
         let statements = self.counts.statements.since(&before.counts.statements);
         let values = [
@@ -165,7 +165,7 @@ impl Readings {
             self.lags.values().max().copied().unwrap_or(0) as f64,
             milliseconds(self.peers.values().copied().flatten().max()),
         ];
-        Sample { time, values }
+        MetricSample { time, values }
     }
 }
 
@@ -238,7 +238,7 @@ impl Metrics {
         self.families.push(Family { name, help, kind: MetricType::Histogram, label: None, series });
     }
 
-    fn add_sql(&mut self, Readings { counts, sessions, commits, .. }: &Readings) {
+    fn add_sql(&mut self, MetricReadings { counts, sessions, commits, .. }: &MetricReadings) {
         use MetricType::{Counter, Gauge};
         let word = |name: &str| name.replace(['(', ')'], "").replace([' ', '-'], "_");
         self.durations(
@@ -263,7 +263,7 @@ impl Metrics {
         );
     }
 
-    fn add_ranges(&mut self, now: &Readings) {
+    fn add_ranges(&mut self, now: &MetricReadings) {
         use MetricType::{Counter, Gauge};
         let ranges = [
             ("leader", now.leaders),
@@ -295,31 +295,32 @@ impl Metrics {
         self.by(Gauge, ["quorate_net_rtt_seconds", "peer"], "Round trip to another member.", trips);
     }
 
-    fn add_admission(&mut self, admission: &Admission) {
+    fn add_admission(&mut self, admission: &AdmissionControl) {
         use MetricType::{Counter, Gauge};
-        let (queue, Totals { delayed, refused, waited }) = (admission.delayed_sessions().len(), admission.totals());
+        let (queue, AdmissionTotals { delayed, refused, waited }) =
+            (admission.delayed_sessions().len(), admission.totals());
         self.one(Gauge, "quorate_admission_queue", "New transactions that wait for admission.", queue as f64);
         self.one(Counter, "quorate_admission_delays", "Transactions that had to wait for it.", delayed as f64);
         self.one(Counter, "quorate_admission_wait_seconds", "Time spent in those waits.", waited.as_secs_f64());
         self.one(Counter, "quorate_admission_refusals", "Waits that ended with 53000.", refused as f64);
     }
 
-    fn add_health(&mut self, inner: &Inner) {
+    fn add_health(&mut self, inner: &NodeInner) {
         use MetricType::Gauge;
         let diagnosis = inner.prober.diagnosis();
-        let nodes = |is_meant: fn(&Ailment) -> bool| {
+        let nodes = |is_meant: fn(&HealthProblem) -> bool| {
             let meant = diagnosis.ailing.iter().filter(|(_, ailment)| is_meant(ailment));
             meant.map(|(node, _)| (node.0.to_string(), 1.0)).collect()
         };
-        let slow = nodes(|ailment| matches!(ailment, Ailment::Paused(_) | Ailment::Late(_)));
+        let slow = nodes(|ailment| matches!(ailment, HealthProblem::Paused(_) | HealthProblem::Late(_)));
         self.by(Gauge, ["quorate_health_slow_node", "node"], "Nodes that answer much later than the others.", slow);
-        let disks = nodes(|ailment| matches!(ailment, Ailment::SlowDisk(_) | Ailment::Hung(_)));
+        let disks = nodes(|ailment| matches!(ailment, HealthProblem::SlowDisk(_) | HealthProblem::Hung(_)));
         self.by(Gauge, ["quorate_health_slow_disk", "node"], "Nodes whose disk is much slower, or hangs.", disks);
         let links = diagnosis.cuts.iter().map(|(one, other)| (format!("{}-{}", one.0, other.0), 1.0)).collect();
         self.by(Gauge, ["quorate_health_cut_link", "link"], "Links between two running nodes that are cut.", links);
     }
 
-    fn add_work(&mut self, inner: &Inner) {
+    fn add_work(&mut self, inner: &NodeInner) {
         use MetricType::Counter;
         let work = inner.work();
         let both =
@@ -338,7 +339,7 @@ impl Metrics {
         self.one(Counter, "quorate_long_work_seconds", "Time of long statements and jobs on their own threads.", long);
     }
 
-    fn add_stored(&mut self, Stored { backups, holds, lost_holds, subscriptions }: Stored, now: u64) {
+    fn add_stored(&mut self, StoredMetrics { backups, holds, lost_holds, subscriptions }: StoredMetrics, now: u64) {
         use MetricType::Gauge;
         let times = backups.into_iter().map(|(store, time)| (store, time as f64 / 1e6)).collect();
         self.by(Gauge, ["quorate_backup_restorable_timestamp_seconds", "store"], "The newest state in a store.", times);
@@ -346,7 +347,7 @@ impl Metrics {
         self.by(Gauge, ["quorate_hold_oldest_age_seconds", "kind"], "Age of the oldest state that is held.", ages);
         self.one(Gauge, "quorate_holds_lost", "Backups, slots and cursors whose history is gone.", lost_holds as f64);
         // Subscriptions of one name in several databases share a series, which shows the worst of them.
-        let worst = |value: &dyn Fn(&subscription::Status) -> Option<f64>| {
+        let worst = |value: &dyn Fn(&subscription::SubscriptionStatus) -> Option<f64>| {
             let mut series = BTreeMap::<String, f64>::new();
             for (status, value) in subscriptions.iter().filter_map(|status| Some((status, value(status)?))) {
                 // The encoder of labels escapes nothing.
@@ -372,7 +373,7 @@ impl Metrics {
         );
     }
 
-    fn add_memory(&mut self, inner: &Inner) {
+    fn add_memory(&mut self, inner: &NodeInner) {
         use MetricType::Gauge;
         let parts = inner.memory_parts();
         let used = parts.iter().map(|part| (part.name.clone(), part.bytes as f64)).collect();
@@ -382,7 +383,7 @@ impl Metrics {
         self.one(Gauge, "quorate_memory_budget_bytes", "The memory that the node may use.", inner.budget.total as f64);
     }
 
-    fn add_damage(&mut self, inner: &Inner) {
+    fn add_damage(&mut self, inner: &NodeInner) {
         use MetricType::{Counter, Gauge};
         let (status, found) = (inner.scrub_status(), inner.scrubber.found.load(Ordering::Relaxed));
         self.one(Gauge, "quorate_store_damaged_files", "Damaged table files in use.", status.files.len() as f64);
@@ -391,7 +392,7 @@ impl Metrics {
         self.one(Gauge, "quorate_scrub_start_timestamp_seconds", "When the newest scrub began.", began);
     }
 
-    fn add_machine(&mut self, Readings { syncs, store_bytes, space, process, .. }: &Readings) {
+    fn add_machine(&mut self, MetricReadings { syncs, store_bytes, space, process, .. }: &MetricReadings) {
         use MetricType::{Counter, Gauge};
         self.durations("quorate_store_fsync_duration_seconds", "Synced appends to the Raft log.", syncs);
         self.one(
@@ -424,7 +425,7 @@ impl Node {
         all.one(Gauge, "quorate_node_id", "The id of this node.", inner.id.0 as f64);
         all.add_sql(&readings);
         let in_doubt = inner.running.participants.inspect().in_doubt;
-        let in_doubt = in_doubt.iter().filter(|txn| txn.silence > PATIENCE).count();
+        let in_doubt = in_doubt.iter().filter(|txn| txn.silence > STORE_TIMEOUT).count();
         all.one(
             Gauge,
             "quorate_txn_in_doubt",

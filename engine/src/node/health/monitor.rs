@@ -1,11 +1,11 @@
 //! The node's part of monitoring: it asks the other nodes, measures spans, and samples its metrics, heat and connections.
 
-use super::metrics::Readings;
-use crate::node::Inner;
+use super::metrics::MetricReadings;
+use crate::node::NodeInner;
 use crate::node::dispatch::MONITOR;
 use crate::node::upkeep::rest;
 use futures::future::join_all;
-use quorate_exec::monitor::{Answers, Question};
+use quorate_exec::monitor::{MonitorReplies, MonitorRequest};
 use quorate_planner::catalog::TableId;
 use quorate_sort::IndirectSort;
 use quorate_storage::{Engine, Error, Feature, Keyspace, NodeId, Span, codec};
@@ -14,17 +14,17 @@ use std::sync::Weak;
 use std::time::Duration;
 
 /// How long a node may take to answer a question.
-const ANSWERING: Duration = Duration::from_secs(1);
+const ANSWER_TIMEOUT: Duration = Duration::from_secs(1);
 /// The time between two samples.
-const PERIOD: Duration = Duration::from_secs(5);
+const SAMPLE_INTERVAL: Duration = Duration::from_secs(5);
 /// A span with fewer bytes is read, since the engine's samples are too coarse for it.
 const READ_WHOLE: u64 = 1 << 20;
 
 /// Samples until the node ends.
-pub(in crate::node) async fn sample(node: Weak<Inner>) {
-    let (mut before, mut connected) = (None::<Readings>, BTreeSet::new());
+pub(in crate::node) async fn sample(node: Weak<NodeInner>) {
+    let (mut before, mut connected) = (None::<MetricReadings>, BTreeSet::new());
     while let Some(inner) = node.upgrade() {
-        rest(inner, PERIOD).await;
+        rest(inner, SAMPLE_INTERVAL).await;
         let Some(inner) = node.upgrade() else { return };
         let (history, readings) = (&inner.monitor.history, inner.readings().await);
         history.add_heat(inner.running.participants.take_heat());
@@ -42,14 +42,14 @@ pub(in crate::node) async fn sample(node: Weak<Inner>) {
     }
 }
 
-impl Inner {
-    pub(super) async fn ask_all(&self, question: &Question) -> Answers {
+impl NodeInner {
+    pub(super) async fn ask_all(&self, question: &MonitorRequest) -> MonitorReplies {
         let (connected, payload) = (self.connected_nodes(), codec::encode(question));
         let feature = match question {
-            Question::Memory => Feature::MemoryUse,
-            Question::Work => Feature::LoadReports,
-            Question::Progress => Feature::Progress,
-            Question::Slots => Feature::Replication,
+            MonitorRequest::Memory => Feature::MemoryUse,
+            MonitorRequest::Work => Feature::LoadReports,
+            MonitorRequest::Progress => Feature::Progress,
+            MonitorRequest::Slots => Feature::Replication,
             _ => Feature::Monitoring,
         };
         let is_understood = self.running.store.version().has(feature);
@@ -61,12 +61,12 @@ impl Inner {
             async move {
                 match *node {
                     own if own == self.id => self.answer(question).await,
-                    other if can_ask => self.call(other, MONITOR, payload, ANSWERING).await.map(Vec::from),
+                    other if can_ask => self.call(other, MONITOR, payload, ANSWER_TIMEOUT).await.map(Vec::from),
                     _ => None,
                 }
             }
         }));
-        let mut all = Answers::default();
+        let mut all = MonitorReplies::default();
         for (node, answer) in members.iter().zip(answers.await) {
             match answer {
                 Some(answer) => all.answers.push((node.0, answer)),
@@ -77,13 +77,13 @@ impl Inner {
     }
 
     /// The encoded answer of this node.
-    pub(in crate::node) async fn answer(&self, question: &Question) -> Option<Vec<u8>> {
+    pub(in crate::node) async fn answer(&self, question: &MonitorRequest) -> Option<Vec<u8>> {
         let spans = match question {
-            Question::Size(spans) => spans,
-            Question::Scrubs => return Some(codec::encode(&self.scrub_status())),
-            Question::Memory => return Some(codec::encode(&self.memory_parts())),
-            Question::Work => return Some(codec::encode(&self.work())),
-            Question::BeginScrub => {
+            MonitorRequest::Size(spans) => spans,
+            MonitorRequest::Scrubs => return Some(codec::encode(&self.scrub_status())),
+            MonitorRequest::Memory => return Some(codec::encode(&self.memory_parts())),
+            MonitorRequest::Work => return Some(codec::encode(&self.work())),
+            MonitorRequest::BeginScrub => {
                 self.request_scrub().await;
                 return Some(codec::encode(&true));
             }

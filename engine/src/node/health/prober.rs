@@ -1,4 +1,4 @@
-//! Probes the peers, exchanges [`Vitals`] with them, and keeps the routes and the [`Diagnosis`] up to date.
+//! Probes the peers, exchanges [`HealthReport`] with them, and keeps the routes and the [`Diagnosis`] up to date.
 //!
 //! ```text
 //!   probe over the direct link ──answer──► its lateness is a sample
@@ -10,14 +10,14 @@
 //! A node whose disk hangs still answers probes, but all other routes to and from it are closed. It would otherwise accept requests
 //! for the ranges that it believes it leads, and keep the locks of sessions that cannot end.
 
-use super::diagnosis::{Diagnosis, History, Reports};
-use super::vitals::{LONG_PAUSE, Pauses, Vitals, Window};
+use super::diagnosis::{Diagnosis, DiagnosisHistory, HealthReports};
+use super::vitals::{HealthReport, LONG_PAUSE, ProcessPauses, SampleWindow};
 use bytes::Bytes;
 use futures::future::{Either, pending, select};
 use futures::stream::{FuturesUnordered, StreamExt};
 use parking_lot::Mutex;
 use quorate_net::runtime::{Instant, Runtime};
-use quorate_net::{Message, PeerId, Relay, Route};
+use quorate_net::{Message, PeerId, PeerRoute, RelayTransport};
 use quorate_storage::mutation::planted;
 use quorate_storage::{Feature, Histogram, NodeId, StoreHandle, codec};
 use rand::RngExt;
@@ -26,29 +26,29 @@ use std::pin::pin;
 use std::sync::Arc;
 use std::time::Duration;
 
-/// Kind of a call with the caller's [`Vitals`]; answered by those of the receiver. Known since `Feature::Health`.
+/// Kind of a call with the caller's [`HealthReport`]; answered by those of the receiver. Known since `Feature::Health`.
 pub(in crate::node) const PROBE: u16 = 0x010e;
 
 /// The pause between two rounds, in milliseconds.
 const PAUSE_MS: std::ops::Range<u64> = 250..750;
 /// The stream of random numbers that the pauses come from.
-const PAUSES: u64 = 0x0070_726f_6265;
+const PAUSE_RANDOM_STREAM: u64 = 0x0070_726f_6265;
 /// A round probes at least the first number of peers, and each peer has its turn within the second number of rounds.
-const TURNS: (usize, usize) = (2, 8);
+const PROBE_SCHEDULE: (usize, usize) = (2, 8);
 /// How long the direct link may take, beyond two round trips, before a detour is tried, and again before it is taken.
-const PATIENCE: Duration = Duration::from_millis(400);
+const DIRECT_TIMEOUT: Duration = Duration::from_millis(400);
 /// A probe without an answer after this time has failed.
-const DEADLINE: Duration = Duration::from_secs(3);
+const PROBE_TIMEOUT: Duration = Duration::from_secs(3);
 /// How long the report of a peer counts once it has stopped answering: a sick one may answer rarely.
-const REPORT_LIFE: Duration = Duration::from_secs(5);
+const REPORT_TTL: Duration = Duration::from_secs(5);
 /// The direct probes that must succeed for each failed one before a detour ends, and their greatest number.
-const REPAYMENT: (u32, u32) = (2, 10);
+const SUCCESSES_PER_FAILURE: (u32, u32) = (2, 10);
 
 /// A node's watch over itself and its peers.
-pub(in crate::node) struct Prober {
+pub(in crate::node) struct HealthProber {
     node: NodeId,
     runtime: Runtime,
-    relay: Arc<Relay>,
+    relay: Arc<RelayTransport>,
     store: StoreHandle,
     /// Held for one round or one answer; only the relay's and the store's own locks are taken inside.
     state: Mutex<State>,
@@ -56,17 +56,17 @@ pub(in crate::node) struct Prober {
 
 #[derive(Default)]
 struct State {
-    own: Vitals,
+    own: HealthReport,
     /// Whether a peer has probed this node. One that joins may need a detour to learn the cluster's version.
     was_probed: bool,
-    pauses: Pauses,
-    fsyncs: Window,
+    pauses: ProcessPauses,
+    fsyncs: SampleWindow,
     /// The store's fsyncs as of the last round.
     synced: Histogram,
     links: BTreeMap<NodeId, Link>,
     /// The place among the links at which the next round's turns begin.
     turn: usize,
-    history: History,
+    history: DiagnosisHistory,
     diagnosis: Arc<Diagnosis>,
 }
 
@@ -74,8 +74,8 @@ struct State {
 #[derive(Default)]
 struct Link {
     /// The peer's newest report, and when it came.
-    report: Option<(Vitals, Instant)>,
-    lateness: Window,
+    report: Option<(HealthReport, Instant)>,
+    lateness: SampleWindow,
     is_probing: bool,
     /// The last probe got no answer over the direct link.
     is_silent: bool,
@@ -89,16 +89,16 @@ struct Link {
 /// How a probe was answered.
 enum Answer {
     /// Over the direct link, after this time.
-    Direct(Vitals, Duration),
+    Direct(HealthReport, Duration),
     /// Only through this third node.
-    Relayed(Vitals, NodeId),
+    Relayed(HealthReport, NodeId),
     None,
 }
 
 impl Link {
-    fn report(&self, now: Instant) -> Option<&Vitals> {
+    fn report(&self, now: Instant) -> Option<&HealthReport> {
         let (vitals, heard) = self.report.as_ref()?;
-        (!self.is_silent || now < *heard + REPORT_LIFE).then_some(vitals)
+        (!self.is_silent || now < *heard + REPORT_TTL).then_some(vitals)
     }
 
     /// Notes the end of a probe. `distance` is the shortest round trip to the peer.
@@ -114,7 +114,7 @@ impl Link {
             }
             Answer::Relayed(vitals, third) => {
                 self.report = Some((vitals, now));
-                self.debt = (self.debt + REPAYMENT.0).min(REPAYMENT.1);
+                self.debt = (self.debt + SUCCESSES_PER_FAILURE.0).min(SUCCESSES_PER_FAILURE.1);
                 self.detour = Some(third);
             }
             Answer::None => {
@@ -126,7 +126,7 @@ impl Link {
 }
 
 impl State {
-    fn reports(&self, own: NodeId, now: Instant) -> Reports<'_> {
+    fn reports(&self, own: NodeId, now: Instant) -> HealthReports<'_> {
         reports(&self.links, (own, &self.own), now)
     }
 
@@ -143,7 +143,7 @@ impl State {
         let named = reports.values().flat_map(|vitals| vitals.silent.iter().chain(vitals.late.keys()));
         let named: BTreeSet<NodeId> = named.copied().collect();
         let count = self.links.len();
-        let (first, turns) = (self.turn, count.div_ceil(TURNS.1).max(TURNS.0));
+        let (first, turns) = (self.turn, count.div_ceil(PROBE_SCHEDULE.1).max(PROBE_SCHEDULE.0));
         self.turn = (first + turns).checked_rem(count).unwrap_or(0);
         let mut due = Vec::new();
         for (place, (peer, link)) in self.links.iter_mut().enumerate().filter(|(_, (_, link))| !link.is_probing) {
@@ -155,13 +155,18 @@ impl State {
     }
 }
 
-fn reports<'a>(links: &'a BTreeMap<NodeId, Link>, own: (NodeId, &'a Vitals), now: Instant) -> Reports<'a> {
+fn reports<'a>(links: &'a BTreeMap<NodeId, Link>, own: (NodeId, &'a HealthReport), now: Instant) -> HealthReports<'a> {
     links.iter().filter_map(|(peer, link)| Some((*peer, link.report(now)?))).chain([own]).collect()
 }
 
-impl Prober {
-    pub(in crate::node) fn new(node: NodeId, runtime: Runtime, relay: Arc<Relay>, store: StoreHandle) -> Arc<Prober> {
-        Arc::new(Prober { node, runtime, relay, store, state: Mutex::default() })
+impl HealthProber {
+    pub(in crate::node) fn new(
+        node: NodeId,
+        runtime: Runtime,
+        relay: Arc<RelayTransport>,
+        store: StoreHandle,
+    ) -> Arc<HealthProber> {
+        Arc::new(HealthProber { node, runtime, relay, store, state: Mutex::default() })
     }
 
     pub(in crate::node) fn diagnosis(&self) -> Arc<Diagnosis> {
@@ -186,8 +191,8 @@ impl Prober {
     }
 
     /// Probes until the node ends. In a real node it has a thread of its own, so that it does not take load for sickness.
-    pub(in crate::node) async fn run(self: Arc<Prober>) {
-        let (mut rng, mut probes) = (self.runtime.rng(PAUSES), FuturesUnordered::new());
+    pub(in crate::node) async fn run(self: Arc<HealthProber>) {
+        let (mut rng, mut probes) = (self.runtime.rng(PAUSE_RANDOM_STREAM), FuturesUnordered::new());
         loop {
             let pause = Duration::from_millis(rng.random_range(PAUSE_MS));
             let due = self.runtime.now() + pause;
@@ -227,7 +232,7 @@ impl Prober {
             state.fsyncs.add(now, mean);
         }
         let late = state.links.iter().filter_map(|(peer, link)| Some((*peer, link.lateness.value(now)?)));
-        state.own = Vitals {
+        state.own = HealthReport {
             pause: state.pauses.value(now),
             fsync: state.fsyncs.value(now),
             hang,
@@ -241,9 +246,9 @@ impl Prober {
         let route = |(peer, link): (&NodeId, &Link)| {
             let is_closed = state.diagnosis.is_hung(*peer) || state.diagnosis.is_hung(self.node);
             let route = match link.detour.filter(|third| state.can_relay(*third, *peer, now)) {
-                _ if is_closed && !planted("hung-node-reached") => Route::Closed,
-                Some(third) if !planted("cut-link-kept") => Route::Via(PeerId(third.0)),
-                _ => Route::Direct,
+                _ if is_closed && !planted("hung-node-reached") => PeerRoute::Closed,
+                Some(third) if !planted("cut-link-kept") => PeerRoute::Via(PeerId(third.0)),
+                _ => PeerRoute::Direct,
             };
             (PeerId(peer.0), route)
         };
@@ -265,24 +270,24 @@ impl Prober {
     async fn ask(&self, peer: NodeId) -> Answer {
         let (to, began, transport) = (PeerId(peer.0), self.runtime.now(), self.relay.direct());
         let message = Message { kind: PROBE, payload: codec::encode(&self.state.lock().own).into() };
-        let patience = PATIENCE + 2 * transport.round_trip(to).unwrap_or_default();
+        let timeout = DIRECT_TIMEOUT + 2 * transport.round_trip(to).unwrap_or_default();
         let mut direct = pin!(async {
-            let vitals = codec::decode(&transport.call(to, message.clone(), DEADLINE).await.ok()?).ok()?;
+            let vitals = codec::decode(&transport.call(to, message.clone(), PROBE_TIMEOUT).await.ok()?).ok()?;
             Some(Answer::Direct(vitals, self.runtime.now() - began))
         });
         let relayed = async {
             let third = self.third_node(peer)?;
-            let answer = self.relay.call_via(PeerId(third.0), to, message.clone(), DEADLINE).await.ok()?;
+            let answer = self.relay.call_via(PeerId(third.0), to, message.clone(), PROBE_TIMEOUT).await.ok()?;
             Some(Answer::Relayed(codec::decode(&answer).ok()?, third))
         };
-        let answer = match self.runtime.timeout(patience, &mut direct).await {
+        let answer = match self.runtime.timeout(timeout, &mut direct).await {
             Some(Some(answer)) => Some(answer),
             Some(None) => relayed.await,
             None => match select(direct, pin!(relayed)).await {
                 Either::Left((Some(answer), _)) => Some(answer),
                 Either::Left((None, relayed)) => relayed.await,
                 Either::Right((None, direct)) => direct.await,
-                Either::Right((relayed, direct)) => self.runtime.timeout(patience, direct).await.flatten().or(relayed),
+                Either::Right((relayed, direct)) => self.runtime.timeout(timeout, direct).await.flatten().or(relayed),
             },
         };
         answer.unwrap_or(Answer::None)

@@ -12,20 +12,20 @@ pub(super) const LONG_PAUSE: Duration = Duration::from_millis(20);
 pub(super) const SLOW_FSYNC: Duration = Duration::from_millis(100);
 
 /// From this length on, two pauses are a symptom. Each takes so long that a window would never have more of them.
-pub(super) const STOP: Duration = Duration::from_secs(1);
+pub(super) const STALL_THRESHOLD: Duration = Duration::from_secs(1);
 
 /// A window keeps this many samples.
-const SAMPLES: usize = 8;
+const WINDOW_SAMPLES: usize = 8;
 /// This many samples of a window must reach a value for it to count, so that a single stall is no sickness.
-const REPEATS: usize = 3;
+const MIN_REPEATS: usize = 3;
 /// A sample counts for this long. An idle disk gives no newer ones.
-const SAMPLE_LIFE: Duration = Duration::from_secs(15);
+const SAMPLE_TTL: Duration = Duration::from_secs(15);
 /// The time within which a second stop counts, and for which it then does.
-const STOP_LIFE: Duration = Duration::from_secs(30);
+const STALL_TTL: Duration = Duration::from_secs(30);
 
 /// A node's report. It names other nodes only where something is wrong, so it stays small in a large cluster.
 #[derive(Clone, Debug, Default, PartialEq, Eq, Encode, Decode)]
-pub(super) struct Vitals {
+pub(super) struct HealthReport {
     /// How late an idle thread of the process wakes. Load hardly delays such a thread, unless it exhausts a quota of CPU time.
     pub(super) pause: Duration,
     /// How long the fsyncs of the log take; `None` if there have been too few.
@@ -40,7 +40,7 @@ pub(super) struct Vitals {
     pub(super) accused: BTreeSet<NodeId>,
 }
 
-impl Vitals {
+impl HealthReport {
     /// Whether the node may be sick, if its peers are better off.
     pub(super) fn has_symptoms(&self) -> bool {
         self.pause >= LONG_PAUSE || self.fsync.unwrap_or_default().max(self.hang) >= SLOW_FSYNC
@@ -49,46 +49,46 @@ impl Vitals {
 
 /// The newest samples of a duration.
 #[derive(Debug, Default)]
-pub(super) struct Window(VecDeque<(Instant, Duration)>);
+pub(super) struct SampleWindow(VecDeque<(Instant, Duration)>);
 
-impl Window {
+impl SampleWindow {
     pub(super) fn add(&mut self, now: Instant, sample: Duration) {
-        if self.0.len() == SAMPLES {
+        if self.0.len() == WINDOW_SAMPLES {
             self.0.pop_front();
         }
         self.0.push_back((now, sample));
     }
 
-    /// The greatest value that [`REPEATS`] samples reach, one of them in the newer half of the window.
+    /// The greatest value that [`MIN_REPEATS`] samples reach, one of them in the newer half of the window.
     pub(super) fn value(&self, now: Instant) -> Option<Duration> {
-        let recent = self.0.iter().rev().take_while(|(taken, _)| now < *taken + SAMPLE_LIFE);
+        let recent = self.0.iter().rev().take_while(|(taken, _)| now < *taken + SAMPLE_TTL);
         let mut samples: Vec<Duration> = recent.map(|(_, sample)| *sample).collect();
-        let lately = samples.iter().take(SAMPLES / 2).max().copied();
+        let lately = samples.iter().take(WINDOW_SAMPLES / 2).max().copied();
         samples.sort_unstable();
-        samples.iter().rev().nth(REPEATS - 1).copied().min(lately)
+        samples.iter().rev().nth(MIN_REPEATS - 1).copied().min(lately)
     }
 }
 
 /// The pauses of this process.
 #[derive(Debug, Default)]
-pub(super) struct Pauses {
-    window: Window,
+pub(super) struct ProcessPauses {
+    window: SampleWindow,
     /// The end and the length of the last two stops, the newer one last.
     stops: [Option<(Instant, Duration)>; 2],
 }
 
-impl Pauses {
+impl ProcessPauses {
     pub(super) fn add(&mut self, now: Instant, pause: Duration) {
         self.window.add(now, pause);
-        if pause >= STOP {
+        if pause >= STALL_THRESHOLD {
             self.stops = [self.stops[1], Some((now, pause))];
         }
     }
 
     pub(super) fn value(&self, now: Instant) -> Duration {
         let repeated = match self.stops {
-            [Some((first, one)), Some((second, other))] if second - other < first + STOP_LIFE => {
-                (now < second + STOP_LIFE).then_some(one.min(other))
+            [Some((first, one)), Some((second, other))] if second - other < first + STALL_TTL => {
+                (now < second + STALL_TTL).then_some(one.min(other))
             }
             _ => None,
         };
@@ -102,7 +102,7 @@ mod tests {
 
     /// The value after rounds of half a second that end so many milliseconds late.
     fn pause_after(delays: impl IntoIterator<Item = u64>) -> u128 {
-        let (mut pauses, mut now) = (Pauses::default(), Instant::now());
+        let (mut pauses, mut now) = (ProcessPauses::default(), Instant::now());
         for delay in delays.into_iter().map(Duration::from_millis) {
             now += Duration::from_millis(500) + delay;
             pauses.add(now, delay);

@@ -1,12 +1,12 @@
 //! The rows of `quorate.warnings`: conditions that need an operator although the cluster serves. `cluster status` prints them.
 
 use crate::error::Result;
-use crate::node::Inner;
+use crate::node::NodeInner;
 use crate::node::membership::records::FormerAuthority;
-use crate::node::upkeep::space::Room;
+use crate::node::upkeep::space::FreeSpace;
 use quorate_exec::backup::records::reading;
-use quorate_exec::cluster::Warning;
-use quorate_exec::subscription::Status;
+use quorate_exec::cluster::ClusterWarning;
+use quorate_exec::subscription::SubscriptionStatus;
 use quorate_net::runtime::Instant;
 use quorate_txn::history::holds;
 use std::net::SocketAddr;
@@ -22,12 +22,12 @@ const DIALS_END: Duration = Duration::from_secs(10);
 
 /// The last dial by a node of another cluster.
 #[derive(Clone, Copy, Debug)]
-pub(in crate::node) struct Stranger {
+pub(in crate::node) struct ForeignDial {
     pub(in crate::node) from: SocketAddr,
     pub(in crate::node) at: Instant,
 }
 
-impl Stranger {
+impl ForeignDial {
     pub(in crate::node) fn still_dials(&self, now: Instant) -> bool {
         now.saturating_duration_since(self.at) < DIALS_END
     }
@@ -56,8 +56,8 @@ fn of_former_authority(former: FormerAuthority, wall: u64) -> Option<String> {
     ))
 }
 
-impl Inner {
-    pub(super) async fn find_warnings(&self) -> Result<Vec<Warning>> {
+impl NodeInner {
+    pub(super) async fn find_warnings(&self) -> Result<Vec<ClusterWarning>> {
         let mut warnings = self.warnings_of_health();
         warnings.extend(self.warnings_of_holds().await?);
         warnings.extend(self.warnings_of_subscriptions().await?);
@@ -72,40 +72,40 @@ impl Inner {
             ("passwords", self.password_warning().await?),
             ("certificate", former.and_then(|former| of_former_authority(former, self.runtime.wall()))),
         ];
-        warnings.extend(all.into_iter().filter_map(|(kind, message)| Some(Warning { kind, message: message? })));
+        warnings.extend(all.into_iter().filter_map(|(kind, message)| Some(ClusterWarning { kind, message: message? })));
         Ok(warnings)
     }
 
-    async fn warnings_of_subscriptions(&self) -> Result<Vec<Warning>> {
+    async fn warnings_of_subscriptions(&self) -> Result<Vec<ClusterWarning>> {
         let now = self.runtime.wall();
-        let all = Status::all(&mut reading(&self.running.client).await?, now).await?;
-        let warning = |status: &Status| {
+        let all = SubscriptionStatus::all(&mut reading(&self.running.client).await?, now).await?;
+        let warning = |status: &SubscriptionStatus| {
             let (name, error) = (&status.subscription.name, status.alert(now)?.headline());
             let state = if status.subscription.job.is_some() { "keeps failing" } else { "has stopped" };
             let message = format!(
                 "subscription \"{name}\" {state}, and its slot fills the disk of the source: {error}. See quorate.subscriptions"
             );
-            Some(Warning { kind: "subscription", message })
+            Some(ClusterWarning { kind: "subscription", message })
         };
         Ok(all.iter().filter_map(warning).collect())
     }
 
-    async fn warnings_of_holds(&self) -> Result<Vec<Warning>> {
+    async fn warnings_of_holds(&self) -> Result<Vec<ClusterWarning>> {
         let (client, mut warnings) = (&self.running.client, Vec::new());
         for hold in holds::list(&mut reading(client).await?).await?.iter().filter(|hold| hold.lost) {
             let Some((kind @ ("cursor" | "slot"), name)) = hold.name.split_once(':') else { continue };
             let message =
                 format!("{kind} \"{name}\" has lost its history; drop it, and let its reader copy the tables again");
-            warnings.push(Warning { kind: "cursor", message });
+            warnings.push(ClusterWarning { kind: "cursor", message });
         }
-        let binding = if self.room() == Room::Enough { Vec::new() } else { client.binding_holds().await? };
+        let binding = if self.room() == FreeSpace::Enough { Vec::new() } else { client.binding_holds().await? };
         warnings.extend(binding.iter().map(|hold| {
             let (node, holder) = (self.id.0, hold.name.replacen(':', " ", 1));
             let message = format!(
                 "the disk of node {node} is filling up, and {holder} keeps history beyond the retention. \
                  It will lose that history before the disk is full"
             );
-            Warning { kind: "disk", message }
+            ClusterWarning { kind: "disk", message }
         }));
         Ok(warnings)
     }

@@ -2,11 +2,11 @@
 //!
 //! Divided by statements, the counts show what a workload costs; compared between nodes, they show which one carries it.
 
-use crate::node::Inner;
+use crate::node::NodeInner;
 use crate::node::start::{machine, threads};
 use parking_lot::Mutex;
-use quorate_exec::monitor::Work;
-use quorate_net::Datagrams;
+use quorate_exec::monitor::NodeCounters;
+use quorate_net::DatagramCounts;
 use std::collections::BTreeMap;
 use std::sync::atomic::{AtomicU64, Ordering};
 use std::sync::{Arc, OnceLock};
@@ -37,21 +37,21 @@ impl BothWays {
 
 /// The counters that no lower layer keeps.
 #[derive(Default)]
-pub(in crate::node) struct Counters {
+pub(in crate::node) struct WorkCounters {
     /// One-way messages, each of which may carry those of many Raft groups.
     pub(in crate::node) messages: BothWays,
     pub(in crate::node) calls: BothWays,
     /// Set once the node has a socket.
-    pub(in crate::node) datagrams: OnceLock<Arc<Datagrams>>,
+    pub(in crate::node) datagrams: OnceLock<Arc<DatagramCounts>>,
     /// The greatest reading of each pool. A counter must not fall when a thread ends, or by rounding. Held for one update.
     pools: Mutex<BTreeMap<String, f64>>,
 }
 
-impl Inner {
-    pub(super) fn work(&self) -> Work {
+impl NodeInner {
+    pub(super) fn work(&self) -> NodeCounters {
         let (running, counters) = (&self.running, &self.running.counters);
         let blocks = self.engine.block_loads();
-        Work {
+        NodeCounters {
             blocks_read: blocks.read,
             blocks_cached: blocks.cached,
             cpu_seconds: self.process().map(|process| process.cpu_seconds),

@@ -3,19 +3,19 @@
 //! Invariant: a token admits one node, also when two joiners present it at the same moment.
 
 use super::records::{self, TokenRecord};
-use super::{ATTEMPTS, Membership, authority, enrol, identity_error, read, scan, version};
+use super::{MAX_ATTEMPTS, Membership, authority, enrol, identity_error, read, scan, version};
 use crate::error::{Error, Result};
 use async_trait::async_trait;
 use quorate_exec::cluster::no_authority;
 use quorate_net::identity::ClusterId;
 use quorate_net::join::{JoinHandler, JoinReply, JoinRequest};
-use quorate_net::secret::Reception;
+use quorate_net::secret::SecretAcceptor;
 use quorate_net::token::{JoinToken, secret_hash};
 use quorate_storage::NodeId;
 use quorate_txn::TxnOptions;
 
 /// How long a join token is valid: one hour, in microseconds.
-const TOKEN_LIFE: u64 = 3_600_000_000;
+const TOKEN_TTL_MICROS: u64 = 3_600_000_000;
 
 /// A join token as `cluster token list` shows it.
 #[derive(Clone, Debug, PartialEq, Eq)]
@@ -37,7 +37,7 @@ impl Membership {
         let token = JoinToken::draw(addresses, pin, &self.runtime);
         let record = TokenRecord {
             secret_hash: token.secret_hash(),
-            expires_at: self.runtime.wall() + TOKEN_LIFE,
+            expires_at: self.runtime.wall() + TOKEN_TTL_MICROS,
             used_by: None,
             revoked: false,
         };
@@ -151,7 +151,7 @@ impl JoinHandler for Membership {
         self.client.version().required()
     }
 
-    fn reception(&self) -> Option<&Reception> {
+    fn reception(&self) -> Option<&SecretAcceptor> {
         self.reception.get()
     }
 }

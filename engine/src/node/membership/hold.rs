@@ -15,12 +15,12 @@
 //! Invariant: once a member has announced a hold, only finalizing or that member's removal lets the version rise.
 
 use super::records::{self, VersionRecord};
-use super::{ATTEMPTS, Membership, members, read, roster, version};
+use super::{MAX_ATTEMPTS, Membership, members, read, roster, version};
 use crate::error::{Error, Result, SqlState};
-use crate::node::Inner;
+use crate::node::NodeInner;
 use crate::node::dispatch::KNOWN_VERSION;
 use futures::future::join_all;
-use quorate_exec::cluster::Warning;
+use quorate_exec::cluster::ClusterWarning;
 use quorate_storage::mutation::planted;
 use quorate_storage::version::OLDEST;
 use quorate_storage::{NodeId, codec};
@@ -34,11 +34,11 @@ pub(in crate::node) const SETTING: &str = "cluster_version";
 /// The end of the release's name in the row of a holder. The row's encoding is fixed, and older releases show the name too.
 pub(super) const HELD: &str = " (held)";
 /// How long a member may take to name its version.
-const ASKING: Duration = Duration::from_secs(3);
+const REQUEST_TIMEOUT: Duration = Duration::from_secs(3);
 /// How often the finalizing node checks whether the version is reached.
-const POLL: Duration = Duration::from_millis(50);
+const POLL_INTERVAL: Duration = Duration::from_millis(50);
 
-impl Inner {
+impl NodeInner {
     /// Raises the cluster to the newest version of this release, and waits until every member's directory requires it.
     ///
     /// # Errors
@@ -61,7 +61,7 @@ impl Inner {
         self.monitor.history.event("setting", format!("the upgrade to cluster version {newest} is finalized"));
         let reached = async {
             while version.reached() < newest {
-                self.runtime.sleep(POLL).await;
+                self.runtime.sleep(POLL_INTERVAL).await;
             }
         };
         self.runtime.timeout(UNAVAILABLE_AFTER, reached).await.ok_or_else(|| {
@@ -80,12 +80,12 @@ impl Inner {
             let row = self.membership.releases().await.ok()?.remove(&node)?;
             return Some(row.known);
         }
-        let answer = self.call(node, KNOWN_VERSION, Vec::new(), ASKING).await?;
+        let answer = self.call(node, KNOWN_VERSION, Vec::new(), REQUEST_TIMEOUT).await?;
         Some(codec::decode::<u16>(&answer).unwrap_or(OLDEST))
     }
 
     /// The row of `quorate.warnings` that names the holders, if there are any.
-    pub(in crate::node) async fn warning_of_held_upgrade(&self) -> Result<Option<Warning>> {
+    pub(in crate::node) async fn warning_of_held_upgrade(&self) -> Result<Option<ClusterWarning>> {
         let version = self.running.store.version();
         if version.required() >= version.known() {
             return Ok(None);
@@ -101,7 +101,7 @@ impl Inner {
             version.required(),
             holders.join(", ")
         );
-        Ok((!holders.is_empty()).then_some(Warning { kind: "upgrade", message }))
+        Ok((!holders.is_empty()).then_some(ClusterWarning { kind: "upgrade", message }))
     }
 }
 

@@ -8,10 +8,10 @@
 //! too soon, and a new planner does not restart the count. The timer only starts a replacement: each range changes its
 //! own membership.
 
-use super::records::Standing;
+use super::records::MemberLifecycle;
 use crate::node::ClusterSettings;
 use crate::node::placement::{Locality, NodeState};
-use crate::node::start::storage::Names;
+use crate::node::start::storage::MemberAddresses;
 use parking_lot::Mutex;
 use quorate_net::runtime::Instant;
 use quorate_storage::NodeId;
@@ -20,34 +20,37 @@ use std::net::SocketAddr;
 use std::time::Duration;
 
 /// A node's knowledge of the members. The lock is held for one call.
-pub(crate) struct Members(Mutex<State>);
+pub(crate) struct MemberCache(Mutex<State>);
 
 #[derive(Default)]
 struct State {
     /// The standing of each node, including removed ones.
-    standings: BTreeMap<NodeId, Standing>,
+    standings: BTreeMap<NodeId, MemberLifecycle>,
     localities: BTreeMap<NodeId, Locality>,
-    /// See [`Members::preferred`].
+    /// See [`MemberCache::preferred`].
     preferred: Locality,
     /// Where the other members are dialled; known before the catalog can be read.
     addresses: BTreeMap<NodeId, Vec<SocketAddr>>,
     /// The names of those that have one, and the addresses last found under these.
-    names: Names,
+    names: MemberAddresses,
     found: BTreeMap<NodeId, Vec<SocketAddr>>,
     /// When each node was last connected, or first watched.
     heard: BTreeMap<NodeId, Instant>,
     dead_after: Duration,
 }
 
-impl Default for Members {
-    fn default() -> Members {
-        Members(Mutex::new(State { dead_after: ClusterSettings::default().dead_node_timeout(), ..State::default() }))
+impl Default for MemberCache {
+    fn default() -> MemberCache {
+        MemberCache(Mutex::new(State {
+            dead_after: ClusterSettings::default().dead_node_timeout(),
+            ..State::default()
+        }))
     }
 }
 
-impl Members {
+impl MemberCache {
     /// Stores the standings and localities that were read from the catalog.
-    pub(crate) fn learn(&self, standings: BTreeMap<NodeId, Standing>, localities: BTreeMap<NodeId, Locality>) {
+    pub(crate) fn learn(&self, standings: BTreeMap<NodeId, MemberLifecycle>, localities: BTreeMap<NodeId, Locality>) {
         let mut state = self.0.lock();
         (state.standings, state.localities) = (standings, localities);
     }
@@ -73,7 +76,7 @@ impl Members {
         self.0.lock().addresses = addresses;
     }
 
-    pub(in crate::node) fn names(&self) -> Names {
+    pub(in crate::node) fn names(&self) -> MemberAddresses {
         self.0.lock().names.clone()
     }
 
@@ -81,7 +84,7 @@ impl Members {
         self.0.lock().names.get(&node.0).cloned()
     }
 
-    pub(in crate::node) fn set_names(&self, names: Names) {
+    pub(in crate::node) fn set_names(&self, names: MemberAddresses) {
         let mut state = self.0.lock();
         state.found.retain(|node, _| names.contains_key(&node.0));
         state.names = names;
@@ -105,21 +108,21 @@ impl Members {
 
     /// Whether the node was removed: then it is no member, whatever certificate it has.
     pub(crate) fn has_removed(&self, node: NodeId) -> bool {
-        self.0.lock().standings.get(&node) == Some(&Standing::Removed)
+        self.0.lock().standings.get(&node) == Some(&MemberLifecycle::Removed)
     }
 
     /// Notes which nodes are `connected` at this moment, and returns the states of all.
     pub(crate) fn observe(&self, connected: &BTreeSet<NodeId>, now: Instant) -> BTreeMap<NodeId, NodeState> {
         let State { standings, heard, dead_after, .. } = &mut *self.0.lock();
         heard.extend(connected.iter().map(|node| (*node, now)));
-        let state = |(node, standing): (&NodeId, &Standing)| {
+        let state = |(node, standing): (&NodeId, &MemberLifecycle)| {
             let silence = now.saturating_duration_since(*heard.entry(*node).or_insert(now));
             let state = match standing {
-                Standing::Removed => NodeState::Gone,
+                MemberLifecycle::Removed => NodeState::Gone,
                 _ if silence >= *dead_after => NodeState::Dead,
-                Standing::Leaves => NodeState::Leaving,
-                Standing::Stays if connected.contains(node) => NodeState::Live,
-                Standing::Stays => NodeState::Suspect,
+                MemberLifecycle::Leaves => NodeState::Leaving,
+                MemberLifecycle::Stays if connected.contains(node) => NodeState::Live,
+                MemberLifecycle::Stays => NodeState::Suspect,
             };
             (*node, state)
         };
@@ -133,16 +136,16 @@ mod tests {
 
     #[test]
     fn a_node_is_dead_after_its_silence_and_not_before() {
-        let (members, node, began) = (Members::default(), NodeId(4), Instant::now());
+        let (members, node, began) = (MemberCache::default(), NodeId(4), Instant::now());
         members.replace_after(Duration::from_secs(10));
         for (seconds, standing, is_connected, state) in [
-            (0, Standing::Stays, false, NodeState::Suspect),
-            (9, Standing::Stays, true, NodeState::Live),
-            (18, Standing::Stays, false, NodeState::Suspect),
-            (19, Standing::Stays, false, NodeState::Dead),
-            (20, Standing::Stays, true, NodeState::Live),
-            (21, Standing::Leaves, true, NodeState::Leaving),
-            (99, Standing::Removed, false, NodeState::Gone),
+            (0, MemberLifecycle::Stays, false, NodeState::Suspect),
+            (9, MemberLifecycle::Stays, true, NodeState::Live),
+            (18, MemberLifecycle::Stays, false, NodeState::Suspect),
+            (19, MemberLifecycle::Stays, false, NodeState::Dead),
+            (20, MemberLifecycle::Stays, true, NodeState::Live),
+            (21, MemberLifecycle::Leaves, true, NodeState::Leaving),
+            (99, MemberLifecycle::Removed, false, NodeState::Gone),
         ] {
             members.learn([(node, standing)].into(), BTreeMap::new());
             let connected = is_connected.then_some(node).into_iter().collect();

@@ -31,22 +31,22 @@ pub(super) mod rejoin;
 pub(super) mod version;
 
 use super::placement::{Locality, voters_among};
-use super::settings::Values;
+use super::settings::ClusterSettingValues;
 use crate::error::{Error, Result, SqlState};
 use bytes::Bytes;
 use quorate_exec::cluster::no_authority;
 use quorate_net::identity::{ClusterAuthority, ClusterId, Identity, NodeKey, ServerCertificate};
 use quorate_net::runtime::Runtime;
-use quorate_net::secret::Reception;
+use quorate_net::secret::SecretAcceptor;
 use quorate_storage::NodeId;
 use quorate_txn::{Client, Scan, Transaction, TxnOptions};
-use records::{ClusterRecord, FormerAuthority, NodeRecord, ReleaseRecord, Standing, VersionRecord};
-use rejoin::Certificate;
+use records::{ClusterRecord, FormerAuthority, MemberLifecycle, NodeRecord, ReleaseRecord, VersionRecord};
+use rejoin::PemCertificate;
 use std::collections::{BTreeMap, BTreeSet};
 use std::sync::{Arc, OnceLock};
 
 /// Attempts of one of this module's transactions before its error is reported.
-const ATTEMPTS: u64 = 20;
+const MAX_ATTEMPTS: u64 = 20;
 
 /// Runs a transaction, again after conflicts. A macro, because a closure that lends the transaction to its future cannot
 /// promise that the future is `Send`.
@@ -65,7 +65,7 @@ macro_rules! transaction {
                 Err(error) => error,
             };
             owned.rollback().await;
-            if !error.is_retryable() || tries == ATTEMPTS {
+            if !error.is_retryable() || tries == MAX_ATTEMPTS {
                 break Err(error);
             }
             tries += 1;
@@ -87,17 +87,17 @@ pub(crate) struct Membership {
     client: Client,
     runtime: Runtime,
     /// Set at the end of a start with a shared secret.
-    reception: Arc<OnceLock<Reception>>,
+    reception: Arc<OnceLock<SecretAcceptor>>,
 }
 
 /// The members and settings, which every node reads periodically.
 #[derive(Default)]
 pub(crate) struct Roster {
     /// All nodes that were ever admitted, by id, with their standing.
-    pub(crate) admitted: Vec<(NodeRecord, Standing)>,
+    pub(crate) admitted: Vec<(NodeRecord, MemberLifecycle)>,
     pub(crate) localities: BTreeMap<NodeId, Locality>,
     pub(crate) preferred: Locality,
-    pub(crate) settings: Values,
+    pub(crate) settings: ClusterSettingValues,
 }
 
 impl Membership {
@@ -177,7 +177,10 @@ impl Membership {
 
     /// Writes the trust of the node in `own`, and returns the trust of each node's listeners with the settings of the
     /// same moment.
-    pub(crate) async fn trust_of_listeners(&self, own: Option<(NodeId, u8)>) -> Result<(BTreeMap<NodeId, u8>, Values)> {
+    pub(crate) async fn trust_of_listeners(
+        &self,
+        own: Option<(NodeId, u8)>,
+    ) -> Result<(BTreeMap<NodeId, u8>, ClusterSettingValues)> {
         transaction!(self, |txn| {
             let mut nodes = BTreeMap::new();
             for (key, row) in scan(txn, records::trust_span()).await? {
@@ -193,7 +196,7 @@ impl Membership {
         })
     }
 
-    pub(crate) async fn settings(&self) -> Result<Values> {
+    pub(crate) async fn settings(&self) -> Result<ClusterSettingValues> {
         transaction!(self, |txn| { settings(txn).await })
     }
 
@@ -202,7 +205,10 @@ impl Membership {
     }
 
     /// Replaces the settings by what `change` makes of them, and returns that.
-    pub(crate) async fn change_settings(&self, change: impl Fn(Values) -> Values) -> Result<Values> {
+    pub(crate) async fn change_settings(
+        &self,
+        change: impl Fn(ClusterSettingValues) -> ClusterSettingValues,
+    ) -> Result<ClusterSettingValues> {
         transaction!(self, |txn| {
             let before = settings(txn).await?;
             let after = change(before.clone());
@@ -226,7 +232,7 @@ impl Membership {
     pub(crate) async fn keep_only(&self, node: NodeId, next: NodeId) -> Result<()> {
         transaction!(self, |txn| {
             for (record, _) in roster(txn).await?.admitted {
-                txn.put(records::standing_key(record.id), records::encode(&Standing::Removed));
+                txn.put(records::standing_key(record.id), records::encode(&MemberLifecycle::Removed));
             }
             txn.delete(records::standing_key(node));
             for (key, _) in scan(txn, records::tokens_span()).await? {
@@ -249,14 +255,14 @@ impl Membership {
     pub(crate) async fn set_standing(
         &self,
         node: NodeId,
-        standing: Standing,
+        standing: MemberLifecycle,
         dead: &BTreeSet<NodeId>,
         factor: usize,
     ) -> Result<()> {
         transaction!(self, |txn| {
             may_stand(&roster(txn).await?.admitted, node, standing, dead, factor)?;
             match standing {
-                Standing::Stays => txn.delete(records::standing_key(node)),
+                MemberLifecycle::Stays => txn.delete(records::standing_key(node)),
                 _ => txn.put(records::standing_key(node), records::encode(&standing)),
             }
             Ok(())
@@ -325,15 +331,15 @@ impl Membership {
         node: NodeId,
         ticket: u64,
         addresses: &[String],
-    ) -> Result<(NodeId, Option<Certificate>)> {
+    ) -> Result<(NodeId, Option<PemCertificate>)> {
         let (now, key) = (self.runtime.wall(), records::successor_key(node, ticket));
         let successor: Result<NodeId> = transaction!(self, |txn| {
             if let Some(successor) = read(txn, &key, "successor").await? {
                 return Ok(successor);
             }
             let successor = enrol(txn, addresses.to_vec(), now).await?.ok_or_else(no_authority)?;
-            if read(txn, &records::standing_key(node), "standing").await? == Some(Standing::Leaves) {
-                txn.put(records::standing_key(successor), records::encode(&Standing::Leaves));
+            if read(txn, &records::standing_key(node), "standing").await? == Some(MemberLifecycle::Leaves) {
+                txn.put(records::standing_key(successor), records::encode(&MemberLifecycle::Leaves));
             }
             txn.put(key.clone(), records::encode(&successor));
             Ok(successor)
@@ -342,7 +348,7 @@ impl Membership {
         let Some(cluster) = self.cluster().await? else { return Ok((successor, None)) };
         let (signer, key) = (authority(&cluster)?, NodeKey::generate().map_err(identity_error)?);
         let node = key.csr_der().and_then(|request| signer.sign(&request, successor.0, now)).map_err(identity_error)?;
-        Ok((successor, Some(Certificate { node, key: key.pem(), authority: cluster.ca_certificate_pem })))
+        Ok((successor, Some(PemCertificate { node, key: key.pem(), authority: cluster.ca_certificate_pem })))
     }
 
     /// Adds a member without a certificate; the caller vouches for it.
@@ -403,7 +409,7 @@ async fn read<T: bincode::Decode<()>>(txn: &mut Transaction, key: &[u8], what: &
     }
 }
 
-async fn settings(txn: &mut Transaction) -> Result<Values> {
+async fn settings(txn: &mut Transaction) -> Result<ClusterSettingValues> {
     Ok(read(txn, &records::settings_key(), "settings").await?.unwrap_or_default())
 }
 
@@ -420,7 +426,7 @@ async fn roster(txn: &mut Transaction) -> Result<Roster> {
                 roster.localities.insert(node, records::decode(&row, "locality")?);
             }
             Some(node) => {
-                let standing = standings.remove(&node).unwrap_or(Standing::Stays);
+                let standing = standings.remove(&node).unwrap_or(MemberLifecycle::Stays);
                 roster.admitted.push((records::decode(&row, "node")?, standing));
             }
         }
@@ -428,27 +434,27 @@ async fn roster(txn: &mut Transaction) -> Result<Roster> {
     Ok(roster)
 }
 
-pub(super) fn members(admitted: Vec<(NodeRecord, Standing)>) -> impl Iterator<Item = NodeRecord> {
-    admitted.into_iter().filter(|(_, standing)| *standing != Standing::Removed).map(|(node, _)| node)
+pub(super) fn members(admitted: Vec<(NodeRecord, MemberLifecycle)>) -> impl Iterator<Item = NodeRecord> {
+    admitted.into_iter().filter(|(_, standing)| *standing != MemberLifecycle::Removed).map(|(node, _)| node)
 }
 
 /// Refuses a standing that a node cannot have.
 fn may_stand(
-    admitted: &[(NodeRecord, Standing)],
+    admitted: &[(NodeRecord, MemberLifecycle)],
     node: NodeId,
-    standing: Standing,
+    standing: MemberLifecycle,
     dead: &BTreeSet<NodeId>,
     factor: usize,
 ) -> Result<()> {
-    if !admitted.iter().any(|(record, standing)| record.id == node && *standing != Standing::Removed) {
+    if !admitted.iter().any(|(record, standing)| record.id == node && *standing != MemberLifecycle::Removed) {
         let message = format!("node {} is no member of the cluster", node.0);
         return Err(Error::new(SqlState::UNDEFINED_OBJECT, message).with_hint("SHOW NODES lists the members."));
     }
-    let stays = |id: NodeId, standing| id != node && standing == Standing::Stays && !dead.contains(&id);
+    let stays = |id: NodeId, standing| id != node && standing == MemberLifecycle::Stays && !dead.contains(&id);
     let staying = admitted.iter().filter(|(record, standing)| stays(record.id, *standing)).count();
-    let members = admitted.iter().filter(|(_, standing)| *standing != Standing::Removed).count();
+    let members = admitted.iter().filter(|(_, standing)| *standing != MemberLifecycle::Removed).count();
     let voters = voters_among(factor.min(members));
-    if standing == Standing::Leaves && staying < voters {
+    if standing == MemberLifecycle::Leaves && staying < voters {
         let message = format!("node {} cannot leave: its replicas would have no place", node.0);
         return Err(Error::new(SqlState::OBJECT_NOT_IN_PREREQUISITE_STATE, message)
             .with_detail(format!("{staying} nodes would stay, and each range has {voters} voting replicas."))

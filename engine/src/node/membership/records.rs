@@ -5,11 +5,11 @@
 //!  03 f0 'a'                   FormerAuthority: the end of the CA certificate that was replaced last
 //!  03 f0 'c'                   ClusterRecord: id, name, CA certificate and key (readable by member nodes only)
 //!  03 f0 'l'                   Locality, the preferred one of leaders, if there is one
-//!  03 f0 'm' node id (8, BE)   Standing, of a member that does not stay
+//!  03 f0 'm' node id (8, BE)   MemberLifecycle, of a member that does not stay
 //!  03 f0 'n' node id (8, BE)   NodeRecord
 //!  03 f0 'o'                   the settings of the cluster that are set, by name
 //!  03 f0 'p' node id (8, BE)   Locality, of a member that has one
-//!  03 f0 'q' node id (8, BE)   Trust (1 byte): when the listeners of a node admit clients without a password
+//!  03 f0 'q' node id (8, BE)   TrustPolicy (1 byte): when the listeners of a node admit clients without a password
 //!  03 f0 'i'                   the node id that the next joiner gets (8, BE)
 //!  03 f0 's'                   a secret of the nodes (32 bytes), made when it is first needed
 //!  03 f0 't' token id (6)      TokenRecord
@@ -60,7 +60,7 @@ pub(crate) struct NodeRecord {
 
 /// Whether a member stays in the cluster.
 #[derive(Clone, Copy, Debug, PartialEq, Eq, Encode, Decode)]
-pub(crate) enum Standing {
+pub(crate) enum MemberLifecycle {
     /// The node stays a member.
     Stays,
     /// The node's replicas move to other nodes.

@@ -13,24 +13,24 @@
 //! have used values that no survivor knows. The ids of an epoch's new nodes begin at a million times the epoch, which
 //! tells a joining node its epoch.
 
-use super::rejoin::{Rejoin, Stage};
+use super::rejoin::{RejoinRecord, RejoinStage};
 use crate::backup::successor_of;
 use crate::error::{Error, Result, SqlState};
 use crate::node::MemoryBudget;
 use crate::node::health::census::has_majority;
 use crate::node::options::{NodeOptions, Storage};
-use crate::node::start::storage::{self, Cluster, NodeHome, Opened, Purpose, storage_error};
-use crate::node::start::{self, Ground};
+use crate::node::start::storage::{self, ClusterFacts, NodeHome, OpenPurpose, OpenedStorage, storage_error};
+use crate::node::start::{self, NodeParts};
 use crate::subscription::stop_after_loss;
 use bincode::{Decode, Encode};
-use quorate_exec::backup::records::{self, Newest, Stored};
+use quorate_exec::backup::records::{self, NewestSeries, StoredRecord};
 use quorate_exec::catalog::store::allocate_ids;
 use quorate_exec::cluster::key_text;
 use quorate_exec::retry;
 use quorate_net::runtime::Runtime;
 use quorate_storage::keys::{CATALOG_PREFIX, DIRECTORY_PREFIX, END_PREFIX, ORACLE_PREFIX, USER_PREFIX};
 use quorate_storage::range::{local, merge};
-use quorate_storage::store::salvage::{self, Piece, Survivor};
+use quorate_storage::store::salvage::{self, SalvagedPiece, SurvivingStore};
 use quorate_storage::version::NEWEST;
 use quorate_storage::{Keyspace, NodeId, RangeId, Span};
 use quorate_txn::Transaction;
@@ -50,15 +50,15 @@ const ORACLE_GAP: u64 = 1 << 40;
 
 /// A directory's record of recoveries.
 #[derive(Clone, Copy, Debug, PartialEq, Eq, Encode, Decode)]
-pub(in crate::node) struct Epoch {
+pub(in crate::node) struct RecoveryEpoch {
     pub(in crate::node) number: u64,
     /// False once a recovery has changed the directory, until that recovery has made it the new cluster.
     pub(super) is_usable: bool,
 }
 
-impl Epoch {
-    pub(in crate::node) fn of(place: &NodeHome, node: NodeId) -> Result<Epoch> {
-        Ok(place.epoch()?.unwrap_or(Epoch { number: node.0 / ID_GAP, is_usable: true }))
+impl RecoveryEpoch {
+    pub(in crate::node) fn of(place: &NodeHome, node: NodeId) -> Result<RecoveryEpoch> {
+        Ok(place.epoch()?.unwrap_or(RecoveryEpoch { number: node.0 / ID_GAP, is_usable: true }))
     }
 
     /// Refuses a directory from which no node may start.
@@ -93,7 +93,7 @@ pub struct RecoveryPlan {
 /// and parts of them: it is for a majority that will not come back.
 pub struct Recovery {
     /// The first becomes the cluster.
-    survivors: Vec<Survivor>,
+    survivors: Vec<SurvivingStore>,
     places: Vec<NodeHome>,
     plan: RecoveryPlan,
     runtime: Runtime,
@@ -120,12 +120,14 @@ impl Recovery {
         for storage in std::iter::once(target).chain(others) {
             let name = name_of(&storage);
             let (survivor, place) = open_survivor(storage, &runtime).await?;
-            clusters.push((place.identity()?.map(|own| own.cluster()), Epoch::of(&place, survivor.node)?.number));
+            clusters
+                .push((place.identity()?.map(|own| own.cluster()), RecoveryEpoch::of(&place, survivor.node)?.number));
             if clusters.first() != clusters.last() {
                 let message = format!("{name} is of another cluster or epoch than {target_name}");
                 return Err(Error::new(SqlState::CONFIG_FILE_ERROR, message));
             }
-            let is_sound = place.rejoin()?.stage == Stage::Sound && !survivor.is_damaged().map_err(storage_error)?;
+            let is_sound =
+                place.rejoin()?.stage == RejoinStage::Sound && !survivor.is_damaged().map_err(storage_error)?;
             sound.extend(is_sound.then_some(survivor.node));
             survivors.push(survivor);
             places.push(place);
@@ -153,14 +155,16 @@ impl Recovery {
     #[crate::boxed]
     pub async fn run(self) -> Result<()> {
         let Recovery { mut survivors, mut places, plan, runtime } = self;
-        places.iter().try_for_each(|place| place.set_epoch(Epoch { number: plan.epoch - 1, is_usable: false }))?;
+        places
+            .iter()
+            .try_for_each(|place| place.set_epoch(RecoveryEpoch { number: plan.epoch - 1, is_usable: false }))?;
         let rebuilt = runtime.blocking(move || rebuild(&survivors).map(|()| survivors.swap_remove(0))).await;
-        let Survivor { node: id, engine, log } =
+        let SurvivingStore { node: id, engine, log } =
             rebuilt.ok_or_else(|| Error::internal("the recovery panicked"))?.map_err(storage_error)?;
         let place = places.swap_remove(0);
-        place.set_cluster(&Cluster { members: Vec::new(), ..place.cluster()? })?;
-        place.set_rejoin(&Rejoin::default())?;
-        let node = start::build(Ground::new(Opened::new(engine, log, place), id, runtime), None).await?;
+        place.set_cluster(&ClusterFacts { members: Vec::new(), ..place.cluster()? })?;
+        place.set_rejoin(&RejoinRecord::default())?;
+        let node = start::build(NodeParts::new(OpenedStorage::new(engine, log, place), id, runtime), None).await?;
         node.inner.membership.keep_only(id, NodeId(plan.epoch * ID_GAP + 1)).await?;
         let (client, random) = (&node.inner.running.client, node.inner.runtime.random_u64());
         retry(client, |txn| Box::pin(begin_series(txn, random))).await?;
@@ -173,7 +177,7 @@ impl Recovery {
             // An older catalog would give a new table the id, and so the rows, of one that it does not know.
             allocate_ids(client, OID_GAP).await?;
         }
-        let epoch = Epoch { number: plan.epoch, is_usable: true };
+        let epoch = RecoveryEpoch { number: plan.epoch, is_usable: true };
         node.inner.running.place.lock().as_ref().map_or(Ok(()), |place| place.set_epoch(epoch))?;
         node.shutdown().await
     }
@@ -181,9 +185,10 @@ impl Recovery {
 
 /// Makes the next backup into each store a full one in a new series: the old one may have commits that the cluster has lost.
 async fn begin_series(txn: &mut Transaction, random: u64) -> Result<()> {
-    for series in records::all::<Newest>(txn).await? {
-        let next = Newest { writer: successor_of(series.writer, random), id: 0, time: 0, marks: Vec::new(), ..series };
-        txn.put(Newest::key(&next.suffix()), next.to_bytes());
+    for series in records::all::<NewestSeries>(txn).await? {
+        let next =
+            NewestSeries { writer: successor_of(series.writer, random), id: 0, time: 0, marks: Vec::new(), ..series };
+        txn.put(NewestSeries::key(&next.suffix()), next.to_bytes());
     }
     Ok(())
 }
@@ -195,19 +200,19 @@ fn name_of(storage: &Storage) -> String {
     }
 }
 
-async fn open_survivor(storage: Storage, runtime: &Runtime) -> Result<(Survivor, NodeHome)> {
+async fn open_survivor(storage: Storage, runtime: &Runtime) -> Result<(SurvivingStore, NodeHome)> {
     let name = name_of(&storage);
     let no_node = || Error::new(SqlState::CONFIG_FILE_ERROR, format!("{name} is not the directory of a node"));
     if matches!(&storage, Storage::Directory(path) if !path.join(storage::NODE_FILE).is_file()) {
         return Err(no_node());
     }
     let budget = MemoryBudget::of_options(&NodeOptions::memory());
-    let opened = storage::open(storage, Purpose::Recovery, NEWEST, budget, runtime);
-    let Opened { engine, log, kept, place, .. } = opened.await?;
+    let opened = storage::open(storage, OpenPurpose::Recovery, NEWEST, budget, runtime);
+    let OpenedStorage { engine, log, kept, place, .. } = opened.await?;
     if let Some(kept) = kept {
         kept.forget();
     }
-    let survivor = Survivor { node: place.node()?.ok_or_else(no_node)?, engine, log };
+    let survivor = SurvivingStore { node: place.node()?.ok_or_else(no_node)?, engine, log };
     let now = runtime.wall();
     // Otherwise the plan would use the members and ranges as of the engine's last flush, and choose blocks that cannot
     // be read.
@@ -217,7 +222,7 @@ async fn open_survivor(storage: Storage, runtime: &Runtime) -> Result<(Survivor,
 }
 
 /// The pieces of the keyspace. The system's ranges are pieces of their own even where no replica survives.
-fn pieces(survivors: &[Survivor]) -> Result<Vec<Piece>, quorate_storage::Error> {
+fn pieces(survivors: &[SurvivingStore]) -> Result<Vec<SalvagedPiece>, quorate_storage::Error> {
     salvage::pieces(
         survivors,
         &[&[DIRECTORY_PREFIX], &[ORACLE_PREFIX], &[CATALOG_PREFIX], &[USER_PREFIX], &[END_PREFIX]],
@@ -225,10 +230,10 @@ fn pieces(survivors: &[Survivor]) -> Result<Vec<Piece>, quorate_storage::Error> 
 }
 
 /// Only `sound` nodes count for a majority: the others may lack what they have acknowledged, or be unable to read it.
-fn assess(survivors: &[Survivor], sound: &BTreeSet<NodeId>) -> Result<RecoveryPlan> {
+fn assess(survivors: &[SurvivingStore], sound: &BTreeSet<NodeId>) -> Result<RecoveryPlan> {
     let shown = |key: &[u8]| key_text(&Default::default(), key);
     let mut plan = RecoveryPlan::default();
-    for Piece { span, source, patches } in pieces(survivors).map_err(storage_error)? {
+    for SalvagedPiece { span, source, patches } in pieces(survivors).map_err(storage_error)? {
         let unreadable = patches.iter().flatten().filter(|patch| patch.source.is_none());
         plan.lost.extend(unreadable.map(|patch| (shown(&patch.span.start), shown(&patch.span.end))));
         match source {
@@ -253,8 +258,8 @@ fn assess(survivors: &[Survivor], sound: &BTreeSet<NodeId>) -> Result<RecoveryPl
 }
 
 /// Makes the first survivor the only replica of everything.
-fn rebuild(survivors: &[Survivor]) -> Result<(), quorate_storage::Error> {
-    survivors.iter().try_for_each(Survivor::apply_whole_log)?;
+fn rebuild(survivors: &[SurvivingStore]) -> Result<(), quorate_storage::Error> {
+    survivors.iter().try_for_each(SurvivingStore::apply_whole_log)?;
     survivors[0].note_harm()?;
     let (target, pieces) = (&survivors[0], pieces(survivors)?);
     let known = || pieces.iter().filter_map(|piece| piece.source.as_ref()).map(|(_, range)| range);
@@ -262,7 +267,7 @@ fn rebuild(survivors: &[Survivor]) -> Result<(), quorate_storage::Error> {
     let mut last_id = known().map(|range| range.id.0).max().unwrap_or(0) + ID_GAP;
     let first_ranges = start::first_ranges(target.node);
     let (mut ranges, mut ops, mut without_history, mut seen) = (Vec::new(), Vec::new(), Vec::new(), 0);
-    for piece @ Piece { span, source, patches } in &pieces {
+    for piece @ SalvagedPiece { span, source, patches } in &pieces {
         // A range id stays with the range's first key.
         let mut former = source.iter().map(|(_, range)| range).chain(&first_ranges);
         let id = former.find(|range| range.span.start == span.start).map_or_else(
@@ -288,7 +293,7 @@ fn rebuild(survivors: &[Survivor]) -> Result<(), quorate_storage::Error> {
     // Above all old IDs, and below all new ones.
     let floor = (seen + ORACLE_GAP / 2).to_be_bytes();
     ops.extend(without_history.into_iter().map(|range| local::put_floor(range, HISTORY_FLOOR, floor.to_vec())));
-    target.take(&Piece { span: Span::prefix(&[DIRECTORY_PREFIX]), source: None, patches: None }, survivors)?;
+    target.take(&SalvagedPiece { span: Span::prefix(&[DIRECTORY_PREFIX]), source: None, patches: None }, survivors)?;
     ops.extend(DirectoryService::rebuild(&ranges, RangeId(last_id)));
     ops.extend(OracleService::skip_ahead(target.engine.as_ref(), seen, ORACLE_GAP)?);
     target.restart_with(&ranges, ops)

@@ -14,54 +14,54 @@
 //!
 //! Invariant: no data is deleted before the cluster has removed the id that it belongs to.
 
-use super::gate::Forgotten;
+use super::gate::DataLoss;
 use super::identity_error;
-use super::records::Standing;
-use super::version::Noted;
+use super::records::MemberLifecycle;
+use super::version::StoredVersion;
 use crate::error::{Error, Result, SqlState};
-use crate::node::Inner;
-use crate::node::health::census::Census;
-use crate::node::start::storage::{NodeHome, Opened, storage_error};
+use crate::node::NodeInner;
+use crate::node::health::census::RangeCensus;
+use crate::node::start::storage::{NodeHome, OpenedStorage, storage_error};
 use crate::node::upkeep::rest;
 use bincode::{Decode, Encode};
 use quorate_net::identity::Identity;
-use quorate_storage::store::{Chain, has_lost_state};
+use quorate_storage::store::{BootHistory, has_lost_state};
 use quorate_storage::{Error as StorageError, NodeId};
 use std::collections::BTreeSet;
 use std::sync::Weak;
 use std::time::Duration;
 
 /// The pause before a step that was not possible is retried.
-const AGAIN: Duration = Duration::from_secs(1);
+const RETRY_PAUSE: Duration = Duration::from_secs(1);
 
 /// A directory's progress in rejoining.
 #[derive(Clone, Debug, Default, PartialEq, Eq, Encode, Decode)]
-pub(in crate::node) struct Rejoin {
-    pub(in crate::node) stage: Stage,
+pub(in crate::node) struct RejoinRecord {
+    pub(in crate::node) stage: RejoinStage,
     /// Earlier ids of this directory that may still be members.
     former: Vec<NodeId>,
 }
 
-impl Rejoin {
+impl RejoinRecord {
     /// The record of an empty directory that has joined in the place of these members.
-    pub(super) fn after(former: Vec<NodeId>) -> Rejoin {
-        Rejoin { stage: Stage::Sound, former }
+    pub(super) fn after(former: Vec<NodeId>) -> RejoinRecord {
+        RejoinRecord { stage: RejoinStage::Sound, former }
     }
 }
 
 #[derive(Clone, Debug, Default, PartialEq, Eq, Encode, Decode)]
-pub(in crate::node) enum Stage {
+pub(in crate::node) enum RejoinStage {
     #[default]
     Sound,
     /// The ticket makes an enrolment whose answer was lost repeatable.
     Forgotten {
-        forgotten: Forgotten,
+        forgotten: DataLoss,
         ticket: u64,
     },
     Enrolled {
         former: NodeId,
         successor: NodeId,
-        certificate: Option<Certificate>,
+        certificate: Option<PemCertificate>,
     },
     /// The directory is kept as evidence, and no node starts from it.
     Diverged(String),
@@ -69,13 +69,13 @@ pub(in crate::node) enum Stage {
 
 /// The parts of an [`Identity`], as PEM.
 #[derive(Clone, PartialEq, Eq, Encode, Decode)]
-pub(crate) struct Certificate {
+pub(crate) struct PemCertificate {
     pub(in crate::node) node: String,
     pub(in crate::node) key: String,
     pub(in crate::node) authority: String,
 }
 
-impl std::fmt::Debug for Certificate {
+impl std::fmt::Debug for PemCertificate {
     fn fmt(&self, f: &mut std::fmt::Formatter<'_>) -> std::fmt::Result {
         f.debug_struct("Certificate").finish_non_exhaustive()
     }
@@ -83,30 +83,41 @@ impl std::fmt::Debug for Certificate {
 
 /// Switches the directory to its successor's id, if one is enrolled. Every step can be repeated.
 pub(in crate::node) fn resume(place: &NodeHome) -> Result<()> {
-    let Rejoin { stage: Stage::Enrolled { former, successor, certificate }, former: mut all } = place.rejoin()? else {
+    let RejoinRecord { stage: RejoinStage::Enrolled { former, successor, certificate }, former: mut all } =
+        place.rejoin()?
+    else {
         return Ok(());
     };
     place.set_aside(former)?;
-    if let Some(Certificate { node, key, authority }) = certificate {
+    if let Some(PemCertificate { node, key, authority }) = certificate {
         place.set_identity(&Identity::from_pem(&node, &key, &authority).map_err(identity_error)?)?;
     }
     // The new id has to announce its release.
-    place.set_noted(&Noted { release: Noted::nothing().release, ..place.noted()?.unwrap_or_else(Noted::nothing) })?;
+    place.set_noted(&StoredVersion {
+        release: StoredVersion::nothing().release,
+        ..place.noted()?.unwrap_or_else(StoredVersion::nothing)
+    })?;
     place.set_node(successor)?;
     all.push(former);
-    place.set_rejoin(&Rejoin { stage: Stage::Sound, former: all })
+    place.set_rejoin(&RejoinRecord { stage: RejoinStage::Sound, former: all })
 }
 
 /// Finds out whether the node may use its data. If not, `opened` is left without it.
 ///
 /// # Errors
 /// The directory has diverged, or its data is lost and there are no others to get it from.
-pub(in crate::node) fn examine(opened: &mut Opened, founds: bool, has_network: bool) -> Result<Option<Forgotten>> {
+pub(in crate::node) fn examine(
+    opened: &mut OpenedStorage,
+    founds: bool,
+    has_network: bool,
+) -> Result<Option<DataLoss>> {
     let forgotten = match opened.place.rejoin()?.stage {
-        Stage::Diverged(reason) => return Err(storage_error(StorageError::Diverged(reason))),
-        Stage::Forgotten { forgotten, .. } if has_network => forgotten,
-        Stage::Forgotten { forgotten, .. } => return Err(storage_error(StorageError::Forgotten(forgotten.reason))),
-        Stage::Sound | Stage::Enrolled { .. } => {
+        RejoinStage::Diverged(reason) => return Err(storage_error(StorageError::Diverged(reason))),
+        RejoinStage::Forgotten { forgotten, .. } if has_network => forgotten,
+        RejoinStage::Forgotten { forgotten, .. } => {
+            return Err(storage_error(StorageError::Forgotten(forgotten.reason)));
+        }
+        RejoinStage::Sound | RejoinStage::Enrolled { .. } => {
             if !founds && has_lost_state(opened.engine.as_ref(), opened.log.as_ref()).map_err(storage_error)? {
                 opened.lost = Some("state/ is missing or empty, but log/ is not".to_owned());
             }
@@ -114,7 +125,7 @@ pub(in crate::node) fn examine(opened: &mut Opened, founds: bool, has_network: b
             if !has_network || opened.place.cluster()?.members.is_empty() {
                 return Err(storage_error(StorageError::Damaged(reason)));
             }
-            Forgotten { reason, chain: Chain::default() }
+            DataLoss { reason, history: BootHistory::default() }
         }
     };
     opened.close_data();
@@ -122,7 +133,7 @@ pub(in crate::node) fn examine(opened: &mut Opened, founds: bool, has_network: b
 }
 
 /// Takes the next step of rejoining, if the node is doing so, and records a failure that begins or ends it.
-pub(in crate::node) async fn run(node: Weak<Inner>) {
+pub(in crate::node) async fn run(node: Weak<NodeInner>) {
     let mut told = None;
     while let Some(inner) = node.upgrade() {
         let step = match &inner.gate.forgotten {
@@ -133,12 +144,12 @@ pub(in crate::node) async fn run(node: Weak<Inner>) {
         if told.replace(error.sqlstate()) != Some(error.sqlstate()) {
             tracing::warn!(%error, "this node waits to rejoin its cluster, and keeps its old data meanwhile");
         }
-        rest(inner, AGAIN).await;
+        rest(inner, RETRY_PAUSE).await;
     }
 }
 
 /// Waits for a failure of the store, and records it if it has to outlast the process.
-pub(in crate::node) async fn watch(node: Weak<Inner>) {
+pub(in crate::node) async fn watch(node: Weak<NodeInner>) {
     let Some(store) = node.upgrade().map(|inner| inner.running.store.clone()) else { return };
     store.failed().await;
     if let Some(Err(error)) = node.upgrade().map(|inner| inner.note_failure()) {
@@ -147,16 +158,16 @@ pub(in crate::node) async fn watch(node: Weak<Inner>) {
 }
 
 /// Checks that each range of a node has a majority and a leader elsewhere. That leader has every raft-committed entry.
-fn check_dispensable(census: &Census, node: NodeId) -> Result<()> {
+fn check_dispensable(census: &RangeCensus, node: NodeId) -> Result<()> {
     let mut unled = census.ranges_on(node).filter(|range| range.leader.is_none_or(|leader| leader == node));
     let Some(range) = census.needing(node).or_else(|| Some(unled.next()?.descriptor.id)) else { return Ok(()) };
     let message = format!("{range} has no majority or no leader without node {}", node.0);
     Err(Error::new(SqlState::OBJECT_NOT_IN_PREREQUISITE_STATE, message))
 }
 
-impl Inner {
+impl NodeInner {
     /// Changes the directory's record of rejoining; fails once the node has ended.
-    fn change_rejoin<T>(&self, change: impl FnOnce(&mut Rejoin) -> T) -> Result<T> {
+    fn change_rejoin<T>(&self, change: impl FnOnce(&mut RejoinRecord) -> T) -> Result<T> {
         let place = self.running.place.lock();
         let place = place.as_deref().ok_or_else(|| Error::new(SqlState::ADMIN_SHUTDOWN, "the node has ended"))?;
         let before = place.rejoin()?;
@@ -171,32 +182,33 @@ impl Inner {
     /// Records that the store has forgotten or diverged. Returns whether the next start continues with rejoining.
     pub(in crate::node) fn note_failure(&self) -> Result<bool> {
         match self.running.store.failure() {
-            Some(StorageError::Forgotten(reason)) => {
-                self.note_forgotten(&Forgotten { reason, chain: self.running.store.marks().chain() }).map(|_| true)
-            }
+            Some(StorageError::Forgotten(reason)) => self
+                .note_forgotten(&DataLoss { reason, history: self.running.store.positions().history() })
+                .map(|_| true),
             Some(StorageError::Diverged(reason)) => {
-                self.change_rejoin(|rejoin| rejoin.stage = Stage::Diverged(reason)).map(|()| false)
+                self.change_rejoin(|rejoin| rejoin.stage = RejoinStage::Diverged(reason)).map(|()| false)
             }
             _ => Ok(false),
         }
     }
 
     /// Records that the node has forgotten. Returns the ticket for its enrolment, unless that is done.
-    fn note_forgotten(&self, forgotten: &Forgotten) -> Result<Option<u64>> {
+    fn note_forgotten(&self, forgotten: &DataLoss) -> Result<Option<u64>> {
         self.change_rejoin(|rejoin| {
-            if rejoin.stage == Stage::Sound {
-                rejoin.stage = Stage::Forgotten { forgotten: forgotten.clone(), ticket: self.runtime.random_u64() };
+            if rejoin.stage == RejoinStage::Sound {
+                rejoin.stage =
+                    RejoinStage::Forgotten { forgotten: forgotten.clone(), ticket: self.runtime.random_u64() };
             }
-            if let Stage::Forgotten { ticket, .. } = rejoin.stage { Some(ticket) } else { None }
+            if let RejoinStage::Forgotten { ticket, .. } = rejoin.stage { Some(ticket) } else { None }
         })
     }
 
     #[crate::boxed]
-    async fn enrol_successor(&self, forgotten: &Forgotten) -> Result<()> {
+    async fn enrol_successor(&self, forgotten: &DataLoss) -> Result<()> {
         check_dispensable(&self.census().await?, self.id)?;
         let Some(ticket) = self.note_forgotten(forgotten)? else { return Ok(()) };
         let (successor, certificate) = self.membership.succeed(self.id, ticket, &self.advertised).await?;
-        self.change_rejoin(|rejoin| rejoin.stage = Stage::Enrolled { former: self.id, successor, certificate })?;
+        self.change_rejoin(|rejoin| rejoin.stage = RejoinStage::Enrolled { former: self.id, successor, certificate })?;
         let reason = format!("{}; it goes on as node {}", forgotten.reason, successor.0);
         self.running.store.fail(StorageError::Forgotten(reason));
         Ok(())
@@ -215,7 +227,7 @@ impl Inner {
             let leaving = if census.answering.contains(&node) { self.id } else { node };
             check_dispensable(&census, leaving)?;
             let factor = self.settings().replication_factor();
-            self.membership.set_standing(leaving, Standing::Removed, &BTreeSet::new(), factor).await?;
+            self.membership.set_standing(leaving, MemberLifecycle::Removed, &BTreeSet::new(), factor).await?;
             if leaving == self.id {
                 let reason = format!("its directory was a copy of that of node {}, which still runs", node.0);
                 self.running.store.fail(StorageError::Diverged(reason));

@@ -13,7 +13,7 @@
 //! So before the first message or entry of version 2 exists, no directory of the cluster can be opened by a release
 //! that does not know 2. That holds whichever binary a node is started with next, and whatever it has missed while it
 //! was down. In case such releases start on another directory, their connections and joins are refused with an
-//! explanation (`quorate_net::Versions`, [`crate::node::membership`]).
+//! explanation (`quorate_net::ProtocolVersions`, [`crate::node::membership`]).
 //!
 //! A member that is down holds the version back until it has run the new release. So does one that was asked to hold it
 //! ([`super::hold`]).
@@ -23,7 +23,7 @@
 
 use super::records::{ReleaseRecord, VersionRecord};
 use crate::error::Result;
-use crate::node::Inner;
+use crate::node::NodeInner;
 use bincode::{Decode, Encode};
 use quorate_storage::ClusterVersion;
 use quorate_storage::mutation::planted;
@@ -34,13 +34,13 @@ use std::time::Duration;
 /// The version of a cluster that has no row for it.
 pub(super) const FIRST: VersionRecord = VersionRecord { required: OLDEST, reached: OLDEST };
 /// How often a node checks whether the others are ready.
-const LOOK: Duration = Duration::from_secs(1);
+const POLL_INTERVAL: Duration = Duration::from_secs(1);
 /// The name shown for releases that do not announce themselves.
 const UNANNOUNCED: &str = "0.1.0";
 
 /// A directory's record of the cluster's version. Its encoding must never change: every later release reads it.
 #[derive(Clone, Debug, PartialEq, Eq, Encode, Decode)]
-pub(in crate::node) struct Noted {
+pub(in crate::node) struct StoredVersion {
     /// The version that a release must know to open the directory.
     pub(in crate::node) required: u16,
     /// The version that the cluster had reached.
@@ -49,20 +49,20 @@ pub(in crate::node) struct Noted {
     pub(in crate::node) release: String,
 }
 
-impl Noted {
+impl StoredVersion {
     /// The record of a directory that has none: it is new, or was used by a release without versions.
-    pub(in crate::node) fn nothing() -> Noted {
-        Noted { required: OLDEST, reached: OLDEST, release: UNANNOUNCED.to_owned() }
+    pub(in crate::node) fn nothing() -> StoredVersion {
+        StoredVersion { required: OLDEST, reached: OLDEST, release: UNANNOUNCED.to_owned() }
     }
 
     /// The record of the first node of a cluster, founded by a release that knows `known`.
-    pub(in crate::node) fn founded(known: u16) -> Noted {
-        Noted { required: known, reached: known, release: this_release() }
+    pub(in crate::node) fn founded(known: u16) -> StoredVersion {
+        StoredVersion { required: known, reached: known, release: this_release() }
     }
 
     /// The record of a node that has joined a cluster which requires this version.
-    pub(in crate::node) fn joined(required: u16) -> Noted {
-        Noted { required: required.max(OLDEST), ..Noted::nothing() }
+    pub(in crate::node) fn joined(required: u16) -> StoredVersion {
+        StoredVersion { required: required.max(OLDEST), ..StoredVersion::nothing() }
     }
 
     /// The version with which the node starts.
@@ -99,15 +99,15 @@ pub(in crate::node) fn next(agreed: VersionRecord, members: &[ReleaseRecord]) ->
 }
 
 /// Announces this node's release, and takes part until the cluster has reached the version that it knows.
-pub(in crate::node) async fn rise(node: Weak<Inner>) {
+pub(in crate::node) async fn rise(node: Weak<NodeInner>) {
     while let Some(inner) = node.upgrade() {
         let pause = match inner.look_at_version().await {
-            Ok(Step::Done) => return,
-            Ok(Step::Noted) => Duration::ZERO,
-            Ok(Step::Waits) => LOOK,
+            Ok(UpgradeStep::Done) => return,
+            Ok(UpgradeStep::Noted) => Duration::ZERO,
+            Ok(UpgradeStep::Waits) => POLL_INTERVAL,
             Err(error) => {
                 tracing::debug!(%error, "the cluster's version cannot be looked at now");
-                LOOK
+                POLL_INTERVAL
             }
         };
         let runtime = inner.runtime.clone();
@@ -116,7 +116,7 @@ pub(in crate::node) async fn rise(node: Weak<Inner>) {
     }
 }
 
-pub(in crate::node) enum Step {
+pub(in crate::node) enum UpgradeStep {
     /// The cluster has reached all that this release knows, or requires more.
     Done,
     /// The directory now requires a newer version, which must be announced to the others.
@@ -125,20 +125,20 @@ pub(in crate::node) enum Step {
     Waits,
 }
 
-impl Inner {
+impl NodeInner {
     /// Waits until a node that has just joined knows the version that its cluster has reached. Its admission names only
     /// the required version, so its first clients would be refused features that the cluster has.
     pub(in crate::node) async fn learn_version(&self) {
         let version = self.running.store.version();
         let learned = async {
             while version.reached() < version.required() {
-                self.runtime.sleep(LOOK / 100).await;
+                self.runtime.sleep(POLL_INTERVAL / 100).await;
             }
         };
         self.runtime.timeout(quorate_txn::timing::UNAVAILABLE_AFTER, learned).await;
     }
 
-    pub(in crate::node) async fn look_at_version(&self) -> Result<Step> {
+    pub(in crate::node) async fn look_at_version(&self) -> Result<UpgradeStep> {
         let version = self.running.store.version();
         let own = release(version);
         let VersionRecord { required, reached } = self.membership.agree(self.id, &own).await?;
@@ -147,20 +147,20 @@ impl Inner {
             let outdated = quorate_storage::Error::Outdated { found: required, known: version.known() };
             tracing::error!(error = %outdated, "this node is too old for its cluster");
             self.running.store.fail(outdated);
-            return Ok(Step::Done);
+            return Ok(UpgradeStep::Done);
         }
         // A directory never goes back, not even where the row is missing, as in a simulated cluster.
         let (required, reached) = (required.max(version.required()), reached.max(version.reached()));
-        let (before, noted) = (version.reached(), Noted { required, reached, release: own.release });
+        let (before, noted) = (version.reached(), StoredVersion { required, reached, release: own.release });
         self.running.place.lock().as_deref().map_or(Ok(()), |place| place.set_noted(&noted))?;
         version.learn(required, reached);
         if reached > before {
             tracing::info!(version = reached, "the cluster has reached a new version");
         }
         Ok(match () {
-            () if own.noted < required => Step::Noted,
-            () if reached == version.known() => Step::Done,
-            () => Step::Waits,
+            () if own.noted < required => UpgradeStep::Noted,
+            () if reached == version.known() => UpgradeStep::Done,
+            () => UpgradeStep::Waits,
         })
     }
 }

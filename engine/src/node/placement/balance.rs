@@ -6,15 +6,15 @@
 //!   it is above the level, and no move helps      its largest range is divided
 //! ```
 //! A node's load is the cost of the ranges that it leads and follows, of the oracle, and of its own sessions' requests. It counts
-//! the moves that are under way as done. Each move is a [`Goal`], which `replicas.rs` and `leaders.rs` reach step by step.
+//! the moves that are under way as done. Each move is a [`LoadMove`], which `replicas.rs` and `leaders.rs` reach step by step.
 //!
 //! Invariant: no move here raises the overlap of failure domains. It brings a range to its home, or else keeps it there and lowers
 //! the sum of the squared loads. The balance of bytes ranks below these, and leaves warm ranges alone. So moves end.
 
-use super::heat::Heat;
-use super::space::Space;
-use super::strain::Strains;
-use super::survey::{Goal, LedRange, Survey, Swap};
+use super::heat::LastLoad;
+use super::space::BytesByNode;
+use super::strain::LoadDeviations;
+use super::survey::{ClusterSurvey, LedRange, LoadMove, VoterSwap};
 use super::traffic::LoadReports;
 use quorate_net::runtime::Instant;
 use quorate_sort::IndirectSort;
@@ -23,39 +23,39 @@ use std::cmp::Reverse;
 use std::collections::{BTreeMap, BTreeSet};
 
 /// Loads are balanced once the warm ranges together have this many times the rate of one.
-const WORTHWHILE: u64 = 5;
+const MIN_LOAD_FACTOR: u64 = 5;
 /// The fractions (1/n) of the level and of the moved cost by which a move must lower the greater of two loads, since rates vary.
-const MARGIN: (u64, u64) = (16, 3);
+const GAIN_MARGIN: (u64, u64) = (16, 3);
 /// The fraction (1/n) of the level from which on a heavy node's range is divided, and that once none of its ranges can move.
-const DIVIDED: (u64, u64) = (2, 8);
+const SPLIT_FRACTION: (u64, u64) = (2, 8);
 /// A range is divided into pieces of this fraction (1/n) of the level, and into so many at most.
-const PIECES: (u64, u64) = (6, 32);
+const PIECE_FRACTION: (u64, u64) = (6, 32);
 
 /// Gives new goals to free items, once in each window. Returns the ranges to divide, each with its number of pieces.
 pub(super) fn choose(
-    survey: &Survey,
+    survey: &ClusterSurvey,
     reports: &LoadReports,
-    items: &mut [Item],
-    strains: &mut Strains,
+    items: &mut [LoadedRange],
+    strains: &mut LoadDeviations,
     now: Instant,
 ) -> BTreeMap<RangeId, u32> {
     let mut scales = Scales::new(survey, reports, items);
     for item in items.iter_mut().filter(|item| item.may_go_home) {
         if let Some(goal) = item.heat.current_home(now).and_then(|home| scales.homeward(item, home)) {
             scales.adopt(item, goal);
-            item.purpose = Purpose::Home;
+            item.purpose = MovePurpose::Home;
         }
     }
     let rate: u64 = items.iter().filter(|item| item.heat.is_warm()).map(|item| item.heat.load.rate()).sum();
-    if rate < WORTHWHILE * survey.warm {
-        *strains = Strains::default();
+    if rate < MIN_LOAD_FACTOR * survey.warm {
+        *strains = LoadDeviations::default();
         return BTreeMap::new();
     }
     strains.add_window(&scales.loads, scales.find_level(items), now);
-    let count_free = |items: &[Item]| items.iter().filter(|item| item.is_free).count();
+    let count_free = |items: &[LoadedRange]| items.iter().filter(|item| item.is_free).count();
     let (free, divisions) = (count_free(items), scales.even_out(items, strains));
     // A move home upsets the balance too. Without a pass, a small excess would cause moves only minutes later.
-    if count_free(items) < free || items.iter().any(|item| item.purpose == Purpose::Home) {
+    if count_free(items) < free || items.iter().any(|item| item.purpose == MovePurpose::Home) {
         strains.note_move(now);
     }
     divisions
@@ -63,33 +63,33 @@ pub(super) fn choose(
 
 /// The reason for a move. Each has its own wait, so that moves for balance do not keep a range from its caller.
 #[derive(Clone, Copy, Debug, PartialEq, Eq, PartialOrd, Ord)]
-pub(super) enum Purpose {
+pub(super) enum MovePurpose {
     Home,
     Balance,
 }
 
 /// A range that is used.
-pub(super) struct Item<'a> {
+pub(super) struct LoadedRange<'a> {
     pub(super) range: &'a LedRange,
-    pub(super) heat: &'a Heat,
-    pub(super) goal: Goal,
+    pub(super) heat: &'a LastLoad,
+    pub(super) goal: LoadMove,
     /// The purpose of a goal that it is given in this round.
-    pub(super) purpose: Purpose,
+    pub(super) purpose: MovePurpose,
     /// Whether it may be moved or divided for balance in this round.
     pub(super) is_free: bool,
     pub(super) may_go_home: bool,
 }
 
-impl Item<'_> {
+impl LoadedRange<'_> {
     /// The cost of its leader, and that of a follower.
     fn costs(&self) -> (u64, u64) {
         (self.heat.cost.leader as u64, self.heat.cost.follower as u64)
     }
 
     /// The cost of each voter once `goal` is reached.
-    fn shares(&self, goal: Goal) -> Vec<(NodeId, u64)> {
+    fn shares(&self, goal: LoadMove) -> Vec<(NodeId, u64)> {
         let (mut voters, costs) = (self.range.voters(), self.costs());
-        if let Some(Swap { from, to }) = goal.swap {
+        if let Some(VoterSwap { from, to }) = goal.swap {
             voters.retain(|node| ![from, to].contains(node));
             voters.push(to);
         }
@@ -105,17 +105,17 @@ impl Item<'_> {
 
 /// The loads of the nodes, once the goals chosen so far are reached.
 struct Scales<'a> {
-    survey: &'a Survey,
+    survey: &'a ClusterSurvey,
     loads: BTreeMap<NodeId, u64>,
     /// The nodes that may take load, lightest first.
     open: BTreeSet<(u64, NodeId)>,
-    space: Space,
+    space: BytesByNode,
 }
 
 impl<'a> Scales<'a> {
-    fn new(survey: &'a Survey, reports: &LoadReports, items: &[Item]) -> Scales<'a> {
+    fn new(survey: &'a ClusterSurvey, reports: &LoadReports, items: &[LoadedRange]) -> Scales<'a> {
         let mut loads: BTreeMap<NodeId, u64> = survey.nodes.keys().map(|node| (*node, 0)).collect();
-        let mut space = Space::of(survey);
+        let mut space = BytesByNode::of(survey);
         for item in items {
             if let Some(swap) = item.goal.swap.filter(|swap| item.range.descriptor.replica_on(swap.to).is_none()) {
                 space.add(swap.to, item.range.bytes);
@@ -133,7 +133,7 @@ impl<'a> Scales<'a> {
     }
 
     /// The loads of the nodes that a new goal concerns, once it is reached.
-    fn after(&self, item: &Item, goal: Goal) -> BTreeMap<NodeId, u64> {
+    fn after(&self, item: &LoadedRange, goal: LoadMove) -> BTreeMap<NodeId, u64> {
         let mut after = BTreeMap::new();
         for (node, cost) in item.shares(item.goal) {
             *after.entry(node).or_insert_with(|| self.load(node)) -= cost;
@@ -144,7 +144,7 @@ impl<'a> Scales<'a> {
         after
     }
 
-    fn adopt(&mut self, item: &mut Item, goal: Goal) {
+    fn adopt(&mut self, item: &mut LoadedRange, goal: LoadMove) {
         for (node, load) in self.after(item, goal) {
             if self.open.remove(&(self.load(node), node)) {
                 self.open.insert((load, node));
@@ -173,7 +173,7 @@ impl<'a> Scales<'a> {
             && !self.survey.is_damaged(range, node)
     }
 
-    fn may_swap(&self, range: &LedRange, Swap { from, to }: Swap) -> bool {
+    fn may_swap(&self, range: &LedRange, VoterSwap { from, to }: VoterSwap) -> bool {
         let (survey, mut others) = (self.survey, self.survey.sound_voters(range));
         let is_settled = others.len() == range.descriptor.replicas.len() && others.len() == survey.copies();
         others.retain(|voter| *voter != from);
@@ -186,24 +186,25 @@ impl<'a> Scales<'a> {
     }
 
     /// The goal that brings a range to its home.
-    fn homeward(&self, item: &Item, home: NodeId) -> Option<Goal> {
+    fn homeward(&self, item: &LoadedRange, home: NodeId) -> Option<LoadMove> {
         let (range, voters) = (item.range, item.range.voters());
         if home == range.leader || !self.survey.is_fit(home) || !self.is_as_preferred(home, range.leader) {
             return None;
         }
         let leader = self.may_lead(range, home).then_some(home);
         if voters.contains(&home) {
-            return leader.map(|_| Goal { swap: None, leader });
+            return leader.map(|_| LoadMove { swap: None, leader });
         }
-        let swaps = voters.into_iter().map(|from| Swap { from, to: home }).filter(|swap| self.may_swap(range, *swap));
-        let distance = |swap: &Swap| self.survey.geography.distance(swap.from, home);
+        let swaps =
+            voters.into_iter().map(|from| VoterSwap { from, to: home }).filter(|swap| self.may_swap(range, *swap));
+        let distance = |swap: &VoterSwap| self.survey.geography.distance(swap.from, home);
         let swap =
             swaps.max_by_key(|swap| (Reverse(distance(swap)), swap.from != range.leader, self.load(swap.from)))?;
-        Some(Goal { swap: Some(swap), leader })
+        Some(LoadMove { swap: Some(swap), leader })
     }
 
     /// The even level. A node whose own sessions, home ranges or oracle put it above that is left out, with their cost.
-    fn find_level(&self, items: &[Item]) -> u64 {
+    fn find_level(&self, items: &[LoadedRange]) -> u64 {
         let mut fixed = self.loads.clone();
         for item in items {
             let movable = item.shares(item.goal).into_iter().filter(|(node, _)| item.can_leave(*node));
@@ -221,7 +222,7 @@ impl<'a> Scales<'a> {
     }
 
     /// Gives goals to the ranges of the nodes above the level. Returns the ranges to divide.
-    fn even_out(&mut self, items: &mut [Item], strains: &Strains) -> BTreeMap<RangeId, u32> {
+    fn even_out(&mut self, items: &mut [LoadedRange], strains: &LoadDeviations) -> BTreeMap<RangeId, u32> {
         let mut held: BTreeMap<NodeId, Vec<(Reverse<u64>, usize)>> = BTreeMap::new();
         for (at, item) in items.iter().enumerate() {
             let shares = item.shares(item.goal).into_iter();
@@ -242,9 +243,9 @@ impl<'a> Scales<'a> {
                 }
             }
             // A range that has to wait may yet make the difference.
-            let has_left = |item: &Item| item.goal.leader.unwrap_or(item.range.leader) != node;
+            let has_left = |item: &LoadedRange| item.goal.leader.unwrap_or(item.range.leader) != node;
             let is_stuck = places.iter().all(|at| items[*at].is_free || has_left(&items[*at]));
-            let least = strains.level() / if is_stuck { DIVIDED.1 } else { DIVIDED.0 };
+            let least = strains.level() / if is_stuck { SPLIT_FRACTION.1 } else { SPLIT_FRACTION.0 };
             divisions.extend(self.divide(node, items, &places, least, strains));
         }
         divisions
@@ -254,10 +255,10 @@ impl<'a> Scales<'a> {
     fn divide(
         &self,
         node: NodeId,
-        items: &mut [Item],
+        items: &mut [LoadedRange],
         places: &[usize],
         least: u64,
-        strains: &Strains,
+        strains: &LoadDeviations,
     ) -> Option<(RangeId, u32)> {
         if !strains.is_heavy(node, self.load(node)) {
             return None;
@@ -269,7 +270,7 @@ impl<'a> Scales<'a> {
     }
 
     /// The number of pieces into which a range can be divided, if a node below the level could lead some.
-    fn pieces(&self, item: &Item, level: u64) -> Option<u32> {
+    fn pieces(&self, item: &LoadedRange, level: u64) -> Option<u32> {
         let (range, load) = (item.range, &item.heat.load);
         let stays_whole = item.heat.home().is_some() || self.survey.copied.contains(&range.id());
         let is_divisible = item.is_free && load.is_divisible == Some(true) && !stays_whole;
@@ -278,18 +279,18 @@ impl<'a> Scales<'a> {
         if !is_divisible || !lighter.any(|(_, node)| may_vote(*node) && self.may_lead(range, *node)) {
             return None;
         }
-        let pieces = (item.costs().0 * PIECES.0).div_ceil(level.max(1)).clamp(2, PIECES.1);
+        let pieces = (item.costs().0 * PIECE_FRACTION.0).div_ceil(level.max(1)).clamp(2, PIECE_FRACTION.1);
         Some(pieces.min(load.rate() / self.survey.warm) as u32).filter(|pieces| *pieces > 1)
     }
 
     /// The best move that takes a range's cost, or some of it, off `node`.
-    fn relief(&self, item: &Item, node: NodeId, strains: &Strains) -> Option<Goal> {
+    fn relief(&self, item: &LoadedRange, node: NodeId, strains: &LoadDeviations) -> Option<LoadMove> {
         let (range, load, level) = (item.range, self.load(node), strains.level());
         if !item.is_free || load <= level {
             return None;
         }
         let (is_heavy, leads) = (strains.is_heavy(node, load), node == range.leader);
-        let bound = if is_heavy { load } else { level - level / MARGIN.0 };
+        let bound = if is_heavy { load } else { level - level / GAIN_MARGIN.0 };
         let takers = || {
             let lighter = self.open.iter().take_while(move |(load, _)| *load < bound);
             let takers = lighter.filter(move |(load, to)| is_heavy || strains.is_light(*to, *load)).map(|(_, to)| *to);
@@ -297,16 +298,18 @@ impl<'a> Scales<'a> {
         };
         takers().next()?;
         let voters = range.voters();
-        let transfer = takers().find(|to| leads && voters.contains(to)).map(|to| Goal { swap: None, leader: Some(to) });
+        let transfer =
+            takers().find(|to| leads && voters.contains(to)).map(|to| LoadMove { swap: None, leader: Some(to) });
         // The node that a copied range left would only need a copy again.
         let may_give = |from: NodeId| item.can_leave(from) && !self.survey.copied.contains(&range.id());
         let givers = voters.iter().copied().filter(|from| (leads || *from == node) && may_give(*from));
         let swaps = givers.filter_map(|from| {
-            let to = takers().find(|to| self.is_near(from, *to) && self.may_swap(range, Swap { from, to: *to }))?;
-            Some(Goal { swap: Some(Swap { from, to }), leader: leads.then_some(to) })
+            let to =
+                takers().find(|to| self.is_near(from, *to) && self.may_swap(range, VoterSwap { from, to: *to }))?;
+            Some(LoadMove { swap: Some(VoterSwap { from, to }), leader: leads.then_some(to) })
         });
         // A transfer copies nothing, so it counts double. Among equal swaps, that of a follower needs one transfer less.
-        let rank = |goal: Goal| {
+        let rank = |goal: LoadMove| {
             let gain = self.gain(item, goal, node, level)? * if goal.swap.is_none() { 2 } else { 1 };
             Some(((gain, goal.swap.is_none_or(|swap| swap.from != range.leader)), goal))
         };
@@ -314,13 +317,13 @@ impl<'a> Scales<'a> {
     }
 
     /// By how much a goal lowers the sum of the squared loads; `None` unless the nodes that gain stay clearly below `source`.
-    fn gain(&self, item: &Item, goal: Goal, source: NodeId, level: u64) -> Option<u128> {
+    fn gain(&self, item: &LoadedRange, goal: LoadMove, source: NodeId, level: u64) -> Option<u128> {
         let after = self.after(item, goal);
         let peak = after.iter().filter(|(node, load)| **load > self.load(**node)).map(|(_, load)| *load).max()?;
         let before: u128 = after.keys().map(|node| u128::from(self.load(*node)).pow(2)).sum();
         let gain = before.checked_sub(after.values().map(|load| u128::from(*load).pow(2)).sum())?;
         let moved = self.load(source).saturating_sub(*after.get(&source)?);
-        let margin = (level / MARGIN.0).max(moved / MARGIN.1);
+        let margin = (level / GAIN_MARGIN.0).max(moved / GAIN_MARGIN.1);
         (gain > 0 && peak + margin <= self.load(source)).then_some(gain)
     }
 }

@@ -10,9 +10,9 @@
 //!
 //! Invariant: a node has at most [`PER_NODE`] copies that this planner has added.
 
-use super::survey::{Fitness, LedRange, NodeState, Order, Survey};
+use super::survey::{ClusterSurvey, LeaderFitness, LedRange, NodeState, PlacementOrder};
 use super::traffic::{LoadReports, RangeLoad};
-use super::waits::Waits;
+use super::waits::MoveBackoff;
 use quorate_net::runtime::Instant;
 use quorate_storage::mutation::planted;
 use quorate_storage::range::ReplicaChange::{AddLearner, Remove};
@@ -21,19 +21,19 @@ use std::collections::{BTreeMap, BTreeSet};
 use std::time::Duration;
 
 /// The bytes of the largest range that gets copies.
-pub(super) const LARGEST: u64 = 64 << 20;
+pub(super) const MAX_COPIED_BYTES: u64 = 64 << 20;
 /// The bytes above which a range loses them.
-const OUTGROWN: u64 = LARGEST / 2 * 3;
+const DROP_COPY_BYTES: u64 = MAX_COPIED_BYTES / 2 * 3;
 /// The most copies on one node, and the most bytes of them.
 const PER_NODE: (usize, u64) = (16, 256 << 20);
 /// The most entries per minute with which a range gets copies, and with which it keeps them.
-const ENTRIES: (u32, u32) = (60, 180);
+const MAX_ENTRIES_PER_MINUTE: (u32, u32) = (60, 180);
 /// The fewest requests for each entry with which a range gets copies.
 const READS_PER_ENTRY: u64 = 100;
 /// How long a copy outlasts the last sign of its use. Its node reports reads in batches, so any request counts.
-const LINGER: Duration = Duration::from_secs(20);
+const UNUSED_TTL: Duration = Duration::from_secs(20);
 /// The wait before a copy is made again, before it is doubled.
-const WAIT: Duration = Duration::from_secs(5);
+const INITIAL_BACKOFF: Duration = Duration::from_secs(5);
 
 type Learner = (RangeId, NodeId);
 
@@ -50,14 +50,14 @@ enum State {
 
 /// The planner's memory of the purposes of learners.
 #[derive(Debug, Default)]
-pub(super) struct Copies {
+pub(super) struct LearnerPurposes {
     states: BTreeMap<Learner, State>,
     /// The learners that are to become voters.
     moves: BTreeSet<Learner>,
-    dropped: Waits<Learner>,
+    dropped: MoveBackoff<Learner>,
 }
 
-impl Copies {
+impl LearnerPurposes {
     fn of(&self, range: RangeId) -> Vec<(NodeId, State)> {
         let states = self.states.range((range, NodeId(0))..=(range, NodeId(u64::MAX)));
         states.map(|((_, node), state)| (*node, *state)).collect()
@@ -70,7 +70,7 @@ impl Copies {
     }
 
     /// Gives each learner of the survey its purpose, and forgets those that are gone.
-    pub(super) fn sort_out(&mut self, survey: &Survey, now: Instant) {
+    pub(super) fn sort_out(&mut self, survey: &ClusterSurvey, now: Instant) {
         let mut learners = BTreeSet::new();
         for range in &survey.ranges {
             for node in range.nodes_with(ReplicaRole::Learner) {
@@ -86,10 +86,11 @@ impl Copies {
             .retain(|learner, state| learners.contains(learner) || is_unseen(&learner.0) || *state == State::Wanted);
     }
 
-    fn recognize(&mut self, survey: &Survey, range: &LedRange, node: NodeId, now: Instant) {
+    fn recognize(&mut self, survey: &ClusterSurvey, range: &LedRange, node: NodeId, now: Instant) {
         let learner = (range.id(), node);
         let is_spare = range.voters().into_iter().filter(|it| survey.state(*it).stays()).count() >= survey.copies();
-        let may_be_copy = survey.allows_copies && is_spare && range.id() >= FIRST_USER_RANGE && range.bytes <= OUTGROWN;
+        let may_be_copy =
+            survey.allows_copies && is_spare && range.id() >= FIRST_USER_RANGE && range.bytes <= DROP_COPY_BYTES;
         let state = match self.states.get(&learner) {
             None if self.moves.contains(&learner) || !may_be_copy || planted("copies-taken-for-moves") => {
                 self.moves.insert(learner);
@@ -104,7 +105,7 @@ impl Copies {
     }
 
     /// Decides by the load which copies stay, and which are wanted.
-    pub(super) fn judge(&mut self, survey: &Survey, reports: &LoadReports, now: Instant) {
+    pub(super) fn judge(&mut self, survey: &ClusterSurvey, reports: &LoadReports, now: Instant) {
         self.states.retain(|_, state| *state != State::Wanted);
         self.dropped.forgive(now);
         let mut held: BTreeMap<NodeId, (usize, u64)> = BTreeMap::new();
@@ -130,13 +131,14 @@ impl Copies {
 
     fn judge_copy(&mut self, range: &LedRange, load: &RangeLoad, (node, state): (NodeId, State), now: Instant) {
         let learner = (range.id(), node);
-        let (is_worthwhile, is_used) = (range.bytes <= OUTGROWN && load.entries <= ENTRIES.1, load.rate_of(node) > 0);
+        let (is_worthwhile, is_used) =
+            (range.bytes <= DROP_COPY_BYTES && load.entries <= MAX_ENTRIES_PER_MINUTE.1, load.rate_of(node) > 0);
         match state {
             State::Presumed | State::Kept(_) if is_worthwhile && is_used => {
                 self.states.insert(learner, State::Kept(now));
             }
             State::Presumed => self.release(learner),
-            State::Kept(used) if !is_worthwhile || now >= used + LINGER => {
+            State::Kept(used) if !is_worthwhile || now >= used + UNUSED_TTL => {
                 self.states.insert(learner, State::Going);
                 self.dropped.note_move(learner, now);
             }
@@ -145,9 +147,10 @@ impl Copies {
     }
 
     /// The nodes that should be given a copy.
-    fn readers(&self, survey: &Survey, range: &LedRange, load: &RangeLoad, now: Instant) -> Vec<NodeId> {
-        let is_hardly_written = load.entries <= ENTRIES.0 && u64::from(load.entries) * READS_PER_ENTRY <= load.rate();
-        if !is_hardly_written || !load.is_steady || load.callers.len() < 2 || range.bytes > LARGEST {
+    fn readers(&self, survey: &ClusterSurvey, range: &LedRange, load: &RangeLoad, now: Instant) -> Vec<NodeId> {
+        let is_hardly_written =
+            load.entries <= MAX_ENTRIES_PER_MINUTE.0 && u64::from(load.entries) * READS_PER_ENTRY <= load.rate();
+        if !is_hardly_written || !load.is_steady || load.callers.len() < 2 || range.bytes > MAX_COPIED_BYTES {
             return Vec::new();
         }
         // A load that cuts can share out needs no copies. The sample of a range that has some shows little of its load.
@@ -155,10 +158,10 @@ impl Copies {
             return Vec::new();
         }
         let needs_copy = |node: &NodeId| {
-            let is_sound = survey.state(*node) == NodeState::Live && survey.fitness(*node) < Fitness::Sick;
+            let is_sound = survey.state(*node) == NodeState::Live && survey.fitness(*node) < LeaderFitness::Sick;
             is_sound
                 && range.descriptor.replica_on(*node).is_none()
-                && self.dropped.is_over(&(range.id(), *node), WAIT, now)
+                && self.dropped.is_over(&(range.id(), *node), INITIAL_BACKOFF, now)
         };
         let much = load.callers.iter().filter(|(_, rate)| u64::from(*rate) >= survey.warm);
         much.map(|(node, _)| *node).filter(needs_copy).collect()
@@ -171,7 +174,7 @@ impl Copies {
     }
 
     /// Takes the copies out of the descriptors.
-    pub(super) fn hide(&self, survey: &mut Survey) {
+    pub(super) fn hide(&self, survey: &mut ClusterSurvey) {
         for range in &mut survey.ranges {
             let id = range.id();
             let is_copy = |node| self.states.contains_key(&(id, node));
@@ -181,9 +184,9 @@ impl Copies {
     }
 
     /// Adds the steps of copies to those of repair and balance, and notes the learners that those add.
-    pub(super) fn plan(&mut self, survey: &Survey, steps: &mut [Option<Order>]) {
+    pub(super) fn plan(&mut self, survey: &ClusterSurvey, steps: &mut [Option<PlacementOrder>]) {
         for (range, step) in survey.ranges.iter().zip(steps).filter(|(range, _)| !range.descriptor.is_joint()) {
-            if let Some(Order::Change(_, change)) = step
+            if let Some(PlacementOrder::Change(_, change)) = step
                 && let [AddLearner(node)] = change.changes[..]
             {
                 let is_there = self.states.get(&(range.id(), node)).is_some_and(|state| *state != State::Wanted);
@@ -195,7 +198,7 @@ impl Copies {
             let mut wanted =
                 copies.iter().filter(|(node, it)| *it == State::Wanted && range.descriptor.replica_on(*node).is_none());
             match (&step, copies.iter().find(|(_, state)| *state == State::Going), wanted.next()) {
-                (None | Some(Order::Change(..) | Order::Halve(..)), Some((node, _)), _) => {
+                (None | Some(PlacementOrder::Change(..) | PlacementOrder::Halve(..)), Some((node, _)), _) => {
                     *step = Some(range.change([Remove(*node)]));
                 }
                 (None, None, Some((node, _))) => *step = Some(range.change([AddLearner(*node)])),

@@ -8,24 +8,24 @@ use quorate_storage::{NodeId, ORACLE_RANGE, RangeId};
 use std::collections::BTreeMap;
 
 /// The cost of a request at its leader. Only the ratios of these costs matter.
-const REQUEST: f64 = 4.0;
+const REQUEST_COST: f64 = 4.0;
 /// The cost of a request at its gateway, with its share of the statement.
-const GATEWAY: f64 = 8.0;
+const GATEWAY_COST: f64 = 8.0;
 /// The cost of an entry at the leader, and at a follower. So a follower pays half of what the leader pays for an update by key.
-const ENTRY: (f64, f64) = (22.0, 14.0);
+const ENTRY_COST: (f64, f64) = (22.0, 14.0);
 /// The cost of a written key at each replica.
-const KEY: f64 = 2.0;
+const KEY_COST: f64 = 2.0;
 /// The cost of a request to the oracle at its leader, and at each voter, which confirms some of them.
-const ORACLE: (f64, f64) = (6.0, 1.0);
+const ORACLE_COST: (f64, f64) = (6.0, 1.0);
 
 /// The mean is over all windows since it began, until they are so many. From then on, older ones fade.
-const MOST_WINDOWS: u32 = 20;
+const MAX_WINDOWS: u32 = 20;
 /// Two costs differ clearly if their difference exceeds this share of their sum, as with 3 and 5.
-const CLEAR: f64 = 0.25;
+const SIGNIFICANT_DIFFERENCE: f64 = 0.25;
 
 /// The cost of one range in each minute.
 #[derive(Clone, Debug, Default)]
-pub(super) struct Cost {
+pub(super) struct RangeCost {
     pub(super) leader: f64,
     pub(super) follower: f64,
     pub(super) gateways: BTreeMap<NodeId, f64>,
@@ -33,25 +33,30 @@ pub(super) struct Cost {
     windows: u32,
 }
 
-impl Cost {
+impl RangeCost {
     /// The cost by one measurement.
-    pub(super) fn of(range: RangeId, load: &RangeLoad) -> Cost {
+    pub(super) fn of(range: RangeId, load: &RangeLoad) -> RangeCost {
         let [requests, entries, keys] =
             [load.requests.saturating_sub(load.copy_reads), load.entries, load.keys].map(f64::from);
         if range == ORACLE_RANGE {
-            return Cost { leader: ORACLE.0 * requests, follower: ORACLE.1 * requests, windows: 1, ..Cost::default() };
+            return RangeCost {
+                leader: ORACLE_COST.0 * requests,
+                follower: ORACLE_COST.1 * requests,
+                windows: 1,
+                ..RangeCost::default()
+            };
         }
-        Cost {
-            leader: REQUEST * requests + ENTRY.0 * entries + KEY * keys,
-            follower: ENTRY.1 * entries + KEY * keys,
-            gateways: load.callers.iter().map(|(node, rate)| (*node, GATEWAY * f64::from(*rate))).collect(),
+        RangeCost {
+            leader: REQUEST_COST * requests + ENTRY_COST.0 * entries + KEY_COST * keys,
+            follower: ENTRY_COST.1 * entries + KEY_COST * keys,
+            gateways: load.callers.iter().map(|(node, rate)| (*node, GATEWAY_COST * f64::from(*rate))).collect(),
             windows: 1,
         }
     }
 
     /// The cost of one of so many equal pieces. It is a guess, which the first measurement replaces.
-    pub(super) fn part(&self, pieces: u32) -> Cost {
-        let mut part = Cost { windows: 0, ..self.clone() };
+    pub(super) fn part(&self, pieces: u32) -> RangeCost {
+        let mut part = RangeCost { windows: 0, ..self.clone() };
         part.scale(f64::from(pieces).recip());
         part
     }
@@ -72,8 +77,8 @@ impl Cost {
     }
 
     /// Whether a new measurement may differ from this mean by chance alone.
-    pub(super) fn is_like(&self, new: &Cost) -> bool {
-        let is_near = |common: f64, sum: f64| sum - 2.0 * common <= CLEAR * sum;
+    pub(super) fn is_like(&self, new: &RangeCost) -> bool {
+        let is_near = |common: f64, sum: f64| sum - 2.0 * common <= SIGNIFICANT_DIFFERENCE * sum;
         let common = self.gateways.iter().filter_map(|(node, cost)| Some(cost.min(*new.gateways.get(node)?))).sum();
         self.windows > 0
             && is_near(self.leader.min(new.leader), self.leader + new.leader)
@@ -81,12 +86,12 @@ impl Cost {
     }
 
     /// Takes a new measurement into the mean.
-    pub(super) fn add(&mut self, mut new: Cost) {
+    pub(super) fn add(&mut self, mut new: RangeCost) {
         if !self.is_like(&new) {
             *self = new;
             return;
         }
-        self.windows = MOST_WINDOWS.min(self.windows + 1);
+        self.windows = MAX_WINDOWS.min(self.windows + 1);
         let weight = f64::from(self.windows).recip();
         self.scale(1.0 - weight);
         new.scale(weight);
@@ -102,11 +107,11 @@ mod tests {
 
     #[test]
     fn the_mean_evens_chance_out_and_follows_a_clear_change_at_once() {
-        let mut mean = Cost::default();
+        let mut mean = RangeCost::default();
         let mut add = |node, requests| {
             let load = RangeLoad { requests, callers: vec![(NodeId(node), requests)], ..RangeLoad::default() };
-            mean.add(Cost::of(RangeId(4), &load));
-            (mean.leader / REQUEST).round() as u32
+            mean.add(RangeCost::of(RangeId(4), &load));
+            (mean.leader / REQUEST_COST).round() as u32
         };
         assert_eq!([120, 80, 130, 70].map(|requests| add(1, requests)), [120, 100, 110, 100]);
         assert_eq!(add(1, 200), 200, "more requests");

@@ -12,25 +12,25 @@
 //!
 //! Invariant: the bonds that a cut is the first to break have at most a third of the work on its lighter side.
 
-use super::copies::LARGEST;
+use super::copies::MAX_COPIED_BYTES;
 use quorate_sort::IndirectSort;
 use quorate_storage::mutation::planted;
-use quorate_storage::range::merge::MOST_CONTENT_BYTES;
+use quorate_storage::range::merge::MAX_CONTENT_BYTES;
 use quorate_storage::{NodeId, Span};
-use quorate_txn::footprint::Footprint;
+use quorate_txn::footprint::RangeFootprint;
 use quorate_types::row::{TableKey, group_span};
 use std::collections::{BTreeMap, BTreeSet};
 
 /// The fewest transactions that say anything about a range.
-pub(super) const ENOUGH: usize = 64;
+pub(super) const MIN_TRANSACTIONS: usize = 64;
 /// The work of a commit, in reads.
-const COMMIT: u64 = 7;
+const COMMIT_COST: u64 = 7;
 /// The work that a second range adds to a commit: three more entries.
-const SECOND_RANGE: u64 = 3 * COMMIT;
+const SECOND_RANGE: u64 = 3 * COMMIT_COST;
 /// The most steps into which the work is divided, and the fewest sampled requests in one.
-const STEPS: (u64, u64) = (64, 8);
+const WORK_STEPS: (u64, u64) = (64, 8);
 /// The most cuts between groups or callers that one sample gives.
-const MOST_CUTS: usize = 128;
+const MAX_CUTS: usize = 128;
 /// The fewest sampled transactions of a warm group.
 const GROUP_WITNESSES: usize = 3;
 /// The votes that a run of keys needs for its caller, and those that a request of another node takes away.
@@ -42,23 +42,23 @@ const READS_PER_WRITER: u64 = 50;
 
 /// The cuts that a sample suggests, ascending.
 #[derive(Clone, Debug, Default, PartialEq)]
-pub(super) struct Cuts {
+pub(super) struct SplitPoints {
     /// The cuts to make at once.
     pub(super) due: Vec<Vec<u8>>,
     /// The cuts that could share the load out, each with the share of the work before it.
     even: Vec<(Vec<u8>, f64)>,
 }
 
-impl Cuts {
+impl SplitPoints {
     /// `warm` is the number of sampled requests that stands for a warm range; `bytes` estimates the size of a span. Without
     /// `copies`, no table gets a range of its own.
     pub(super) fn of(
-        sample: &[Footprint],
+        sample: &[RangeFootprint],
         range: &Span,
         warm: u64,
         copies: bool,
         bytes: &dyn Fn(&Span) -> u64,
-    ) -> Cuts {
+    ) -> SplitPoints {
         let study = Study::new(sample, warm);
         let lookups = if copies { study.lookups(range, bytes) } else { Vec::new() };
         let mut due = study.sift(study.between_groups());
@@ -70,10 +70,11 @@ impl Cuts {
         }
         due.indirect_sort();
         due.dedup();
-        // Each piece of a copied table would cost its readers another promise.
+        // Each piece of a copied table would cost its readers another closed timestamp.
         let writers = sample.iter().filter(|it| !it.writes.is_empty()).count() as u64;
-        let is_copied = !lookups.is_empty() && writers * READS_PER_WRITER <= study.work && bytes(range) <= LARGEST;
-        Cuts { due, even: if is_copied || study.drifts() { Vec::new() } else { study.even() } }
+        let is_copied =
+            !lookups.is_empty() && writers * READS_PER_WRITER <= study.work && bytes(range) <= MAX_COPIED_BYTES;
+        SplitPoints { due, even: if is_copied || study.drifts() { Vec::new() } else { study.even() } }
     }
 
     /// Whether a cut leaves a quarter of the work to each side. None does for a hot row, or for ascending keys.
@@ -84,7 +85,7 @@ impl Cuts {
     /// The cuts that come nearest to so many equal pieces.
     pub(super) fn for_pieces(&self, pieces: u32) -> Vec<Vec<u8>> {
         let (piece, mut before, mut keys) = (1.0 / f64::from(pieces), 0.0, Vec::new());
-        for wanted in (1..pieces.min(STEPS.0 as u32)).map(|at| f64::from(at) * piece) {
+        for wanted in (1..pieces.min(WORK_STEPS.0 as u32)).map(|at| f64::from(at) * piece) {
             let nearest = self.even.iter().min_by(|a, b| (a.1 - wanted).abs().total_cmp(&(b.1 - wanted).abs()));
             if let Some((key, share)) = nearest.filter(|(_, share)| (share - before).min(1.0 - share) >= piece / 2.0) {
                 keys.push(key.clone());
@@ -137,7 +138,7 @@ struct TableUse {
 }
 
 struct Study<'a> {
-    sample: &'a [Footprint],
+    sample: &'a [RangeFootprint],
     warm: u64,
     /// In key order.
     touches: Vec<Touch<'a>>,
@@ -147,8 +148,8 @@ struct Study<'a> {
 }
 
 /// The spans that should stay whole for a transaction.
-fn bonds_of(footprint: &Footprint) -> Vec<(Span, u64)> {
-    let work = footprint.reads.len() as u64 + if footprint.writes.is_empty() { 0 } else { COMMIT };
+fn bonds_of(footprint: &RangeFootprint) -> Vec<(Span, u64)> {
+    let work = footprint.reads.len() as u64 + if footprint.writes.is_empty() { 0 } else { COMMIT_COST };
     let mut in_groups: BTreeMap<Span, Span> = BTreeMap::new();
     for used in footprint.reads.iter().cloned().chain(footprint.writes.iter().map(|key| Span::point(key))) {
         let Some(group) = group_of(&used.start).filter(|group| group.covers(&used)) else { continue };
@@ -162,11 +163,11 @@ fn bonds_of(footprint: &Footprint) -> Vec<(Span, u64)> {
 }
 
 impl<'a> Study<'a> {
-    fn new(sample: &'a [Footprint], warm: u64) -> Study<'a> {
+    fn new(sample: &'a [RangeFootprint], warm: u64) -> Study<'a> {
         let mut touches = Vec::new();
         for (transaction, footprint) in sample.iter().enumerate() {
             let reads = footprint.reads.iter().map(|span| (span.start.as_slice(), 1));
-            let all = reads.chain(footprint.writes.first().map(|key| (key.as_slice(), COMMIT)));
+            let all = reads.chain(footprint.writes.first().map(|key| (key.as_slice(), COMMIT_COST)));
             touches.extend(all.map(|(key, work)| Touch {
                 key,
                 transaction,
@@ -191,7 +192,7 @@ impl<'a> Study<'a> {
     /// The ascending `candidates` that break few bonds.
     fn sift(&self, candidates: Vec<Vec<u8>>) -> Vec<Vec<u8>> {
         let mut cuts: Vec<Vec<u8>> = Vec::new();
-        for key in candidates.into_iter().take(MOST_CUTS) {
+        for key in candidates.into_iter().take(MAX_CUTS) {
             let (last, below) = (cuts.last().map_or(&[][..], Vec::as_slice), self.work_below(&key));
             let lighter = below.saturating_sub(self.work_below(last)).min(self.work - below);
             let broken = self.bonds.iter().filter(|(span, _)| divides(&key, span) && !divides(last, span));
@@ -251,7 +252,7 @@ impl<'a> Study<'a> {
     }
 
     fn even(&self) -> Vec<(Vec<u8>, f64)> {
-        let step = self.work / (self.touches.len() as u64 / STEPS.1).clamp(1, STEPS.0);
+        let step = self.work / (self.touches.len() as u64 / WORK_STEPS.1).clamp(1, WORK_STEPS.0);
         let is_older = |touch: &Touch| touch.transaction < self.sample.len() / 2;
         let mut halves = [0; 2];
         self.touches.iter().for_each(|touch| halves[usize::from(is_older(touch))] += touch.work);
@@ -278,7 +279,7 @@ impl<'a> Study<'a> {
     }
 
     /// The small, warm and hardly written tables that a copy would serve, each with the number of nodes that read it much. A
-    /// transaction that reads only one key would exchange that request for a promise, so such tables are better spread.
+    /// transaction that reads only one key would exchange that request for a closed timestamp, so such tables are better spread.
     fn lookups(&self, range: &Span, bytes: &dyn Fn(&Span) -> u64) -> Vec<(Span, usize)> {
         let mut tables: BTreeMap<Span, TableUse> = BTreeMap::new();
         for footprint in self.sample {
@@ -297,7 +298,7 @@ impl<'a> Study<'a> {
             let (reads, table) = (used.reads.values().sum::<u64>(), table.intersect(range)?);
             let readers = used.reads.values().filter(|reads| **reads >= self.warm).count();
             let is_lookup = readers > 0 && used.writers * READS_PER_WRITER <= reads && 2 * used.single_reads < reads;
-            (is_lookup && bytes(&table) <= LARGEST).then_some((table, readers))
+            (is_lookup && bytes(&table) <= MAX_COPIED_BYTES).then_some((table, readers))
         };
         tables.into_iter().filter_map(lookup).collect()
     }
@@ -305,7 +306,7 @@ impl<'a> Study<'a> {
     /// The cuts that part a lookup table from the writes and the bulk on either side. There are none if the commits that would then
     /// span two ranges lose more than the copies save, or if the table belongs to the group that they write.
     fn around(&self, table: &Span, range: &Span, bytes: &dyn Fn(&Span) -> u64) -> Vec<Vec<u8>> {
-        let count = |suffers: &dyn Fn(&Footprint) -> bool| self.sample.iter().filter(|it| suffers(it)).count();
+        let count = |suffers: &dyn Fn(&RangeFootprint) -> bool| self.sample.iter().filter(|it| suffers(it)).count();
         let group = group_of(&table.start);
         let in_group = count(&|it| group.as_ref().is_some_and(|group| it.writes.iter().any(|key| group.contains(key))));
         let astride = count(&|it| it.commits_alone && it.written().is_some_and(|written| written.covers(table)));
@@ -316,14 +317,14 @@ impl<'a> Study<'a> {
         // A small side that is not written would be merged back.
         let hinders = |side: &Span| {
             let is_written = self.sample.iter().flat_map(|it| &it.writes).any(|key| side.contains(key));
-            side.start < side.end && (is_written || bytes(side) > MOST_CONTENT_BYTES as u64)
+            side.start < side.end && (is_written || bytes(side) > MAX_CONTENT_BYTES as u64)
         };
         let left = hinders(&Span::new(range.start.clone(), table.start.clone())).then(|| table.start.clone());
         let right = hinders(&Span::new(table.end.clone(), range.end.clone())).then(|| table.end.clone());
         left.into_iter().chain(right).collect()
     }
 
-    /// The requests that copies of a table would save. A transaction still needs a promise, and one node can lead the range.
+    /// The requests that copies of a table would save. A transaction still needs a closed timestamp, and one node can lead the range.
     fn saved_by_copies(&self, table: &Span) -> u64 {
         let mut saved: BTreeMap<NodeId, u64> = BTreeMap::new();
         for footprint in self.sample {

@@ -3,16 +3,16 @@
 //! A range is sampled if its callers other than the first would make it warm by themselves. So one whose requests come from a
 //! single node stays whole and pays nothing: the planner moves it to that node.
 
-use super::cuts::{Cuts, ENOUGH, divides};
-use super::load::{Epoch, epoch};
-use super::traffic::{RangeLoad, WINDOW};
-use crate::node::Inner;
+use super::cuts::{MIN_TRANSACTIONS, SplitPoints, divides};
+use super::load::{LeadershipEpoch, epoch};
+use super::traffic::{RangeLoad, WINDOW_LENGTH};
+use crate::node::NodeInner;
 use crate::node::upkeep::rest;
 use quorate_net::runtime::Instant;
 use quorate_sort::IndirectSort;
 use quorate_storage::store::ReplicaView;
 use quorate_storage::{FIRST_USER_RANGE, Feature, RangeId, Role, Span};
-use quorate_txn::footprint::Footprint;
+use quorate_txn::footprint::RangeFootprint;
 use std::cmp::Reverse;
 use std::collections::{BTreeMap, BTreeSet};
 use std::sync::Weak;
@@ -21,17 +21,17 @@ use std::time::Duration;
 /// The most ranges that are sampled at once.
 const AT_ONCE: usize = 8;
 /// The shortest and the longest time for a sample.
-const SAMPLING: (Duration, Duration) = (Duration::from_secs(4), Duration::from_secs(30));
+const SAMPLE_DURATION: (Duration, Duration) = (Duration::from_secs(4), Duration::from_secs(30));
 /// The time after which a range is sampled again, and that after which a finding is forgotten.
-const FINDINGS: (Duration, Duration) = (Duration::from_secs(20), Duration::from_secs(90));
+const FINDINGS_TTL: (Duration, Duration) = (Duration::from_secs(20), Duration::from_secs(90));
 /// The percentage of its processors above which a node reports a range that it cannot cut.
 const BUSY: u8 = 70;
 /// The least time between two such reports.
-const REPORTS: Duration = Duration::from_mins(10);
+const REPORT_INTERVAL: Duration = Duration::from_mins(10);
 
 /// The results of the last samples.
 #[derive(Default)]
-pub(super) struct Findings {
+pub(super) struct SampleFindings {
     found: BTreeMap<RangeId, Finding>,
     /// The ranges whose writes must be known before they are halved.
     asked: BTreeSet<RangeId>,
@@ -41,20 +41,20 @@ struct Finding {
     generation: u64,
     at: Instant,
     /// `None` if the sample was too small, or the range has only one caller.
-    cuts: Option<Cuts>,
+    cuts: Option<SplitPoints>,
     /// The extents of the writes of some transactions.
     written: Vec<Span>,
     /// A cut in the middle was refused because of them.
     stays_whole: bool,
 }
 
-impl Findings {
+impl SampleFindings {
     fn of(&self, range: RangeId, generation: u64) -> Option<&Finding> {
         self.found.get(&range).filter(|finding| finding.generation == generation)
     }
 
     pub(super) fn is_divisible(&self, range: RangeId, generation: u64) -> Option<bool> {
-        self.of(range, generation)?.cuts.as_ref().map(Cuts::is_divisible)
+        self.of(range, generation)?.cuts.as_ref().map(SplitPoints::is_divisible)
     }
 
     /// Whether the range is not to be halved, until its sample is replaced or forgotten.
@@ -77,21 +77,21 @@ impl Findings {
 #[derive(Default)]
 struct Watch {
     /// The ranges that are being sampled, and since when.
-    sampling: BTreeMap<RangeId, (Epoch, Instant)>,
+    sampling: BTreeMap<RangeId, (LeadershipEpoch, Instant)>,
     reported: Option<Instant>,
 }
 
 /// Samples and cuts until the node ends.
-pub(crate) async fn run(node: Weak<Inner>) {
+pub(crate) async fn run(node: Weak<NodeInner>) {
     let mut watch = Watch::default();
     while let Some(inner) = node.upgrade() {
         inner.end_samples(&mut watch).await;
         inner.begin_samples(&mut watch);
-        rest(inner, WINDOW / 2).await;
+        rest(inner, WINDOW_LENGTH / 2).await;
     }
 }
 
-impl Inner {
+impl NodeInner {
     fn led_view(&self, range: RangeId) -> Option<ReplicaView> {
         self.running.store.view(range).filter(|view| view.role == Role::Leader)
     }
@@ -100,7 +100,7 @@ impl Inner {
     fn cuts_for_load(&self) -> bool {
         let enough = self.settings().replication_factor().clamp(2, 3);
         self.running.store.version().has(Feature::LoadReports)
-            && self.sizes.merge_after().is_none_or(|after| after >= WINDOW)
+            && self.sizes.merge_after().is_none_or(|after| after >= WINDOW_LENGTH)
             && self.member_states().values().filter(|state| state.stays()).count() >= enough
     }
 
@@ -115,9 +115,9 @@ impl Inner {
             loads.clear();
         }
         let mut findings = self.loads.findings.lock();
-        findings.found.retain(|_, finding| now < finding.at + FINDINGS.1);
+        findings.found.retain(|_, finding| now < finding.at + FINDINGS_TTL.1);
         let last = |range: RangeId, load: &RangeLoad| findings.of(range, load.generation).map(|finding| finding.at);
-        loads.retain(|(range, load)| last(*range, load).is_none_or(|at| now >= at + FINDINGS.0));
+        loads.retain(|(range, load)| last(*range, load).is_none_or(|at| now >= at + FINDINGS_TTL.0));
         loads.indirect_sort_by_key(|(range, load)| (last(*range, load), Reverse(load.requests)));
         let asked = std::mem::take(&mut findings.asked);
         drop(findings);
@@ -140,13 +140,13 @@ impl Inner {
                 continue;
             };
             let (load, age) = (self.loads.of(range), self.runtime.now() - since);
-            let is_telling = load.is_steady && leader.sampled().is_some_and(|sampled| sampled >= ENOUGH);
-            if age < SAMPLING.0 || (age < SAMPLING.1 && self.is_shared(&load) && !is_telling) {
+            let is_telling = load.is_steady && leader.sampled().is_some_and(|sampled| sampled >= MIN_TRANSACTIONS);
+            if age < SAMPLE_DURATION.0 || (age < SAMPLE_DURATION.1 && self.is_shared(&load) && !is_telling) {
                 watch.sampling.insert(range, (sampled_epoch, since));
                 continue;
             }
             let sample = leader.end_sample();
-            let written = sample.iter().filter_map(Footprint::written).take(ENOUGH).collect();
+            let written = sample.iter().filter_map(RangeFootprint::written).take(MIN_TRANSACTIONS).collect();
             let is_of_use = is_telling && self.is_shared(&load) && self.cuts_for_load();
             let cuts = if is_of_use { self.study(&view, &load, sample).await } else { None };
             let due = cuts.as_ref().map(|cuts| cuts.due.clone()).unwrap_or_default();
@@ -167,20 +167,20 @@ impl Inner {
         }
     }
 
-    async fn study(&self, view: &ReplicaView, load: &RangeLoad, sample: Vec<Footprint>) -> Option<Cuts> {
+    async fn study(&self, view: &ReplicaView, load: &RangeLoad, sample: Vec<RangeFootprint>) -> Option<SplitPoints> {
         let requests: u64 = sample.iter().map(|footprint| footprint.requests).sum();
         let warm = (self.loads.warm() * requests).div_ceil(load.rate().max(1));
         let (span, copies) = (view.descriptor.span.clone(), self.running.store.version().has(Feature::LocalCopies));
         // A failure of the engine is left to the next measurement of sizes.
-        let study = move |sizes: &super::Sizes| {
-            Ok(Cuts::of(&sample, &span, warm, copies, &|span| sizes.bytes_in(span).unwrap_or(u64::MAX)))
+        let study = move |sizes: &super::RangeSizes| {
+            Ok(SplitPoints::of(&sample, &span, warm, copies, &|span| sizes.bytes_in(span).unwrap_or(u64::MAX)))
         };
         self.read_sizes(study).await
     }
 
     fn report_hot(&self, range: RangeId, load: &RangeLoad, watch: &mut Watch) {
         let now = self.runtime.now();
-        if self.busy() <= BUSY || watch.reported.is_some_and(|reported| now < reported + REPORTS) {
+        if self.busy() <= BUSY || watch.reported.is_some_and(|reported| now < reported + REPORT_INTERVAL) {
             return;
         }
         let all: u64 = self.loads.all().range(FIRST_USER_RANGE..).map(|(_, load)| load.rate()).sum();
@@ -207,7 +207,7 @@ mod tests {
 
     #[test]
     fn a_range_is_not_halved_through_its_writes() {
-        let (range, mut findings) = (RangeId(4), Findings::default());
+        let (range, mut findings) = (RangeId(4), SampleFindings::default());
         assert!(findings.may_halve(range, 1, &[5], false) && findings.asked.is_empty());
         assert!(!findings.may_halve(range, 1, &[5], true) && findings.asked.contains(&range));
         assert!(!findings.stays_whole(range, 1), "the planner must ask again");

@@ -1,37 +1,37 @@
 //! Keeps the moves for load that are under way, and makes a range wait after each (pure). `balance.rs` chooses them.
 
-use super::balance::{Item, Purpose, choose};
-use super::heat::{Heat, Heats};
-use super::strain::Strains;
-use super::survey::{Goal, LedRange, Survey, voters_among};
+use super::balance::{LoadedRange, MovePurpose, choose};
+use super::heat::{LastLoad, LastLoads};
+use super::strain::LoadDeviations;
+use super::survey::{ClusterSurvey, LedRange, LoadMove, voters_among};
 use super::traffic::LoadReports;
-use super::waits::Waits;
+use super::waits::MoveBackoff;
 use quorate_net::runtime::Instant;
 use quorate_storage::{RangeId, ReplicaRole};
 use std::collections::BTreeMap;
 use std::time::Duration;
 
 /// The wait after a move, before it is doubled.
-const WAIT: Duration = Duration::from_secs(5);
+const INITIAL_BACKOFF: Duration = Duration::from_secs(5);
 /// A goal is given up after this time without a learner that catches up.
-const PATIENCE: Duration = Duration::from_secs(30);
+const MOVE_TIMEOUT: Duration = Duration::from_secs(30);
 
 /// The moves for load that are under way, and those that were made.
 #[derive(Debug, Default)]
-pub(super) struct Goals {
+pub(super) struct LoadMoves {
     /// Each with its deadline.
-    pending: BTreeMap<RangeId, (Goal, Instant)>,
-    made: Waits<(RangeId, Purpose)>,
-    strains: Strains,
+    pending: BTreeMap<RangeId, (LoadMove, Instant)>,
+    made: MoveBackoff<(RangeId, MovePurpose)>,
+    strains: LoadDeviations,
 }
 
-impl Goals {
-    pub(super) fn of(&self, range: RangeId) -> Goal {
+impl LoadMoves {
+    pub(super) fn of(&self, range: RangeId) -> LoadMove {
         self.pending.get(&range).map(|(goal, _)| *goal).unwrap_or_default()
     }
 
     /// Drops the goals that are reached, and those that cannot be.
-    pub(super) fn review(&mut self, survey: &Survey, now: Instant) {
+    pub(super) fn review(&mut self, survey: &ClusterSurvey, now: Instant) {
         for range in &survey.ranges {
             let Some((goal, deadline)) = self.pending.get_mut(&range.descriptor.id) else { continue };
             let (voters, is_joint) = (range.nodes_with(ReplicaRole::Voter), range.descriptor.is_joint());
@@ -40,7 +40,7 @@ impl Goals {
             let to = goal.swap.map(|swap| swap.to).or(goal.leader.filter(|leader| *leader != range.leader));
             match to.filter(|to| survey.is_fit(*to) && !survey.stalled.contains(&(range.descriptor.id, *to))) {
                 None => *deadline = now,
-                Some(to) if range.nodes_with(ReplicaRole::Learner).contains(&to) => *deadline = now + PATIENCE,
+                Some(to) if range.nodes_with(ReplicaRole::Learner).contains(&to) => *deadline = now + MOVE_TIMEOUT,
                 Some(_) => {}
             }
         }
@@ -51,25 +51,25 @@ impl Goals {
     /// Sets new goals. Returns the ranges to divide, each with its number of pieces. The survey must be complete.
     pub(super) fn choose<'a>(
         &mut self,
-        survey: &'a Survey,
-        heats: &'a Heats,
+        survey: &'a ClusterSurvey,
+        heats: &'a LastLoads,
         reports: &LoadReports,
         now: Instant,
     ) -> BTreeMap<RangeId, u32> {
-        let item = |(range, heat): (&'a LedRange, &'a Heat)| {
+        let item = |(range, heat): (&'a LedRange, &'a LastLoad)| {
             let is_ready =
                 !self.pending.contains_key(&range.id()) && heat.is_current(now) && !range.descriptor.is_joint();
-            let may_move = |purpose| is_ready && self.made.is_over(&(range.id(), purpose), WAIT, now);
-            let (is_free, may_go_home) = (may_move(Purpose::Balance), may_move(Purpose::Home));
-            Item { range, heat, goal: self.of(range.id()), purpose: Purpose::Balance, is_free, may_go_home }
+            let may_move = |purpose| is_ready && self.made.is_over(&(range.id(), purpose), INITIAL_BACKOFF, now);
+            let (is_free, may_go_home) = (may_move(MovePurpose::Balance), may_move(MovePurpose::Home));
+            LoadedRange { range, heat, goal: self.of(range.id()), purpose: MovePurpose::Balance, is_free, may_go_home }
         };
         let used = survey.ranges.iter().filter_map(|range| Some((range, heats.0.get(&range.id())?)));
         let mut items = Vec::from_iter(used.map(item));
         let divisions = choose(survey, reports, &mut items, &mut self.strains, now);
-        for item in items.iter().filter(|item| item.goal != Goal::default()) {
+        for item in items.iter().filter(|item| item.goal != LoadMove::default()) {
             self.pending.entry(item.range.id()).or_insert_with(|| {
                 self.made.note_move((item.range.id(), item.purpose), now);
-                (item.goal, now + PATIENCE)
+                (item.goal, now + MOVE_TIMEOUT)
             });
         }
         divisions

@@ -3,8 +3,8 @@
 //! A leader's measurements begin anew with each move and each split. Meanwhile the planner keeps the last ones, so that the load does
 //! not seem to vanish, and the balance of bytes does not undo what the balance of load has done.
 
-use super::cost::Cost;
-use super::survey::Survey;
+use super::cost::RangeCost;
+use super::survey::ClusterSurvey;
 use super::traffic::{LoadReports, RangeLoad};
 use quorate_net::runtime::Instant;
 use quorate_storage::{FIRST_USER_RANGE, NodeId, RangeId, Span};
@@ -17,22 +17,22 @@ const HOME_SHARE: (u64, u64) = (70, 60);
 /// averages follow clients that have moved.
 const HOME_LASTS: (Duration, Duration) = (Duration::from_secs(10), Duration::from_mins(10));
 /// How long a range stays warm after its load has gone.
-const COOLING: Duration = Duration::from_secs(30);
+const COOL_DOWN_TIME: Duration = Duration::from_secs(30);
 
 /// The last known load of a range.
 #[derive(Clone, Debug)]
-pub(super) struct Heat {
+pub(super) struct LastLoad {
     span: Span,
     generation: u64,
     pub(super) load: RangeLoad,
-    pub(super) cost: Cost,
+    pub(super) cost: RangeCost,
     /// When it last had the load of a warm range, if it still counts as one.
     warm: Option<Instant>,
     /// The main caller, and when it last had its share.
     home: Option<(NodeId, Instant)>,
 }
 
-impl Heat {
+impl LastLoad {
     pub(super) fn is_warm(&self) -> bool {
         self.warm.is_some()
     }
@@ -69,11 +69,11 @@ impl Heat {
 
 /// The ranges that are used, or were lately.
 #[derive(Debug, Default)]
-pub(super) struct Heats(pub(super) BTreeMap<RangeId, Heat>);
+pub(super) struct LastLoads(pub(super) BTreeMap<RangeId, LastLoad>);
 
-impl Heats {
+impl LastLoads {
     /// Passes the heat of each range that was split or merged on to the ranges that now hold its keys. The survey must be complete.
-    pub(super) fn follow_splits(&mut self, survey: &Survey) {
+    pub(super) fn follow_splits(&mut self, survey: &ClusterSurvey) {
         let mut heirs = Vec::new();
         self.0.retain(|id, heat| {
             let rest = &survey.ranges[survey.ranges.partition_point(|it| it.descriptor.span.end <= heat.span.start)..];
@@ -84,7 +84,7 @@ impl Heats {
             for piece in pieces.iter().map(|piece| &piece.descriptor) {
                 let (span, count) = (piece.span.clone(), pieces.len() as u32);
                 let (load, cost) = (heat.load.part(count), heat.cost.part(count));
-                heirs.push((piece.id, Heat { span, generation: piece.generation, load, cost, ..*heat }));
+                heirs.push((piece.id, LastLoad { span, generation: piece.generation, load, cost, ..*heat }));
             }
             false
         });
@@ -93,10 +93,10 @@ impl Heats {
         }
     }
 
-    pub(super) fn learn(&mut self, survey: &Survey, reports: &LoadReports, now: Instant) {
+    pub(super) fn learn(&mut self, survey: &ClusterSurvey, reports: &LoadReports, now: Instant) {
         let measured = Vec::from_iter(survey.ranges.iter().filter_map(|range| {
             let load = reports.of(range).filter(|load| load.requests > 0 || self.0.contains_key(&range.id()))?;
-            Some((&range.descriptor, load, Cost::of(range.id(), load)))
+            Some((&range.descriptor, load, RangeCost::of(range.id(), load)))
         }));
         self.follow_pace(measured.iter().map(|(descriptor, _, cost)| (descriptor.id, cost)));
         for (descriptor, load, new) in measured {
@@ -104,7 +104,7 @@ impl Heats {
             let (warm, home, mut cost) = known.unwrap_or_default();
             cost.add(new);
             let (span, generation) = (descriptor.span.clone(), descriptor.generation);
-            let mut heat = Heat { span, generation, load: load.clone(), cost, warm, home };
+            let mut heat = LastLoad { span, generation, load: load.clone(), cost, warm, home };
             // Every transaction needs the system's ranges, so they count as load but do not move for it.
             if descriptor.id >= FIRST_USER_RANGE {
                 heat.judge(survey.warm, now);
@@ -112,14 +112,14 @@ impl Heats {
             self.0.insert(descriptor.id, heat);
         }
         self.0.retain(|_, heat| {
-            heat.warm = heat.warm.filter(|last| now < *last + COOLING);
+            heat.warm = heat.warm.filter(|last| now < *last + COOL_DOWN_TIME);
             heat.home = heat.home.filter(|(_, confirmed)| now < *confirmed + HOME_LASTS.1);
             heat.load.requests > 0 || heat.is_warm() || heat.home.is_some()
         });
     }
 
     /// Scales all means to the present pace of the whole cluster. Means of different ages could not be compared otherwise.
-    fn follow_pace<'a>(&mut self, measured: impl Iterator<Item = (RangeId, &'a Cost)>) {
+    fn follow_pace<'a>(&mut self, measured: impl Iterator<Item = (RangeId, &'a RangeCost)>) {
         let pairs = measured.filter_map(|(range, new)| Some((&self.0.get(&range)?.cost, new)));
         let alike = pairs.filter(|(mean, new)| mean.is_like(new));
         let (before, now) = alike.fold((0.0, 0.0), |sums, (mean, new)| (sums.0 + mean.total(), sums.1 + new.total()));

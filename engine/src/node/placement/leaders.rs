@@ -15,23 +15,23 @@
 //! distance, since few requests need them.
 
 use super::nearness::is_about;
-use super::survey::{Fitness, LedRange, NodeState, Order, Survey, Wish};
+use super::survey::{ClusterSurvey, LeaderFitness, LedRange, NodeState, PlacementOrder, PlacementRequirements};
 use quorate_sort::IndirectSort;
 use quorate_storage::{FIRST_USER_RANGE, NodeId, ORACLE_RANGE};
 use std::collections::BTreeMap;
 use std::time::Duration;
 
 /// With this many votes a caller attracts the leader.
-pub(super) const ATTRACTS: u32 = 1000;
+pub(super) const VOTES_TO_ATTRACT: u32 = 1000;
 /// With this many votes a caller keeps the leader.
-pub(super) const KEEPS: u32 = 50;
+pub(super) const VOTES_TO_KEEP: u32 = 50;
 /// A caller that leads in nine of ten used ranges, and in at least this many, needs no votes in each of them.
 const MANY_RANGES: usize = 16;
 /// How long a leader stays before it is balanced by count.
-const SETTLING: Duration = Duration::from_secs(5);
+const SETTLE_TIME: Duration = Duration::from_secs(5);
 
 /// Maximum leaders that go to the preferred locality in one round.
-const RETURNS: usize = 64;
+const MAX_RETURNS_PER_ROUND: usize = 64;
 
 /// The number of user ranges that each node leads, once the transfers planned so far are done.
 #[derive(Default)]
@@ -54,13 +54,13 @@ impl Counts {
 }
 
 /// Adds transfers for ranges that have no step yet, and sorts the choices of all transfers, best first.
-pub(super) fn plan(survey: &Survey, steps: &mut [Option<Order>]) {
+pub(super) fn plan(survey: &ClusterSurvey, steps: &mut [Option<PlacementOrder>]) {
     // While replicas move, the voters to choose from are not the final ones.
-    let balances = survey.is_complete() && steps.iter().flatten().all(|step| matches!(step, Order::Halve(..)));
+    let balances = survey.is_complete() && steps.iter().flatten().all(|step| matches!(step, PlacementOrder::Halve(..)));
     let main_caller = main_caller(survey);
     let mut counts = Counts::default();
     survey.ranges.iter().for_each(|range| counts.shift(range, None, range.leader));
-    let (is_spread, mut returns) = (survey.geography.is_spread(), 0..RETURNS);
+    let (is_spread, mut returns) = (survey.geography.is_spread(), 0..MAX_RETURNS_PER_ROUND);
     for (range, step) in survey.ranges.iter().zip(steps) {
         let costs = if is_spread { survey.costs(range) } else { BTreeMap::new() };
         let cost = |node: NodeId| costs.get(&node).copied().unwrap_or_default();
@@ -68,7 +68,8 @@ pub(super) fn plan(survey: &Survey, steps: &mut [Option<Order>]) {
             let mut voters = survey.eligible(range);
             let is_astray = !survey.is_preferred(range.leader) && voters.iter().any(|node| survey.is_preferred(*node));
             let fitness = survey.fitness(range.leader);
-            let is_unfit = fitness > Fitness::Recovering && voters.iter().any(|node| survey.fitness(*node) < fitness);
+            let is_unfit =
+                fitness > LeaderFitness::Recovering && voters.iter().any(|node| survey.fitness(*node) < fitness);
             let choices = match survey.due.get(&range.descriptor.id) {
                 _ if survey.state(range.leader) != NodeState::Live => Some(survey.sound_voters(range)),
                 _ if is_unfit => Some(voters),
@@ -83,9 +84,9 @@ pub(super) fn plan(survey: &Survey, steps: &mut [Option<Order>]) {
                         .map(|to| vec![to])
                 }
             };
-            *step = choices.map(|to| Order::Transfer(range.descriptor.id, to));
+            *step = choices.map(|to| PlacementOrder::Transfer(range.descriptor.id, to));
         }
-        if let Some(Order::Transfer(_, choices)) = step {
+        if let Some(PlacementOrder::Transfer(_, choices)) = step {
             choices.retain(|node| !survey.is_damaged(range, *node));
             let least = choices.iter().map(|node| cost(*node)).min().unwrap_or_default();
             choices.indirect_sort_by_key(|node| {
@@ -107,7 +108,7 @@ pub(super) fn plan(survey: &Survey, steps: &mut [Option<Order>]) {
 
 /// The node that nearly all used ranges are called from. Its requests may be spread so thinly that no single range would
 /// gather votes for minutes.
-fn main_caller(survey: &Survey) -> Option<NodeId> {
+fn main_caller(survey: &ClusterSurvey) -> Option<NodeId> {
     let mut counts: BTreeMap<NodeId, usize> = BTreeMap::new();
     for range in survey.ranges.iter().filter(|range| range.rate > 0) {
         *counts.entry(range.caller.0).or_default() += 1;
@@ -119,7 +120,7 @@ fn main_caller(survey: &Survey) -> Option<NodeId> {
 /// The one of `voters` that should lead instead, for the sake of its callers or of balance.
 fn successor(
     range: &LedRange,
-    wish: Wish,
+    wish: PlacementRequirements,
     voters: Vec<NodeId>,
     main_caller: Option<NodeId>,
     counts: Option<&Counts>,
@@ -130,10 +131,10 @@ fn successor(
     let (caller, votes) = range.caller;
     let is_user = range.descriptor.id >= FIRST_USER_RANGE;
     let is_main = main_caller == Some(caller) && !wish.is_warm;
-    if caller == range.leader && (votes >= KEEPS || is_main) {
+    if caller == range.leader && (votes >= VOTES_TO_KEEP || is_main) {
         return None;
     }
-    let attracts = votes >= ATTRACTS || (is_main && range.led_for >= SETTLING);
+    let attracts = votes >= VOTES_TO_ATTRACT || (is_main && range.led_for >= SETTLE_TIME);
     if attracts && voters.contains(&caller) && (is_user || range.descriptor.id == ORACLE_RANGE) {
         return Some(caller);
     }
@@ -142,5 +143,5 @@ fn successor(
 
 fn balance(range: &LedRange, voters: Vec<NodeId>, counts: &Counts) -> Option<NodeId> {
     let (own, to) = (counts.of(range.leader), voters.into_iter().min_by_key(|node| counts.of(*node))?);
-    (range.led_for >= SETTLING && counts.of(to) + 1 + own / 20 < own).then_some(to)
+    (range.led_for >= SETTLE_TIME && counts.of(to) + 1 + own / 20 < own).then_some(to)
 }

@@ -3,15 +3,15 @@
 //! Requests are counted, so the figures are the same on a node that one thread limits, on nodes that share processors, and in a
 //! simulation. The CPU time only tells whether the node has room.
 
-use super::dividing::Findings;
-use super::traffic::{LoadReport, MEASURED, RangeLoad, WARM, WINDOW, WINDOWS};
-use crate::node::Inner;
+use super::dividing::SampleFindings;
+use super::traffic::{KEPT_WINDOWS, LoadReport, MIN_WINDOWS, RangeLoad, WARM_REQUESTS_PER_MINUTE, WINDOW_LENGTH};
+use crate::node::NodeInner;
 use crate::node::start::machine;
 use crate::node::upkeep::rest;
 use parking_lot::Mutex;
 use quorate_storage::store::ReplicaView;
 use quorate_storage::{NodeId, ORACLE_RANGE, RangeId};
-use quorate_txn::Traffic;
+use quorate_txn::RangeTraffic;
 use std::collections::{BTreeMap, VecDeque};
 use std::sync::Weak;
 use std::sync::atomic::{AtomicU8, AtomicU64, Ordering::Relaxed};
@@ -22,39 +22,39 @@ type BusyTime = Box<dyn Fn() -> Option<Duration> + Send>;
 
 /// The state of placement by load on one node. Each lock is held for one pass over its content, and no two at once.
 #[derive(Default)]
-pub(crate) struct Loads {
+pub(crate) struct LoadBalancer {
     /// The led ranges that were used lately.
     watched: Mutex<BTreeMap<RangeId, Watched>>,
     busy_time: Mutex<Option<BusyTime>>,
-    /// See [`Inner::busy`].
+    /// See [`NodeInner::busy`].
     busy: AtomicU8,
-    /// Replaces [`WARM`] unless it is zero.
+    /// Replaces [`WARM_REQUESTS_PER_MINUTE`] unless it is zero.
     warm: AtomicU64,
-    pub(super) findings: Mutex<Findings>,
+    pub(super) findings: Mutex<SampleFindings>,
     /// The learners that the planner keeps as copies, if this node is the planner.
     pub(super) copies: Mutex<Vec<(RangeId, NodeId)>>,
 }
 
 /// A leadership's term and the generation of its range. Measurements do not outlast either.
-pub(super) type Epoch = (u64, u64);
+pub(super) type LeadershipEpoch = (u64, u64);
 
-pub(super) fn epoch(view: &ReplicaView) -> Epoch {
+pub(super) fn epoch(view: &ReplicaView) -> LeadershipEpoch {
     (view.term, view.descriptor.generation)
 }
 
 struct Watched {
-    epoch: Epoch,
+    epoch: LeadershipEpoch,
     /// Whole windows with their lengths, the newest first.
-    windows: VecDeque<(Duration, Traffic)>,
+    windows: VecDeque<(Duration, RangeTraffic)>,
 }
 
 impl Watched {
     fn is_idle(&self) -> bool {
-        self.windows.len() == WINDOWS && self.windows.iter().all(|(_, traffic)| traffic.requests.is_empty())
+        self.windows.len() == KEPT_WINDOWS && self.windows.iter().all(|(_, traffic)| traffic.requests.is_empty())
     }
 
     fn load(&self) -> RangeLoad {
-        let (mut sum, mut length) = (Traffic::default(), Duration::ZERO);
+        let (mut sum, mut length) = (RangeTraffic::default(), Duration::ZERO);
         for (window, traffic) in &self.windows {
             traffic.requests.iter().for_each(|(node, count)| *sum.requests.entry(*node).or_default() += count);
             sum.copy_reads += traffic.copy_reads;
@@ -63,7 +63,7 @@ impl Watched {
             length += *window;
         }
         let requests = per_minute(sum.requests.values().sum(), length);
-        let keeps_up = |(window, traffic): &(Duration, Traffic)| {
+        let keeps_up = |(window, traffic): &(Duration, RangeTraffic)| {
             per_minute(traffic.requests.values().sum(), *window) >= requests.div_ceil(3)
         };
         RangeLoad {
@@ -73,20 +73,20 @@ impl Watched {
             copy_reads: per_minute(sum.copy_reads, length),
             entries: per_minute(sum.entries, length),
             keys: per_minute(sum.keys, length),
-            is_steady: self.windows.iter().take(MEASURED).filter(|window| keeps_up(window)).count() == MEASURED,
+            is_steady: self.windows.iter().take(MIN_WINDOWS).filter(|window| keeps_up(window)).count() == MIN_WINDOWS,
             is_divisible: None,
         }
     }
 }
 
 fn per_minute(count: u64, length: Duration) -> u32 {
-    (60.0 * count as f64 / length.max(WINDOW).as_secs_f64()).ceil() as u32
+    (60.0 * count as f64 / length.max(WINDOW_LENGTH).as_secs_f64()).ceil() as u32
 }
 
-impl Loads {
+impl LoadBalancer {
     /// The rate from which on a range is warm.
     pub(super) fn warm(&self) -> u64 {
-        Some(self.warm.load(Relaxed)).filter(|warm| *warm > 0).unwrap_or(WARM)
+        Some(self.warm.load(Relaxed)).filter(|warm| *warm > 0).unwrap_or(WARM_REQUESTS_PER_MINUTE)
     }
 
     pub(in crate::node) fn set_warm(&self, per_second: u64) {
@@ -109,7 +109,7 @@ impl Loads {
         self.watched.lock().get(&range).map(Watched::load).unwrap_or_default()
     }
 
-    /// Like [`Loads::of`], for all ranges that were used lately.
+    /// Like [`LoadBalancer::of`], for all ranges that were used lately.
     pub(super) fn all(&self) -> BTreeMap<RangeId, RangeLoad> {
         self.watched.lock().iter().map(|(range, watched)| (*range, watched.load())).collect()
     }
@@ -123,7 +123,7 @@ impl Loads {
     }
 
     /// Adds a window. The first one of a range is left out, since its traffic may have begun at any moment of it.
-    fn turn(&self, led: &[ReplicaView], length: Duration, mut taken: BTreeMap<RangeId, Traffic>) {
+    fn turn(&self, led: &[ReplicaView], length: Duration, mut taken: BTreeMap<RangeId, RangeTraffic>) {
         let mut watched = self.watched.lock();
         let mut before = std::mem::take(&mut *watched);
         for view in led {
@@ -133,7 +133,7 @@ impl Loads {
                 (None, Some(_)) => Watched { epoch, windows: VecDeque::new() },
                 (Some(mut known), traffic) => {
                     known.windows.push_front((length, traffic.unwrap_or_default()));
-                    known.windows.truncate(WINDOWS);
+                    known.windows.truncate(KEPT_WINDOWS);
                     known
                 }
             };
@@ -145,7 +145,7 @@ impl Loads {
 }
 
 /// Measures until the node ends.
-pub(crate) async fn run(node: Weak<Inner>) {
+pub(crate) async fn run(node: Weak<NodeInner>) {
     let mut last = None;
     while let Some(inner) = node.upgrade() {
         let busy_time = inner.loads.busy_time.lock().as_ref().and_then(|read| read());
@@ -155,16 +155,18 @@ pub(crate) async fn run(node: Weak<Inner>) {
             // The oracle has no participant, and does not count by node.
             let requests =
                 BTreeMap::from_iter((answered > answered_before).then(|| (inner.id, answered - answered_before)));
-            taken.extend((!requests.is_empty()).then(|| (ORACLE_RANGE, Traffic { requests, ..Traffic::default() })));
+            taken.extend(
+                (!requests.is_empty()).then(|| (ORACLE_RANGE, RangeTraffic { requests, ..RangeTraffic::default() })),
+            );
             inner.loads.turn(&inner.led_views(), now - then, taken);
             let used = busy_time.zip(busy_before).map_or(Duration::ZERO, |(now, before)| now.saturating_sub(before));
             inner.loads.busy.store((100.0 * used.div_duration_f64(now - then)) as u8, Relaxed);
         }
-        rest(inner, WINDOW).await;
+        rest(inner, WINDOW_LENGTH).await;
     }
 }
 
-impl Inner {
+impl NodeInner {
     /// The percentage of its processors that this node has used in the last window.
     pub(in crate::node) fn busy(&self) -> u8 {
         self.loads.busy.load(Relaxed)
@@ -172,7 +174,7 @@ impl Inner {
 
     pub(in crate::node) fn load_report(&self) -> LoadReport {
         let measured = |(range, watched): (&RangeId, &Watched)| {
-            (*range, (watched.windows.len() >= MEASURED).then(|| watched.load()))
+            (*range, (watched.windows.len() >= MIN_WINDOWS).then(|| watched.load()))
         };
         let mut ranges: BTreeMap<_, _> = self.loads.watched.lock().iter().map(measured).collect();
         let findings = self.loads.findings.lock();

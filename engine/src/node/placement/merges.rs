@@ -9,26 +9,26 @@
 
 use super::NodeState;
 use crate::error::{Error, Result, SqlState};
-use crate::node::Inner;
+use crate::node::NodeInner;
 use crate::node::upkeep::rest;
 use quorate_net::runtime::Instant;
 use quorate_sort::IndirectSort;
 use quorate_storage::store::ReplicaView;
 use quorate_storage::{Feature, RangeId, Role, Span};
 use quorate_txn::api::{Reply, Request};
-use quorate_txn::participant::{MergeRule, Merged};
-use quorate_txn::router::Answer;
+use quorate_txn::participant::{MergeOutcome, MergeRule};
+use quorate_txn::router::SendOutcome;
 use std::collections::BTreeMap;
 use std::sync::Weak;
 use std::time::Duration;
 
 /// The pause after a round that has merged, after one that met busy ranges, and the longest pause after any other.
-const PAUSE: (Duration, Duration, Duration) =
+const ROUND_PAUSES: (Duration, Duration, Duration) =
     (Duration::from_millis(100), Duration::from_secs(1), Duration::from_secs(5));
 /// How long a new leader watches for requests. It does not wait for all of `merge_after`, since merges make leaders move.
-const WATCHING: Duration = Duration::from_secs(5);
+const OBSERVATION_TIME: Duration = Duration::from_secs(5);
 /// How long a round waits for one merge, which goes on by itself afterwards.
-const MERGING: Duration = Duration::from_secs(10);
+const MERGE_TIMEOUT: Duration = Duration::from_secs(10);
 
 /// Memory of the node's budget for each merge that runs at once, since a range may have grown since it was measured.
 const MERGE_BYTES: u64 = 32 << 20;
@@ -36,7 +36,7 @@ const MERGE_BYTES: u64 = 32 << 20;
 /// its range several times. A larger range is merged alone, and one that was never measured counts as empty.
 const MERGED_SHARE: u64 = 128;
 /// The most merges that run at once. They share their fsyncs and flushes.
-const MOST_TOGETHER: u64 = 16;
+const MAX_TOGETHER: u64 = 16;
 
 /// The activity that this node has seen in one of its replicas.
 struct Watched {
@@ -52,7 +52,7 @@ struct Watched {
 struct Watch(BTreeMap<RangeId, Watched>);
 
 /// Merges until the node ends.
-pub(crate) async fn run(node: Weak<Inner>) {
+pub(crate) async fn run(node: Weak<NodeInner>) {
     let mut watch = Watch::default();
     while let Some(inner) = node.upgrade() {
         let pause = inner.merge_round(&mut watch).await;
@@ -60,21 +60,22 @@ pub(crate) async fn run(node: Weak<Inner>) {
     }
 }
 
-impl Inner {
+impl NodeInner {
     /// Runs one round, and returns the pause before the next.
     async fn merge_round(&self, watch: &mut Watch) -> Duration {
         let Some(after) = self.sizes.merge_after().filter(|_| self.running.store.version().has(Feature::Merges)) else {
             watch.0.clear();
-            return PAUSE.2;
+            return ROUND_PAUSES.2;
         };
-        let (mut pause, due) = ((after / 4).clamp(PAUSE.0, PAUSE.2), self.due_ranges(watch, after));
+        let (mut pause, due) = ((after / 4).clamp(ROUND_PAUSES.0, ROUND_PAUSES.2), self.due_ranges(watch, after));
         let is_there = |state: &NodeState| matches!(state, NodeState::Live | NodeState::Gone);
         if due.is_empty() || self.draining.is_cancelled() || !self.member_states().values().all(is_there) {
             return pause;
         }
         let range_size = self.range_size(self.led_views().len());
         let tried = self.merge_all(due, MergeRule { range_size, overrides_pin: false }).await;
-        let (pinned, mut results): (Vec<_>, Vec<_>) = tried.into_iter().partition(|(_, it)| *it == Merged::Pinned);
+        let (pinned, mut results): (Vec<_>, Vec<_>) =
+            tried.into_iter().partition(|(_, it)| *it == MergeOutcome::Pinned);
         // A pin ends when its index is dropped.
         let keys: Vec<&[u8]> = pinned.iter().map(|(view, _)| view.descriptor.span.start.as_slice()).collect();
         let dropped = quorate_exec::history::are_of_dropped_indexes(&self.running.client, &keys).await;
@@ -83,12 +84,14 @@ impl Inner {
             if is_dropped { freed.push(view) } else { results.push((view, merged)) }
         }
         results.extend(self.merge_all(freed, MergeRule { range_size, overrides_pin: true }).await);
-        let again = self.runtime.now() + after.max(PAUSE.2);
+        let again = self.runtime.now() + after.max(ROUND_PAUSES.2);
         for (view, merged) in results {
             match (merged, watch.0.get_mut(&view.descriptor.id)) {
-                (Merged::Yes, _) => pause = PAUSE.0,
-                (Merged::No | Merged::Pinned, Some(watched)) => watched.refused = Some((view.applied, again)),
-                _ => pause = pause.min(PAUSE.1),
+                (MergeOutcome::Yes, _) => pause = ROUND_PAUSES.0,
+                (MergeOutcome::No | MergeOutcome::Pinned, Some(watched)) => {
+                    watched.refused = Some((view.applied, again))
+                }
+                _ => pause = pause.min(ROUND_PAUSES.1),
             }
         }
         pause
@@ -106,7 +109,7 @@ impl Inner {
             if std::mem::replace(&mut watched.requests, requests) != requests && requests > 0 {
                 watched.idle_since = now;
             }
-            let is_idle = now - watched.idle_since >= after && led_for >= after.min(WATCHING);
+            let is_idle = now - watched.idle_since >= after && led_for >= after.min(OBSERVATION_TIME);
             let is_refused = watched.refused.is_some_and(|(applied, until)| applied == view.applied && now < until);
             watch.0.insert(range, watched);
             if view.role == Role::Leader && is_idle && !is_refused {
@@ -117,7 +120,7 @@ impl Inner {
     }
 
     /// Tries to merge these ranges: every second one, then the others. Neighbours would refuse each other.
-    async fn merge_all(&self, mut views: Vec<ReplicaView>, rule: MergeRule) -> Vec<(ReplicaView, Merged)> {
+    async fn merge_all(&self, mut views: Vec<ReplicaView>, rule: MergeRule) -> Vec<(ReplicaView, MergeOutcome)> {
         views.indirect_sort_by(|one, other| other.descriptor.span.cmp(&one.descriptor.span));
         let mut results = Vec::with_capacity(views.len());
         for first in 0..2 {
@@ -134,11 +137,11 @@ impl Inner {
         results
     }
 
-    async fn merge(&self, view: &ReplicaView, rule: MergeRule) -> Merged {
+    async fn merge(&self, view: &ReplicaView, rule: MergeRule) -> MergeOutcome {
         let range = view.descriptor.id;
-        let Some(leader) = self.running.participants.get(range) else { return Merged::Later };
-        let merged = self.runtime.timeout(MERGING, leader.merge(rule)).await.unwrap_or(Merged::Later);
-        if merged == Merged::Yes {
+        let Some(leader) = self.running.participants.get(range) else { return MergeOutcome::Later };
+        let merged = self.runtime.timeout(MERGE_TIMEOUT, leader.merge(rule)).await.unwrap_or(MergeOutcome::Later);
+        if merged == MergeOutcome::Yes {
             tracing::info!(%range, "merged a small range into its left neighbour");
             self.monitor.history.event("merge", format!("merged {range} into its left neighbour"));
         }
@@ -156,8 +159,8 @@ impl Inner {
         while key < span.end {
             let route = self.router.locate(&key).await?;
             match self.router.send(&route, || Request::Unpin { key: key.clone() }).await.answer {
-                Answer::Reply(Reply::Ok) => key.clone_from(&route.descriptor.span.end),
-                Answer::Moved => {}
+                SendOutcome::Reply(Reply::Ok) => key.clone_from(&route.descriptor.span.end),
+                SendOutcome::Moved => {}
                 _ => return Err(quorate_txn::Error::Unavailable(Some(route.descriptor.id)).into()),
             }
         }
@@ -168,7 +171,7 @@ impl Inner {
 /// How many of the first ranges with these sizes are merged at once: at least one.
 fn merged_at_once(sizes: impl Iterator<Item = u64>, budget: u64) -> usize {
     let mut bytes = 0u64;
-    let fitting = sizes.take((budget / MERGE_BYTES).min(MOST_TOGETHER) as usize).take_while(|size| {
+    let fitting = sizes.take((budget / MERGE_BYTES).min(MAX_TOGETHER) as usize).take_while(|size| {
         bytes = bytes.saturating_add(*size);
         bytes <= budget / MERGED_SHARE
     });

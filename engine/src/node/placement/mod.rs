@@ -69,10 +69,10 @@ mod traffic;
 mod waits;
 
 pub(super) use dividing::run as split_by_load;
-pub(super) use load::{Loads, run as measure_load};
+pub(super) use load::{LoadBalancer, run as measure_load};
 pub use locality::Locality;
 pub(super) use merges::run as merge_idle;
 pub(super) use planner::run as plan;
-pub(super) use sizes::{MERGE_AFTER, Sizes, run as split_by_size};
-pub(super) use survey::{Fitness, NodeState, Order, voters_among};
+pub(super) use sizes::{MERGE_AFTER, RangeSizes, run as split_by_size};
+pub(super) use survey::{LeaderFitness, NodeState, PlacementOrder, voters_among};
 pub(super) use takeover::run as take_over;

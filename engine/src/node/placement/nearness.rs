@@ -7,41 +7,41 @@
 //! A leader moves for a gain of a third that lasts, and among equals to the oracle's node, where a request brings its S along.
 //! On a local network all costs are zero, and nothing here has an effect. Each move doubles the wait before the next.
 
-use super::survey::{LedRange, Survey};
-use super::waits::Waits;
+use super::survey::{ClusterSurvey, LedRange};
+use super::waits::MoveBackoff;
 use quorate_net::runtime::Instant;
 use quorate_storage::{DIRECTORY_RANGE, NodeId, ORACLE_RANGE, RangeId};
-use quorate_txn::router::{Demand, Use};
+use quorate_txn::router::{GatewayDemand, RangeUse};
 use std::collections::BTreeMap;
 use std::time::Duration;
 
 /// How long a gain must last for a range with sessions on several gateways. One whose sessions have all been on one gateway for
 /// two windows moves at once.
-const SHARED: Duration = Duration::from_secs(10);
+const SHARED_RANGE_DELAY: Duration = Duration::from_secs(10);
 /// How long a gain must last for the oracle, whose every move skips IDs and so ends all leases, and for the ranges that follow it.
-const RARELY: Duration = Duration::from_secs(15);
+const ORACLE_DELAY: Duration = Duration::from_secs(15);
 /// How long a gain must last for the directory. It moves only after the oracle, because the planner moves with it.
-const LAST: Duration = Duration::from_secs(18);
+const DIRECTORY_DELAY: Duration = Duration::from_secs(18);
 /// The least wait that is doubled.
-const DOUBLED: Duration = Duration::from_secs(4);
+const MIN_BACKOFF: Duration = Duration::from_secs(4);
 /// Maximum idle ranges that move in one round: each move wakes one.
 const IDLE_MOVES: usize = 8;
 
 /// The sessions that a leader serves, by gateway.
-pub(super) type Sessions = BTreeMap<NodeId, Use>;
+pub(super) type SessionsByGateway = BTreeMap<NodeId, RangeUse>;
 
 /// The reports of the gateways.
 #[derive(Clone, Debug, Default)]
-pub(super) struct Geography {
-    pub(super) demand: BTreeMap<NodeId, Demand>,
+pub(super) struct GatewayReports {
+    pub(super) demand: BTreeMap<NodeId, GatewayDemand>,
     /// The sessions of the whole cluster when it last had any.
-    pub(super) usual: Sessions,
+    pub(super) usual: SessionsByGateway,
     /// The node that leads the oracle.
     pub(super) oracle: Option<NodeId>,
 }
 
 /// The sessions that count: all of them, or those of the only gateway that has had any lately. Also returns whether it is the latter.
-fn counted(mut sessions: Sessions) -> (Sessions, bool) {
+fn counted(mut sessions: SessionsByGateway) -> (SessionsByGateway, bool) {
     sessions.retain(|_, used| used.sessions > 0);
     let is_sole = matches!(Vec::from_iter(sessions.values().map(|used| used.lately).filter(|it| *it > 0))[..], [2]);
     sessions.retain(|_, used| !is_sole || used.lately > 0);
@@ -53,7 +53,7 @@ pub(super) fn is_about(cost: Duration, other: Duration) -> bool {
     cost <= other + other / 10
 }
 
-impl Geography {
+impl GatewayReports {
     /// Whether any two nodes are farther apart than a local network.
     pub(super) fn is_spread(&self) -> bool {
         self.demand.values().flat_map(|demand| demand.round_trips.values()).any(|distance| !distance.is_zero())
@@ -69,12 +69,12 @@ impl Geography {
     }
 
     /// The sessions of a range itself, and whether they are all on one gateway.
-    fn own_sessions(&self, range: RangeId) -> (Sessions, bool) {
+    fn own_sessions(&self, range: RangeId) -> (SessionsByGateway, bool) {
         counted(self.demand.iter().filter_map(|(node, demand)| Some((*node, *demand.ranges.get(&range)?))).collect())
     }
 }
 
-impl Survey {
+impl ClusterSurvey {
     /// The cost of a range's leader on each of its voters, and on its present node.
     pub(super) fn costs(&self, range: &LedRange) -> BTreeMap<NodeId, Duration> {
         let geography = &self.geography;
@@ -86,7 +86,7 @@ impl Survey {
                 Vec::from_iter(sound.iter().filter(|it| **it != node).map(|it| geography.distance(node, *it)));
             peers.sort_unstable();
             let majority = peers.iter().take(voters.len() / 2).next_back().copied().unwrap_or_default();
-            let of = |(gateway, used): (&NodeId, &Use)| {
+            let of = |(gateway, used): (&NodeId, &RangeUse)| {
                 geography
                     .distance(*gateway, node)
                     .saturating_mul(used.sessions)
@@ -115,14 +115,14 @@ impl Survey {
 
 /// The planner's memory of wanted and of completed moves.
 #[derive(Debug, Default)]
-pub(super) struct Moves {
-    usual: Sessions,
+pub(super) struct LeaderMoves {
+    usual: SessionsByGateway,
     /// The ranges whose leader would be better on another node, with the leader and since when.
     wanted: BTreeMap<RangeId, (NodeId, Instant)>,
-    made: Waits<RangeId>,
+    made: MoveBackoff<RangeId>,
 }
 
-impl Moves {
+impl LeaderMoves {
     /// Forgets what only a planner at work can know. Its own moves still count when it plans again.
     pub(super) fn pause(&mut self) {
         self.usual.clear();
@@ -130,17 +130,18 @@ impl Moves {
     }
 
     /// Completes the survey's geography, and returns the moves that are due.
-    pub(super) fn due(&mut self, survey: &mut Survey, now: Instant) -> BTreeMap<RangeId, NodeId> {
+    pub(super) fn due(&mut self, survey: &mut ClusterSurvey, now: Instant) -> BTreeMap<RangeId, NodeId> {
         let geography = &mut survey.geography;
         geography.oracle =
             survey.ranges.iter().find(|range| range.descriptor.id == ORACLE_RANGE).map(|range| range.leader);
-        let reading = |(node, demand): (&NodeId, &Demand)| (*node, Use { writers: 0, ..demand.all });
+        let reading = |(node, demand): (&NodeId, &GatewayDemand)| (*node, RangeUse { writers: 0, ..demand.all });
         let (present, _) = counted(geography.demand.iter().map(reading).collect());
         if !present.is_empty() {
             self.usual = present;
         }
         // Without any client so far, the middle of the cluster is the best guess.
-        let anywhere = || geography.demand.keys().map(|node| (*node, Use { sessions: 1, ..Use::default() })).collect();
+        let anywhere =
+            || geography.demand.keys().map(|node| (*node, RangeUse { sessions: 1, ..RangeUse::default() })).collect();
         geography.usual = if self.usual.is_empty() { anywhere() } else { self.usual.clone() };
         self.made.forgive(now);
         let (before, mut due, mut idle) = (std::mem::take(&mut self.wanted), BTreeMap::new(), 0);
@@ -168,11 +169,11 @@ impl Moves {
 
     fn wait(&self, range: RangeId, is_unused: bool, is_sole: bool) -> Duration {
         let first = match range {
-            DIRECTORY_RANGE => LAST,
-            _ if is_unused => RARELY,
+            DIRECTORY_RANGE => DIRECTORY_DELAY,
+            _ if is_unused => ORACLE_DELAY,
             _ if is_sole => Duration::ZERO,
-            _ => SHARED,
+            _ => SHARED_RANGE_DELAY,
         };
-        self.made.doubled(&range, first.max(DOUBLED)).unwrap_or(first)
+        self.made.doubled(&range, first.max(MIN_BACKOFF)).unwrap_or(first)
     }
 }

@@ -1,29 +1,29 @@
 //! A node's side of placement: it reports the ranges that it leads, carries out orders, and hands over before it stops.
 
-use super::survey::{LedRange, Order, Report};
-use crate::node::Inner;
+use super::survey::{LedRange, PlacementOrder, SurveyReport};
+use crate::node::NodeInner;
 use crate::node::start::tell;
 use futures::{StreamExt, stream};
 use quorate_sort::IndirectSort;
-use quorate_storage::store::{ChangeOutcome, Event, ReplicaView};
+use quorate_storage::store::{ChangeOutcome, ReplicaView, StoreEvent};
 use quorate_storage::{NodeId, ORACLE_RANGE, RangeId, ReplicaRole, Role};
 use quorate_txn::timing::RAFT_TICK;
 use std::sync::Arc;
 use std::time::Duration;
 
 /// Maximum number of orders carried out concurrently; they share fsyncs.
-const CONCURRENT: usize = 64;
+const MAX_CONCURRENT_ORDERS: usize = 64;
 /// Maximum rounds of transfers before a node stops despite the ranges that it still leads.
 const HAND_OVER_ROUNDS: usize = 20;
 
-impl Inner {
+impl NodeInner {
     /// The replicas that lead.
     pub(crate) fn led_views(&self) -> Vec<ReplicaView> {
         self.running.store.all_views().into_iter().filter(|view| view.role == Role::Leader).collect()
     }
 
     /// The ranges that this node leads; `None` if its store has failed, or if it has forgotten: others must not count on it.
-    pub(crate) async fn report(&self) -> Option<Report> {
+    pub(crate) async fn report(&self) -> Option<SurveyReport> {
         let led = self.led_views();
         self.measure(led.iter().filter(|view| !self.sizes.knows(view)).cloned().collect()).await?;
         let mut usage = self.running.participants.usage();
@@ -45,13 +45,13 @@ impl Inner {
                 caller: (usage.node, usage.votes),
             }
         });
-        let report = Report { draining: self.draining.is_cancelled(), ranges: ranges.collect() };
+        let report = SurveyReport { draining: self.draining.is_cancelled(), ranges: ranges.collect() };
         (self.running.store.failure().is_none() && self.gate.forgotten.is_none()).then_some(report)
     }
 
     /// Carries the orders out in a task, so that a caller that gives up leaves no hand-over half done. Orders that arrive
     /// meanwhile are dropped: the planner repeats what is still needed.
-    pub(crate) async fn carry_out(self: &Arc<Self>, orders: Vec<Order>) {
+    pub(crate) async fn carry_out(self: &Arc<Self>, orders: Vec<PlacementOrder>) {
         let Ok(turn) = self.ordered.clone().try_lock_owned() else { return };
         let inner = self.clone();
         self.running.tasks.spawn(async move {
@@ -61,22 +61,24 @@ impl Inner {
         drop(self.ordered.lock().await);
     }
 
-    async fn run_orders(&self, orders: Vec<Order>) {
+    async fn run_orders(&self, orders: Vec<PlacementOrder>) {
         let run = |order| async move {
             match order {
-                Order::Transfer(range, choices) => self.transfer(range, &choices).await,
-                Order::Halve(range, generation) => self.halve(range, generation).await,
-                Order::Divide(range, generation, pieces) => self.divide(range, generation, pieces).await,
-                Order::Change(range, change) => match self.running.store.change_replicas(range, change.clone()).await {
-                    ChangeOutcome::Applied(_) => {
-                        tracing::info!(%range, changes = ?change.changes, "changed the replicas")
+                PlacementOrder::Transfer(range, choices) => self.transfer(range, &choices).await,
+                PlacementOrder::Halve(range, generation) => self.halve(range, generation).await,
+                PlacementOrder::Divide(range, generation, pieces) => self.divide(range, generation, pieces).await,
+                PlacementOrder::Change(range, change) => {
+                    match self.running.store.change_replicas(range, change.clone()).await {
+                        ChangeOutcome::Applied(_) => {
+                            tracing::info!(%range, changes = ?change.changes, "changed the replicas")
+                        }
+                        // Mostly a learner that has not caught up yet.
+                        outcome => tracing::trace!(%range, ?outcome, "the replicas were not changed"),
                     }
-                    // Mostly a learner that has not caught up yet.
-                    outcome => tracing::trace!(%range, ?outcome, "the replicas were not changed"),
-                },
+                }
             }
         };
-        stream::iter(orders).for_each_concurrent(CONCURRENT, run).await;
+        stream::iter(orders).for_each_concurrent(MAX_CONCURRENT_ORDERS, run).await;
     }
 
     async fn transfer(&self, range: RangeId, choices: &[NodeId]) {
@@ -90,7 +92,7 @@ impl Inner {
         let Some(to) = choices.iter().copied().find(|node| ready.contains(node)) else { return };
         if self.running.participants.hand_over(range).await {
             tracing::info!(%range, %to, "hands over the leadership");
-            tell(&self.running.store, Event::TransferLeader { range, to });
+            tell(&self.running.store, StoreEvent::TransferLeader { range, to });
         }
     }
 
@@ -114,9 +116,9 @@ impl Inner {
                         (unfit.get(node).copied(), !self.members.locality(*node).is_within(&preferred), is_far(*node))
                     });
                 }
-                Some(Order::Transfer(view.descriptor.id, choices))
+                Some(PlacementOrder::Transfer(view.descriptor.id, choices))
             };
-            let orders: Vec<Order> = self.led_views().into_iter().enumerate().filter_map(order).collect();
+            let orders: Vec<PlacementOrder> = self.led_views().into_iter().enumerate().filter_map(order).collect();
             if orders.is_empty() {
                 return;
             }

@@ -1,35 +1,35 @@
 //! The planner's loop: survey, plan, send orders. It runs on every node, and works on the one that leads the directory.
 
-use super::memory::Memory;
-use super::nearness::Geography;
-use super::survey::{LedRange, NodeState, Order, Report, Survey};
-use super::traffic::{LoadReport, LoadReports, RangeLoad, WINDOW};
-use crate::node::Inner;
+use super::memory::PlacementMemory;
+use super::nearness::GatewayReports;
+use super::survey::{ClusterSurvey, LedRange, NodeState, PlacementOrder, SurveyReport};
+use super::traffic::{LoadReport, LoadReports, RangeLoad, WINDOW_LENGTH};
+use crate::node::NodeInner;
 use crate::node::dispatch::{COPIES, DEMAND, LEADS, LOAD_REPORT, ORDERS, SURVEY};
 use futures::future::{join, join_all};
 use quorate_net::runtime::Instant;
 use quorate_sort::IndirectSort;
 use quorate_storage::{DIRECTORY_RANGE, Feature, NodeId, RangeId, Role, codec};
-use quorate_txn::router::Demand;
+use quorate_txn::router::GatewayDemand;
 use std::cmp::Reverse;
 use std::collections::BTreeMap;
 use std::sync::{Arc, Weak};
 use std::time::Duration;
 
 /// The pause after a round without orders, and after one with.
-const PAUSE: (Duration, Duration) = (Duration::from_millis(500), Duration::from_millis(100));
+const ROUND_PAUSES: (Duration, Duration) = (Duration::from_millis(500), Duration::from_millis(100));
 /// The pause grows by its base value for every this many ranges, so that the planner's share of CPU stays constant.
 const RANGES_PER_PAUSE: u32 = 1000;
 /// How long a node may take to report.
-const REPORTING: Duration = Duration::from_secs(1);
+const REPORT_TIMEOUT: Duration = Duration::from_secs(1);
 /// How long a round waits for a node to carry out its orders.
-const ORDERING: Duration = Duration::from_secs(5);
+const ORDER_TIMEOUT: Duration = Duration::from_secs(5);
 
 /// Plans until the node ends.
-pub(crate) async fn run(node: Weak<Inner>) {
-    let (mut memory, mut loads_due) = (Memory::default(), None);
+pub(crate) async fn run(node: Weak<NodeInner>) {
+    let (mut memory, mut loads_due) = (PlacementMemory::default(), None);
     while let Some(inner) = node.upgrade() {
-        let pause = inner.plan_round(&mut memory, &mut loads_due).await.unwrap_or(PAUSE.0);
+        let pause = inner.plan_round(&mut memory, &mut loads_due).await.unwrap_or(ROUND_PAUSES.0);
         let runtime = inner.runtime.clone();
         drop(inner);
         runtime.sleep(pause).await;
@@ -38,13 +38,17 @@ pub(crate) async fn run(node: Weak<Inner>) {
 
 /// The pause after a round.
 pub(super) fn pause(ranges: usize, has_orders: bool) -> Duration {
-    let base = if has_orders { PAUSE.1 } else { PAUSE.0 };
+    let base = if has_orders { ROUND_PAUSES.1 } else { ROUND_PAUSES.0 };
     base + base * u32::try_from(ranges).unwrap_or(u32::MAX) / RANGES_PER_PAUSE
 }
 
-impl Inner {
+impl NodeInner {
     /// Runs one round if this node is the planner, and returns the pause before the next.
-    async fn plan_round(self: &Arc<Self>, memory: &mut Memory, loads_due: &mut Option<Instant>) -> Option<Duration> {
+    async fn plan_round(
+        self: &Arc<Self>,
+        memory: &mut PlacementMemory,
+        loads_due: &mut Option<Instant>,
+    ) -> Option<Duration> {
         let store = &self.running.store;
         let is_central = store.version().has(Feature::Planner);
         let leads = store.view(DIRECTORY_RANGE).is_some_and(|view| view.role == Role::Leader);
@@ -59,7 +63,7 @@ impl Inner {
         let survey = self.survey(is_central).await;
         let mut reports = None;
         if is_central && loads_due.is_none_or(|due| self.runtime.now() >= due) {
-            *loads_due = Some(self.runtime.now() + WINDOW);
+            *loads_due = Some(self.runtime.now() + WINDOW_LENGTH);
             reports = Some(self.load_reports(&survey).await);
         }
         let (ranges, now, mut taken) = (survey.ranges.len(), self.runtime.now(), std::mem::take(memory));
@@ -68,13 +72,16 @@ impl Inner {
         (orders, *memory) = self.runtime.blocking(plan).await?;
         *self.loads.copies.lock() = memory.copies.known();
         // A split may wait long for a large transaction, which is no reason to hurry.
-        let hurries = orders.values().flatten().any(|order| !matches!(order, Order::Halve(..) | Order::Divide(..)));
+        let hurries = orders
+            .values()
+            .flatten()
+            .any(|order| !matches!(order, PlacementOrder::Halve(..) | PlacementOrder::Divide(..)));
         let pause = pause(ranges, hurries);
         join_all(orders.into_iter().map(|(node, orders)| self.send_orders(node, orders))).await;
         Some(pause)
     }
 
-    async fn survey(&self, is_central: bool) -> Survey {
+    async fn survey(&self, is_central: bool) -> ClusterSurvey {
         let (reports, demand) = join(self.reports(), self.demands()).await;
         let damaged = self.survey_damage().await;
         let may_be_damaged = |node| damaged.as_ref().is_some_and(|told| !told.contains_key(&node));
@@ -93,24 +100,24 @@ impl Inner {
         ranges.indirect_sort_by(|a, b| (&a.descriptor.span.start, age(a)).cmp(&(&b.descriptor.span.start, age(b))));
         ranges.dedup_by_key(|range| range.descriptor.id);
         let (replication_factor, range_size) = (self.settings().replication_factor(), self.range_size(ranges.len()));
-        Survey {
+        ClusterSurvey {
             nodes,
             unfit: self.prober.diagnosis().unfit(),
             ranges,
             replication_factor,
             range_size,
             damaged: damaged.unwrap_or_default(),
-            geography: Geography { demand, ..Geography::default() },
+            geography: GatewayReports { demand, ..GatewayReports::default() },
             preferred: self.members.preferred(),
             is_central,
             warm: self.loads.warm(),
             allows_copies: self.running.store.version().has(Feature::LocalCopies),
-            ..Survey::default()
+            ..ClusterSurvey::default()
         }
     }
 
     /// The loads of the nodes that answer now. In a cluster with older releases they are estimated from the survey.
-    async fn load_reports(&self, survey: &Survey) -> LoadReports {
+    async fn load_reports(&self, survey: &ClusterSurvey) -> LoadReports {
         if !self.running.store.version().has(Feature::LoadReports) {
             let mut reports = BTreeMap::from_iter(survey.nodes.keys().map(|node| (*node, LoadReport::default())));
             for range in survey.ranges.iter().filter(|range| range.rate > 0) {
@@ -121,7 +128,9 @@ impl Inner {
         let ask = |node| async move {
             match node == self.id {
                 true => Some((node, self.load_report())),
-                false => Some((node, codec::decode(&self.call(node, LOAD_REPORT, Vec::new(), REPORTING).await?).ok()?)),
+                false => {
+                    Some((node, codec::decode(&self.call(node, LOAD_REPORT, Vec::new(), REPORT_TIMEOUT).await?).ok()?))
+                }
             }
         };
         let answering =
@@ -135,18 +144,18 @@ impl Inner {
             return Some(self.loads.copies.lock().clone());
         }
         self.running.store.version().has(Feature::LocalCopies).then_some(())?;
-        codec::decode(&self.call(node, COPIES, Vec::new(), REPORTING).await?).ok()
+        codec::decode(&self.call(node, COPIES, Vec::new(), REPORT_TIMEOUT).await?).ok()
     }
 
     /// The use that each gateway makes of the ranges; none on a local network, where it has no effect.
-    async fn demands(&self) -> BTreeMap<NodeId, Demand> {
+    async fn demands(&self) -> BTreeMap<NodeId, GatewayDemand> {
         if !self.running.client.is_spread() || !self.running.store.version().has(Feature::Demand) {
             return BTreeMap::new();
         }
         let ask = |node| async move {
             match node == self.id {
                 true => Some((node, self.router.demand())),
-                false => Some((node, codec::decode(&self.call(node, DEMAND, Vec::new(), REPORTING).await?).ok()?)),
+                false => Some((node, codec::decode(&self.call(node, DEMAND, Vec::new(), REPORT_TIMEOUT).await?).ok()?)),
             }
         };
         join_all(self.connected_nodes().into_iter().map(ask)).await.into_iter().flatten().collect()
@@ -154,14 +163,14 @@ impl Inner {
 
     /// The reports of all nodes that answer now, this one included. In a cluster with older releases those of other nodes
     /// are empty.
-    pub(crate) async fn reports(&self) -> BTreeMap<NodeId, Report> {
+    pub(crate) async fn reports(&self) -> BTreeMap<NodeId, SurveyReport> {
         let ask = |node| async move {
             let report = if node == self.id {
                 self.report().await?
             } else if self.running.store.version().has(Feature::Planner) {
-                codec::decode(&self.call(node, SURVEY, Vec::new(), REPORTING).await?).ok()?
+                codec::decode(&self.call(node, SURVEY, Vec::new(), REPORT_TIMEOUT).await?).ok()?
             } else {
-                self.call(node, LEADS, Vec::new(), REPORTING).await.map(|_| Report::default())?
+                self.call(node, LEADS, Vec::new(), REPORT_TIMEOUT).await.map(|_| SurveyReport::default())?
             };
             Some((node, report))
         };
@@ -169,11 +178,11 @@ impl Inner {
     }
 
     /// Sends a node its orders. Their results show in the next survey.
-    async fn send_orders(self: &Arc<Self>, node: NodeId, orders: Vec<Order>) {
+    async fn send_orders(self: &Arc<Self>, node: NodeId, orders: Vec<PlacementOrder>) {
         if node == self.id {
-            self.runtime.timeout(ORDERING, self.carry_out(orders)).await;
+            self.runtime.timeout(ORDER_TIMEOUT, self.carry_out(orders)).await;
         } else {
-            self.call(node, ORDERS, codec::encode(&orders), ORDERING).await;
+            self.call(node, ORDERS, codec::encode(&orders), ORDER_TIMEOUT).await;
         }
     }
 }

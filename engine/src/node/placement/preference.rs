@@ -2,7 +2,7 @@
 
 use super::Locality;
 use crate::error::{Error, Result, SqlState};
-use crate::node::Inner;
+use crate::node::NodeInner;
 use quorate_exec::cluster::SettingStatus;
 use quorate_storage::Feature;
 use std::collections::BTreeSet;
@@ -11,7 +11,7 @@ pub(crate) const NAME: &str = "preferred_locality";
 const DESCRIPTION: &str = "Where ranges are led while a voter is there, such as region=eu; auto follows the clients.";
 const AUTO: &str = "auto";
 
-impl Inner {
+impl NodeInner {
     pub(crate) fn preference_status(&self) -> SettingStatus {
         let value = Some(self.members.preferred().to_string()).filter(|text| !text.is_empty());
         let value = value.unwrap_or_else(|| AUTO.to_owned());

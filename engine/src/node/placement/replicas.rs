@@ -21,29 +21,29 @@
 //! Invariant: a move lowers the overlap of domains, or keeps it and lowers the sum of the squared loads. So moves end.
 
 use super::Locality;
-use super::survey::{Fitness, LedRange, NodeState, Order, Survey, Swap, voters_among};
+use super::survey::{ClusterSurvey, LeaderFitness, LedRange, NodeState, PlacementOrder, VoterSwap, voters_among};
 use quorate_sort::IndirectSort;
 use quorate_storage::range::ReplicaChange::{AddLearner, Promote, Remove};
 use quorate_storage::{FIRST_USER_RANGE, NodeId, ReplicaRole};
 use std::collections::BTreeMap;
 
 /// From this size on a range is balanced by bytes.
-const LARGE: u64 = 1 << 20;
+const LARGE_RANGE_BYTES: u64 = 1 << 20;
 /// With this many bytes in flight to a node, it is given no more moves. Repairs ignore this limit.
-const INCOMING: u64 = 64 << 20;
+const MAX_INCOMING_BYTES: u64 = 64 << 20;
 /// The bytes of ranges that may lack a voter before no more damaged voters are removed, and the bytes that a small
 /// range counts as. A damaged replica still votes, so it is better than none.
-const REPAIRING: (u64, u64) = (256 << 20, 2 << 20);
+const MAX_REPAIRING_BYTES: (u64, u64) = (256 << 20, 2 << 20);
 /// A move must gain this fraction (1/n) of the fuller node's load, since sizes are estimates and change all the time.
 const HYSTERESIS: u64 = 20;
 /// It must also gain this fraction (1/n) of that node's warm ranges. They grow, split and move by themselves, and the few other ranges
 /// would chase every change.
 const WARM_HYSTERESIS: u64 = 4;
 /// A range is split for balance only if two nodes differ by more than this fraction (1/n) of the fuller one, and these bytes.
-const UNEVEN: (u64, u64) = (6, 8 << 20);
+const MIN_IMBALANCE: (u64, u64) = (6, 8 << 20);
 
 /// One step or none for each range of the survey.
-pub(super) fn plan(survey: &Survey) -> Vec<Option<Order>> {
+pub(super) fn plan(survey: &ClusterSurvey) -> Vec<Option<PlacementOrder>> {
     let mut planner = Planner::new(survey);
     let mut steps: Vec<_> = survey.ranges.iter().map(|range| planner.repair(range)).collect();
     for (range, step) in survey.ranges.iter().zip(&mut steps).filter(|(_, step)| step.is_none()) {
@@ -64,7 +64,7 @@ pub(super) fn plan(survey: &Survey) -> Vec<Option<Order>> {
         if steps.iter().all(Option::is_none)
             && let Some((at, range)) = planner.too_coarse()
         {
-            steps[at] = Some(Order::Halve(range.descriptor.id, range.descriptor.generation));
+            steps[at] = Some(PlacementOrder::Halve(range.descriptor.id, range.descriptor.generation));
         }
     }
     steps
@@ -82,17 +82,17 @@ struct Load {
 impl Load {
     /// The measure by which `range` is balanced.
     fn like(&self, range: &LedRange) -> u64 {
-        if range.bytes < LARGE { self.small_ranges } else { self.large_bytes }
+        if range.bytes < LARGE_RANGE_BYTES { self.small_ranges } else { self.large_bytes }
     }
 
     fn like_mut(&mut self, range: &LedRange) -> &mut u64 {
-        if range.bytes < LARGE { &mut self.small_ranges } else { &mut self.large_bytes }
+        if range.bytes < LARGE_RANGE_BYTES { &mut self.small_ranges } else { &mut self.large_bytes }
     }
 }
 
 /// The amount that a replica adds to [`Load::like`].
 fn weight(range: &LedRange) -> u64 {
-    if range.bytes < LARGE { 1 } else { range.bytes }
+    if range.bytes < LARGE_RANGE_BYTES { 1 } else { range.bytes }
 }
 
 /// Whether moving a replica between nodes with these loads brings them clearly closer.
@@ -101,10 +101,10 @@ fn evens_out(range: &LedRange, from: u64, to: u64) -> bool {
 }
 
 struct Planner<'a> {
-    survey: &'a Survey,
+    survey: &'a ClusterSurvey,
     copies: usize,
     is_complete: bool,
-    /// See [`REPAIRING`].
+    /// See [`MAX_REPAIRING_BYTES`].
     repairing: u64,
     loads: BTreeMap<NodeId, Load>,
     /// The part of each node's load that the balance of load holds there.
@@ -114,7 +114,7 @@ struct Planner<'a> {
 }
 
 impl<'a> Planner<'a> {
-    fn new(survey: &'a Survey) -> Planner<'a> {
+    fn new(survey: &'a ClusterSurvey) -> Planner<'a> {
         let mut domains: BTreeMap<_, Vec<_>> = BTreeMap::new();
         for (node, (_, locality)) in survey.nodes.iter().filter(|(_, (state, _))| *state == NodeState::Live) {
             domains.entry(locality).or_default().push(*node);
@@ -125,7 +125,7 @@ impl<'a> Planner<'a> {
         for range in &survey.ranges {
             let voters = range.descriptor.replicas.iter().filter(|replica| replica.role == ReplicaRole::Voter);
             if voters.count() < voters_among(copies) {
-                planner.repairing += range.bytes.max(REPAIRING.1);
+                planner.repairing += range.bytes.max(MAX_REPAIRING_BYTES.1);
             }
             for replica in range.descriptor.replicas.iter().filter(|replica| replica.role != ReplicaRole::Outgoing) {
                 planner.count(range, replica.node, replica.role);
@@ -141,7 +141,7 @@ impl<'a> Planner<'a> {
         let load = self.loads.entry(node).or_default();
         *load.like_mut(range) += weight(range);
         if role == ReplicaRole::Learner {
-            load.incoming += range.bytes.max(LARGE);
+            load.incoming += range.bytes.max(LARGE_RANGE_BYTES);
         }
     }
 
@@ -163,7 +163,7 @@ impl<'a> Planner<'a> {
         known && !range.descriptor.is_joint()
     }
 
-    fn repair(&mut self, range: &LedRange) -> Option<Order> {
+    fn repair(&mut self, range: &LedRange) -> Option<PlacementOrder> {
         if !self.may_change(range) {
             return None;
         }
@@ -210,13 +210,18 @@ impl<'a> Planner<'a> {
     /// Plans the repair of a damaged replica. It is removed, and so deleted, only if intact ones that answer are a
     /// majority of the voters. A damaged voter stays until its successor has caught up, if there can be one: two voters
     /// would not survive the loss of a disk.
-    fn repair_damage(&mut self, range: &LedRange, voters: &[NodeId], learner: Option<NodeId>) -> Option<Order> {
+    fn repair_damage(
+        &mut self,
+        range: &LedRange,
+        voters: &[NodeId],
+        learner: Option<NodeId>,
+    ) -> Option<PlacementOrder> {
         let survey = self.survey;
         let nodes = range.descriptor.replicas.iter().map(|replica| replica.node);
         let damaged = nodes.filter(|node| survey.is_damaged(range, *node)).min_by_key(|node| voters.contains(node))?;
         let (sound, votes) = (survey.sound_voters(range), voters.contains(&damaged));
         if survey.is_damaged(range, range.leader) {
-            return (!sound.is_empty()).then_some(Order::Transfer(range.descriptor.id, sound));
+            return (!sound.is_empty()).then_some(PlacementOrder::Transfer(range.descriptor.id, sound));
         }
         if sound.len() * 2 <= voters.len() {
             let all_answer = survey.live(voters.iter().copied()).len() == voters.len();
@@ -225,10 +230,10 @@ impl<'a> Planner<'a> {
                 return None;
             }
         } else if !votes || !self.has_spare(range) {
-            if self.repairing >= REPAIRING.0 && votes {
+            if self.repairing >= MAX_REPAIRING_BYTES.0 && votes {
                 return None;
             }
-            self.repairing += range.bytes.max(REPAIRING.1);
+            self.repairing += range.bytes.max(MAX_REPAIRING_BYTES.1);
             self.discount(range, damaged);
             return Some(range.change([Remove(damaged)]));
         }
@@ -261,7 +266,7 @@ impl<'a> Planner<'a> {
         if is_sound { kept } else { self.survey.replication_factor }
     }
 
-    fn shrink(&mut self, range: &LedRange, mut voters: Vec<NodeId>, wanted: usize) -> Option<Order> {
+    fn shrink(&mut self, range: &LedRange, mut voters: Vec<NodeId>, wanted: usize) -> Option<PlacementOrder> {
         let mut going = Vec::new();
         while voters.len() > wanted {
             let worst = self.worst(range, &voters)?;
@@ -272,13 +277,13 @@ impl<'a> Planner<'a> {
         Some(if voters.contains(&range.leader) {
             range.change(going)
         } else {
-            Order::Transfer(range.descriptor.id, voters)
+            PlacementOrder::Transfer(range.descriptor.id, voters)
         })
     }
 
     /// The next step of replacing a voter by a learner. A leader cannot be removed: it hands over first, and for that a
     /// lone voter needs a second one for a moment.
-    fn replace(&mut self, range: &LedRange, going: NodeId, learner: NodeId) -> Order {
+    fn replace(&mut self, range: &LedRange, going: NodeId, learner: NodeId) -> PlacementOrder {
         self.discount(range, going);
         if going != range.leader {
             return range.change([Promote(learner), Remove(going)]);
@@ -288,10 +293,10 @@ impl<'a> Planner<'a> {
         if others.is_empty() {
             return range.change([Promote(learner)]);
         }
-        Order::Transfer(range.descriptor.id, self.survey.live(others))
+        PlacementOrder::Transfer(range.descriptor.id, self.survey.live(others))
     }
 
-    fn finish_move(&mut self, range: &LedRange, replicas: &[NodeId], learner: NodeId) -> Option<Order> {
+    fn finish_move(&mut self, range: &LedRange, replicas: &[NodeId], learner: NodeId) -> Option<PlacementOrder> {
         let going = match (self.survey.is_central, self.is_complete) {
             (false, _) => learner,
             (true, false) => return None,
@@ -304,12 +309,12 @@ impl<'a> Planner<'a> {
         Some(range.change([Remove(going)]))
     }
 
-    fn pursue_goal(&mut self, range: &LedRange) -> Option<Order> {
-        let Swap { from, to } = self.survey.wish(range).goal.swap?;
+    fn pursue_goal(&mut self, range: &LedRange) -> Option<PlacementOrder> {
+        let VoterSwap { from, to } = self.survey.wish(range).goal.swap?;
         let voters = self.survey.sound_voters(range);
         let is_possible =
             voters.len() == range.descriptor.replicas.len() && voters.contains(&from) && !voters.contains(&to);
-        if !is_possible || self.load(to).incoming >= INCOMING {
+        if !is_possible || self.load(to).incoming >= MAX_INCOMING_BYTES {
             return None;
         }
         self.count(range, to, ReplicaRole::Learner);
@@ -325,13 +330,18 @@ impl<'a> Planner<'a> {
 
     /// The smallest loads among the nodes that may be given a move.
     fn least_load(&self) -> Load {
-        let open =
-            || self.domains.values().flatten().map(|node| self.load(*node)).filter(|load| load.incoming < INCOMING);
+        let open = || {
+            self.domains
+                .values()
+                .flatten()
+                .map(|node| self.load(*node))
+                .filter(|load| load.incoming < MAX_INCOMING_BYTES)
+        };
         let least = |of: fn(Load) -> u64| open().map(of).min().unwrap_or(u64::MAX);
         Load { small_ranges: least(|load| load.small_ranges), large_bytes: least(|load| load.large_bytes), incoming: 0 }
     }
 
-    fn begin_move(&mut self, range: &LedRange, least: Load) -> Option<Order> {
+    fn begin_move(&mut self, range: &LedRange, least: Load) -> Option<PlacementOrder> {
         // Spares most ranges the search through all nodes.
         let mut loads = range.descriptor.replicas.iter().map(|replica| self.load(replica.node).like(range));
         if self.domains.len() == 1 && !loads.any(|load| evens_out(range, load, least.like(range))) {
@@ -341,8 +351,9 @@ impl<'a> Planner<'a> {
         if voters.len() != range.descriptor.replicas.len() {
             return None;
         }
-        let has_room =
-            |node: &NodeId| self.load(*node).incoming < INCOMING && self.survey.fitness(*node) < Fitness::Sick;
+        let has_room = |node: &NodeId| {
+            self.load(*node).incoming < MAX_INCOMING_BYTES && self.survey.fitness(*node) < LeaderFitness::Sick
+        };
         let moves = self.candidates(range).filter(has_room).filter_map(|to| {
             let from = self.worst_of(range, &voters, &[voters.as_slice(), &[to]].concat())?;
             Some((self.gain(range, &voters, from, to)?, from, to))
@@ -358,7 +369,7 @@ impl<'a> Planner<'a> {
         let nodes = || self.domains.values().flatten().map(|node| (self.load(*node).large_bytes, *node));
         let ((most, from), (least, to)) = (nodes().max()?, nodes().min()?);
         let least = most.min(least + self.held(from).large_bytes / WARM_HYSTERESIS);
-        if most - least <= (most / UNEVEN.0).max(UNEVEN.1) {
+        if most - least <= (most / MIN_IMBALANCE.0).max(MIN_IMBALANCE.1) {
             return None;
         }
         let could_go = |range: &LedRange| {
@@ -368,7 +379,7 @@ impl<'a> Planner<'a> {
                 && !others.contains(&to)
                 && self.survey.overlap(to, &others) <= self.survey.overlap(from, &others)
         };
-        let is_large = |range: &LedRange| range.descriptor.id >= FIRST_USER_RANGE && range.bytes >= LARGE;
+        let is_large = |range: &LedRange| range.descriptor.id >= FIRST_USER_RANGE && range.bytes >= LARGE_RANGE_BYTES;
         let is_free = |range: &LedRange| is_large(range) && !self.is_held(range, from) && could_go(range);
         let ranges = || self.survey.ranges.iter().enumerate().filter(|(_, range)| is_free(range));
         if ranges().any(|(_, range)| evens_out(range, most, least)) {

@@ -5,7 +5,7 @@
 //! as with one row that has a long history. A group is one key for this, until it exceeds the greatest automatic limit or a set one.
 
 use super::cuts::divides;
-use crate::node::Inner;
+use crate::node::NodeInner;
 use parking_lot::Mutex;
 use quorate_storage::keys::unescape_terminated;
 use quorate_storage::store::ReplicaView;
@@ -17,19 +17,19 @@ use std::sync::{Arc, Weak};
 use std::time::Duration;
 
 /// The shortest pause between two rounds.
-const PAUSE: Duration = Duration::from_secs(2);
-/// The pause is at least this many times as long as measuring took, within [`LONGEST_PAUSE`].
+const MIN_ROUND_PAUSE: Duration = Duration::from_secs(2);
+/// The pause is at least this many times as long as measuring took, within [`MAX_PAUSE`].
 const IDLE_FACTOR: u32 = 200;
-const LONGEST_PAUSE: Duration = Duration::from_secs(30);
+const MAX_PAUSE: Duration = Duration::from_secs(30);
 /// The bounds of the automatic limit.
-const AUTOMATIC: (u64, u64) = (64 << 20, 512 << 20);
+const AUTOMATIC_LIMIT_BOUNDS: (u64, u64) = (64 << 20, 512 << 20);
 /// Between the bounds, the limit is this much for each range that a node leads.
-const GROWTH: u64 = 1 << 20;
+const GROWTH_PER_RANGE: u64 = 1 << 20;
 /// The default of the setting `merge_after`.
 pub(crate) const MERGE_AFTER: Duration = Duration::from_mins(10);
 
 /// The last measurements.
-pub(crate) struct Sizes {
+pub(crate) struct RangeSizes {
     engine: Arc<dyn Engine>,
     /// Never held while the engine is read.
     ranges: Mutex<BTreeMap<RangeId, Measured>>,
@@ -45,9 +45,9 @@ struct Measured {
     is_indivisible: bool,
 }
 
-impl Sizes {
-    pub(crate) fn new(engine: Arc<dyn Engine>) -> Sizes {
-        Sizes { engine, ranges: Mutex::default(), merge_after: Mutex::new(Some(MERGE_AFTER)) }
+impl RangeSizes {
+    pub(crate) fn new(engine: Arc<dyn Engine>) -> RangeSizes {
+        RangeSizes { engine, ranges: Mutex::default(), merge_after: Mutex::new(Some(MERGE_AFTER)) }
     }
 
     /// How long a small range must be idle before it is merged; `None` if merging is off.
@@ -154,21 +154,21 @@ fn cuts(weights: BTreeMap<Vec<u8>, u64>, limit: u64) -> Vec<Vec<u8>> {
 }
 
 /// Measures and splits until the node ends.
-pub(crate) async fn run(node: Weak<Inner>) {
+pub(crate) async fn run(node: Weak<NodeInner>) {
     let mut limits = None;
     while let Some(inner) = node.upgrade() {
         let (runtime, began, led) = (inner.runtime.clone(), inner.runtime.now(), inner.led_views());
         let kept = BTreeSet::from_iter(led.iter().map(|view| view.descriptor.id));
         inner.sizes.ranges.lock().retain(|range, _| kept.contains(range));
         inner.measure(led.iter().filter(|view| !inner.sizes.is_current(view)).cloned().collect()).await;
-        let pause = ((runtime.now() - began) * IDLE_FACTOR).clamp(PAUSE, LONGEST_PAUSE);
+        let pause = ((runtime.now() - began) * IDLE_FACTOR).clamp(MIN_ROUND_PAUSE, MAX_PAUSE);
         inner.split_large(led, &mut limits).await;
         drop(inner);
         runtime.sleep(pause).await;
     }
 }
 
-impl Inner {
+impl NodeInner {
     /// The size above which a range is split, on a node that leads this many.
     ///
     /// A commit over several ranges costs more than one in a single range, and while every node holds every range, small
@@ -177,14 +177,18 @@ impl Inner {
         let settings = self.settings();
         let staying = self.member_states().values().filter(|state| state.stays()).count();
         let has_room = staying > settings.replication_factor();
-        let automatic = if has_room { (led as u64 * GROWTH).clamp(AUTOMATIC.0, AUTOMATIC.1) } else { AUTOMATIC.1 };
+        let automatic = if has_room {
+            (led as u64 * GROWTH_PER_RANGE).clamp(AUTOMATIC_LIMIT_BOUNDS.0, AUTOMATIC_LIMIT_BOUNDS.1)
+        } else {
+            AUTOMATIC_LIMIT_BOUNDS.1
+        };
         settings.range_size.unwrap_or(automatic)
     }
 
     /// Runs a read of the engine on the blocking pool. Its failure stops the store.
     pub(super) async fn read_sizes<T: Send + 'static>(
         &self,
-        read: impl FnOnce(&Sizes) -> Result<T, Error> + Send + 'static,
+        read: impl FnOnce(&RangeSizes) -> Result<T, Error> + Send + 'static,
     ) -> Option<T> {
         let sizes = self.sizes.clone();
         self.runtime.blocking(move || read(&sizes)).await?.map_err(|error| self.running.store.fail(error)).ok()
@@ -199,7 +203,7 @@ impl Inner {
 
     /// The size above which a group is cut.
     fn group_size(&self) -> u64 {
-        self.settings().range_size.unwrap_or(AUTOMATIC.1)
+        self.settings().range_size.unwrap_or(AUTOMATIC_LIMIT_BOUNDS.1)
     }
 
     /// `limits` are those of the last round, for ranges and for groups.

@@ -2,24 +2,24 @@
 //!
 //! A node takes replicas for load up to one bound, and gives them up above a higher one, so that none goes back and forth.
 
-use super::survey::Survey;
+use super::survey::ClusterSurvey;
 use quorate_storage::NodeId;
 use std::collections::BTreeMap;
 
 /// A node takes no replica for load beyond this percentage of the mean bytes, plus these bytes.
-const CROWDED: (u64, u64) = (125, 1 << 30);
+const CROWDED_PERCENT: (u64, u64) = (125, 1 << 30);
 /// Beyond this percentage and these bytes, the balance of bytes may move any of its replicas.
-const FULL: (u64, u64) = (150, 2 << 30);
+const FULL_THRESHOLD: (u64, u64) = (150, 2 << 30);
 
 /// The bytes of each node's replicas.
-pub(super) struct Space {
+pub(super) struct BytesByNode {
     bytes: BTreeMap<NodeId, u64>,
     mean: u64,
 }
 
-impl Space {
-    pub(super) fn of(survey: &Survey) -> Space {
-        let mut space = Space { bytes: BTreeMap::new(), mean: 0 };
+impl BytesByNode {
+    pub(super) fn of(survey: &ClusterSurvey) -> BytesByNode {
+        let mut space = BytesByNode { bytes: BTreeMap::new(), mean: 0 };
         for range in &survey.ranges {
             range.descriptor.replicas.iter().for_each(|replica| space.add(replica.node, range.bytes));
         }
@@ -33,11 +33,11 @@ impl Space {
     }
 
     pub(super) fn fits(&self, node: NodeId, bytes: u64) -> bool {
-        self.is_within(node, bytes, CROWDED)
+        self.is_within(node, bytes, CROWDED_PERCENT)
     }
 
     pub(super) fn is_full(&self, node: NodeId) -> bool {
-        !self.is_within(node, 0, FULL)
+        !self.is_within(node, 0, FULL_THRESHOLD)
     }
 
     fn is_within(&self, node: NodeId, more: u64, (percent, slack): (u64, u64)) -> bool {

@@ -4,7 +4,7 @@
 //! Biometrika 1954). The first move begins a *pass*, in which the tolerance is narrow. The balance then ends well inside the usual one,
 //! and not at its edge, where chance would soon cause another move. The sums begin anew after each pass.
 
-use super::traffic::WINDOW;
+use super::traffic::WINDOW_LENGTH;
 use quorate_net::runtime::Instant;
 use quorate_storage::NodeId;
 use std::collections::BTreeMap;
@@ -13,13 +13,13 @@ use std::time::Duration;
 /// The fraction (1/n) of the level by which a node may differ from it, and that during a pass.
 const TOLERANCE: (u64, u64) = (6, 16);
 /// The sum at which a node is strained, in levels times seconds. Half a level too much takes 9 s, and a quarter 36 s.
-const STRAINED: f64 = 3.0;
+const STRAIN_THRESHOLD: f64 = 3.0;
 /// A pass ends after this time without a move, which is enough to measure the pieces of a divided range, and after this time in all.
-const PASS: (Duration, Duration) = (Duration::from_secs(25), Duration::from_secs(80));
+const PASS_QUIET_TIME: (Duration, Duration) = (Duration::from_secs(25), Duration::from_secs(80));
 
 /// The deviations of the nodes from the level.
 #[derive(Debug, Default)]
-pub(super) struct Strains {
+pub(super) struct LoadDeviations {
     /// For each node, how far and for how long its load has been above the tolerance, and below it.
     sums: BTreeMap<NodeId, [f64; 2]>,
     level: u64,
@@ -27,7 +27,7 @@ pub(super) struct Strains {
     pass: Option<(Instant, Instant)>,
 }
 
-impl Strains {
+impl LoadDeviations {
     /// The load of each node if the loads were even.
     pub(super) fn level(&self) -> u64 {
         self.level
@@ -35,13 +35,18 @@ impl Strains {
 
     pub(super) fn add_window(&mut self, loads: &BTreeMap<NodeId, u64>, level: u64, now: Instant) {
         self.level = level;
-        if self.pass.take_if(|(first, last)| now >= *last + PASS.0 || now >= *first + PASS.1).is_some() {
+        if self
+            .pass
+            .take_if(|(first, last)| now >= *last + PASS_QUIET_TIME.0 || now >= *first + PASS_QUIET_TIME.1)
+            .is_some()
+        {
             self.sums.clear();
         }
         for (node, load) in loads {
             let deviation = *load as f64 / level.max(1) as f64 - 1.0;
             for (sum, excess) in self.sums.entry(*node).or_default().iter_mut().zip([deviation, -deviation]) {
-                *sum = (*sum + (excess - 1.0 / TOLERANCE.0 as f64) * WINDOW.as_secs_f64()).clamp(0.0, STRAINED);
+                *sum = (*sum + (excess - 1.0 / TOLERANCE.0 as f64) * WINDOW_LENGTH.as_secs_f64())
+                    .clamp(0.0, STRAIN_THRESHOLD);
             }
         }
     }
@@ -64,7 +69,9 @@ impl Strains {
     fn tolerance(&self, node: NodeId, side: usize) -> Option<u64> {
         match self.pass {
             Some(_) => Some(self.level / TOLERANCE.1),
-            None => self.sums.get(&node).filter(|sums| sums[side] >= STRAINED).map(|_| self.level / TOLERANCE.0),
+            None => {
+                self.sums.get(&node).filter(|sums| sums[side] >= STRAIN_THRESHOLD).map(|_| self.level / TOLERANCE.0)
+            }
         }
     }
 }

@@ -1,6 +1,6 @@
 //! The planner's input and its orders, as plain data.
 
-use super::nearness::Geography;
+use super::nearness::GatewayReports;
 use super::{Locality, leaders, replicas};
 use bincode::{Decode, Encode};
 use quorate_storage::keys::{DIRECTORY_PREFIX, END_PREFIX};
@@ -35,7 +35,7 @@ impl NodeState {
 
 /// How well a live node can lead, best first. It outranks localities, distance, callers and balance.
 #[derive(Clone, Copy, Debug, Default, PartialEq, Eq, PartialOrd, Ord)]
-pub(crate) enum Fitness {
+pub(crate) enum LeaderFitness {
     #[default]
     Fit,
     /// Was unfit a short while ago: keeps its leaderships, but gains none.
@@ -54,7 +54,7 @@ pub(crate) fn voters_among(replicas: usize) -> usize {
 
 /// A node's answer to a survey.
 #[derive(Clone, Debug, Default, Encode, Decode)]
-pub(crate) struct Report {
+pub(crate) struct SurveyReport {
     pub(crate) draining: bool,
     pub(crate) ranges: Vec<LedRange>,
 }
@@ -70,7 +70,7 @@ pub(crate) struct LedRange {
     pub(crate) is_indivisible: bool,
     /// Requests per second.
     pub(crate) rate: u64,
-    /// The node that most requests come from, and its votes: see [`quorate_txn::Usage`].
+    /// The node that most requests come from, and its votes: see [`quorate_txn::MainUser`].
     pub(crate) caller: (NodeId, u32),
 }
 
@@ -80,9 +80,9 @@ impl LedRange {
     }
 
     /// The order that changes the present members.
-    pub(super) fn change(&self, changes: impl IntoIterator<Item = ReplicaChange>) -> Order {
+    pub(super) fn change(&self, changes: impl IntoIterator<Item = ReplicaChange>) -> PlacementOrder {
         let change = MemberChange { conf_ver: self.descriptor.conf_ver, changes: changes.into_iter().collect() };
-        Order::Change(self.id(), change)
+        PlacementOrder::Change(self.id(), change)
     }
 
     /// The nodes of all replicas but the learners.
@@ -102,7 +102,7 @@ impl LedRange {
 
 /// One step for one range, sent to its leader.
 #[derive(Clone, Debug, PartialEq, Eq, Encode, Decode)]
-pub(crate) enum Order {
+pub(crate) enum PlacementOrder {
     Change(RangeId, MemberChange),
     /// Hand the leadership to the first of these nodes that keeps up.
     Transfer(RangeId, Vec<NodeId>),
@@ -114,36 +114,36 @@ pub(crate) enum Order {
 
 /// The replacement of a voter.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
-pub(super) struct Swap {
+pub(super) struct VoterSwap {
     pub(super) from: NodeId,
     pub(super) to: NodeId,
 }
 
 /// A move for load. The default one changes nothing.
 #[derive(Clone, Copy, Debug, Default, PartialEq, Eq)]
-pub(super) struct Goal {
-    pub(super) swap: Option<Swap>,
+pub(super) struct LoadMove {
+    pub(super) swap: Option<VoterSwap>,
     pub(super) leader: Option<NodeId>,
 }
 
 /// The demands that a range's load makes on its placement.
 #[derive(Clone, Copy, Debug, Default)]
-pub(super) struct Wish {
+pub(super) struct PlacementRequirements {
     /// The range is placed by load, not by bytes and counts.
     pub(super) is_warm: bool,
     /// One of its nodes is too full for that.
     pub(super) is_cramped: bool,
     /// The main caller, which keeps its replica.
     pub(super) home: Option<NodeId>,
-    pub(super) goal: Goal,
+    pub(super) goal: LoadMove,
 }
 
 /// The cluster at one moment.
 #[derive(Clone, Debug, Default)]
-pub(super) struct Survey {
+pub(super) struct ClusterSurvey {
     pub(super) nodes: BTreeMap<NodeId, (NodeState, Locality)>,
     /// The nodes that are not fit.
-    pub(super) unfit: BTreeMap<NodeId, Fitness>,
+    pub(super) unfit: BTreeMap<NodeId, LeaderFitness>,
     /// In key order.
     pub(super) ranges: Vec<LedRange>,
     pub(super) replication_factor: usize,
@@ -153,7 +153,7 @@ pub(super) struct Survey {
     pub(super) stalled: BTreeSet<(RangeId, NodeId)>,
     /// The replicas that each node has found damaged.
     pub(super) damaged: BTreeMap<NodeId, BTreeSet<(RangeId, ReplicaId)>>,
-    pub(super) geography: Geography,
+    pub(super) geography: GatewayReports,
     /// The leaders whose move to a nearer node is due.
     pub(super) due: BTreeMap<RangeId, NodeId>,
     /// The locality in which leaders belong, whatever their clients do. The default one includes every node.
@@ -166,24 +166,24 @@ pub(super) struct Survey {
     pub(super) allows_copies: bool,
     /// The ranges with copies, which their descriptors here do not show.
     pub(super) copied: BTreeSet<RangeId>,
-    pub(super) wishes: BTreeMap<RangeId, Wish>,
+    pub(super) wishes: BTreeMap<RangeId, PlacementRequirements>,
     /// The ranges to divide for their load, each with its number of pieces.
     pub(super) divisions: BTreeMap<RangeId, u32>,
 }
 
-impl Survey {
+impl ClusterSurvey {
     /// One step or none for each range.
-    pub(super) fn steps(&self) -> Vec<Option<Order>> {
+    pub(super) fn steps(&self) -> Vec<Option<PlacementOrder>> {
         let mut steps = replicas::plan(self);
         leaders::plan(self, &mut steps);
         for (range, step) in self.ranges.iter().zip(&mut steps).filter(|(_, step)| step.is_none()) {
             let pieces = self.divisions.get(&range.id());
-            *step = pieces.map(|pieces| Order::Divide(range.id(), range.descriptor.generation, *pieces));
+            *step = pieces.map(|pieces| PlacementOrder::Divide(range.id(), range.descriptor.generation, *pieces));
         }
         steps
     }
 
-    pub(super) fn wish(&self, range: &LedRange) -> Wish {
+    pub(super) fn wish(&self, range: &LedRange) -> PlacementRequirements {
         self.wishes.get(&range.id()).copied().unwrap_or_default()
     }
 
@@ -198,13 +198,13 @@ impl Survey {
         self.nodes.get(&node).map_or(NodeState::Suspect, |(state, _)| *state)
     }
 
-    pub(super) fn fitness(&self, node: NodeId) -> Fitness {
+    pub(super) fn fitness(&self, node: NodeId) -> LeaderFitness {
         self.unfit.get(&node).copied().unwrap_or_default()
     }
 
     /// Whether a node may be given load.
     pub(super) fn is_fit(&self, node: NodeId) -> bool {
-        self.state(node) == NodeState::Live && self.fitness(node) == Fitness::Fit
+        self.state(node) == NodeState::Live && self.fitness(node) == LeaderFitness::Fit
     }
 
     /// Those of `nodes` that are live.

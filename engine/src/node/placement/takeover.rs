@@ -6,43 +6,43 @@
 //!
 //! Raft and the leases are safe under any election. For the locks in the range it is like a crash of the leader.
 
-use super::Fitness;
-use crate::node::Inner;
+use super::LeaderFitness;
+use crate::node::NodeInner;
 use crate::node::health::census::has_majority;
 use crate::node::upkeep::rest;
 use quorate_net::runtime::Instant;
 use quorate_sort::IndirectSort;
 use quorate_storage::mutation::planted;
-use quorate_storage::store::Event;
+use quorate_storage::store::StoreEvent;
 use quorate_storage::{NodeId, RangeDescriptor, RangeId, ReplicaRole, Role};
 use std::collections::BTreeMap;
 use std::sync::Weak;
 use std::time::Duration;
 
-const ROUND: Duration = Duration::from_millis(500);
+const ROUND_INTERVAL: Duration = Duration::from_millis(500);
 /// How long the planner has for an orderly hand-over.
-const GRACE: Duration = Duration::from_secs(4);
+const GRACE_PERIOD: Duration = Duration::from_secs(4);
 /// How long each heir leaves to the one before it, so that they do not split the vote.
 const HEAD_START: Duration = Duration::from_secs(2);
 /// Maximum elections that a node forces in one round. The directory and the oracle come first.
-const ELECTIONS: usize = 250;
+const MAX_FORCED_ELECTIONS: usize = 250;
 
 /// For each leadership of a sick node, by range and term: since when this node has known of it.
 type Waits = BTreeMap<(RangeId, u64), Instant>;
 
 /// Watches for sick leaders until the node ends.
-pub(crate) async fn run(node: Weak<Inner>) {
+pub(crate) async fn run(node: Weak<NodeInner>) {
     let mut waits = Waits::new();
     while let Some(inner) = node.upgrade() {
         let before = std::mem::take(&mut waits);
         for leader in inner.prober.diagnosis().sick().into_iter().filter(|_| !planted("sick-leader-kept")) {
             waits.extend(inner.take_over(leader, &before));
         }
-        rest(inner, ROUND).await;
+        rest(inner, ROUND_INTERVAL).await;
     }
 }
 
-impl Inner {
+impl NodeInner {
     /// Forces the elections against `leader` that are due, and returns all its leaderships.
     fn take_over(&self, leader: NodeId, before: &Waits) -> Waits {
         let (store, now) = (&self.running.store, self.runtime.now());
@@ -52,9 +52,9 @@ impl Inner {
             let (range, term) = (view.descriptor.id, view.term);
             let since = *waits.entry((range, term)).or_insert(before.get(&(range, term)).copied().unwrap_or(now));
             let place = place_among_heirs(self.id, &view.descriptor, &heirs);
-            let is_due = place.is_some_and(|place| now >= since + GRACE + HEAD_START * place);
-            if is_due && forced < ELECTIONS && has_majority(&view.descriptor, &accusers) {
-                forced += usize::from(store.try_send(Event::Depose { range, term }));
+            let is_due = place.is_some_and(|place| now >= since + GRACE_PERIOD + HEAD_START * place);
+            if is_due && forced < MAX_FORCED_ELECTIONS && has_majority(&view.descriptor, &accusers) {
+                forced += usize::from(store.try_send(StoreEvent::Depose { range, term }));
             }
         }
         if forced > 0 {
@@ -70,14 +70,15 @@ impl Inner {
         let is_willing = |node: &NodeId| *node != self.id || !self.draining.is_cancelled();
         let rank = |node: NodeId| {
             let fitness = unfit.get(&node).copied().unwrap_or_default();
-            (fitness < Fitness::Sick).then(|| (node, (fitness, !self.members.locality(node).is_within(&preferred))))
+            (fitness < LeaderFitness::Sick)
+                .then(|| (node, (fitness, !self.members.locality(node).is_within(&preferred))))
         };
         self.sound_nodes().into_iter().filter(is_willing).filter_map(rank).collect()
     }
 }
 
 /// The nodes that could lead instead, each with its rank: its fitness, and whether it lies outside of the preferred locality.
-type Heirs = BTreeMap<NodeId, (Fitness, bool)>;
+type Heirs = BTreeMap<NodeId, (LeaderFitness, bool)>;
 
 /// The number of a range's voters whose turn comes before that of `node`.
 fn place_among_heirs(node: NodeId, range: &RangeDescriptor, heirs: &Heirs) -> Option<u32> {

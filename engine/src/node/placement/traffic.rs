@@ -1,8 +1,8 @@
 //! The reports of load that nodes send to the planner, as plain data. Known since `Feature::LoadReports`.
 //!
-//! All rates are counts per minute, averaged over the last [`WINDOWS`] windows.
+//! All rates are counts per minute, averaged over the last [`KEPT_WINDOWS`] windows.
 
-use super::leaders::ATTRACTS;
+use super::leaders::VOTES_TO_ATTRACT;
 use super::survey::LedRange;
 use bincode::{Decode, Encode};
 use quorate_storage::{NodeId, RangeId};
@@ -10,13 +10,13 @@ use std::collections::BTreeMap;
 use std::time::Duration;
 
 /// The length of a window.
-pub(super) const WINDOW: Duration = Duration::from_secs(2);
+pub(super) const WINDOW_LENGTH: Duration = Duration::from_secs(2);
 /// How many windows a leader keeps.
-pub(super) const WINDOWS: usize = 6;
+pub(super) const KEPT_WINDOWS: usize = 6;
 /// A range is measured once its leader has seen this many windows of it.
-pub(super) const MEASURED: usize = 3;
+pub(super) const MIN_WINDOWS: usize = 3;
 /// From this many requests per minute on, a range is warm: it is placed for its load, and no cut leaves a piece with fewer.
-pub(super) const WARM: u64 = 20 * 60;
+pub(super) const WARM_REQUESTS_PER_MINUTE: u64 = 20 * 60;
 /// The percentage of its processors from which on a node takes no further load.
 const SATURATED: u8 = 85;
 
@@ -43,7 +43,7 @@ pub(super) struct RangeLoad {
     pub(super) entries: u32,
     /// The keys that those have written.
     pub(super) keys: u32,
-    /// Each of the last [`MEASURED`] windows has had a third of the mean at least. A burst is not steady, nor a load that has ended.
+    /// Each of the last [`MIN_WINDOWS`] windows has had a third of the mean at least. A burst is not steady, nor a load that has ended.
     pub(super) is_steady: bool,
     /// Whether a cut could share the load out, if the leader has sampled it.
     pub(super) is_divisible: Option<bool>,
@@ -64,7 +64,7 @@ impl RangeLoad {
     /// The load as far as the report of an older release shows it.
     pub(super) fn estimate(range: &LedRange) -> RangeLoad {
         let requests = u32::try_from(range.rate.saturating_mul(60)).unwrap_or(u32::MAX);
-        let callers = Vec::from_iter((range.caller.1 >= ATTRACTS).then_some((range.caller.0, requests)));
+        let callers = Vec::from_iter((range.caller.1 >= VOTES_TO_ATTRACT).then_some((range.caller.0, requests)));
         RangeLoad { generation: range.descriptor.generation, requests, callers, is_steady: true, ..IDLE.clone() }
     }
 
@@ -103,7 +103,7 @@ impl LoadReports {
     pub(super) fn of(&self, range: &LedRange) -> Option<&RangeLoad> {
         match self.0.get(&range.leader)?.ranges.get(&range.descriptor.id) {
             Some(load) => load.as_ref().filter(|load| load.generation == range.descriptor.generation),
-            None => (range.led_for >= WINDOW * MEASURED as u32).then_some(&IDLE),
+            None => (range.led_for >= WINDOW_LENGTH * MIN_WINDOWS as u32).then_some(&IDLE),
         }
     }
 

@@ -6,33 +6,33 @@ use std::collections::BTreeMap;
 use std::time::Duration;
 
 /// How often a wait is doubled at most.
-const DOUBLINGS: u32 = 6;
+const MAX_DOUBLINGS: u32 = 6;
 /// The quiet after which earlier moves are forgiven.
-const FORGIVEN: Duration = Duration::from_secs(600);
+const BACKOFF_RESET: Duration = Duration::from_secs(600);
 
 /// How often each thing has moved, and when last.
 #[derive(Debug)]
-pub(super) struct Waits<K>(BTreeMap<K, (u32, Instant)>);
+pub(super) struct MoveBackoff<K>(BTreeMap<K, (u32, Instant)>);
 
-impl<K> Default for Waits<K> {
-    fn default() -> Waits<K> {
-        Waits(BTreeMap::new())
+impl<K> Default for MoveBackoff<K> {
+    fn default() -> MoveBackoff<K> {
+        MoveBackoff(BTreeMap::new())
     }
 }
 
-impl<K: Ord> Waits<K> {
+impl<K: Ord> MoveBackoff<K> {
     pub(super) fn note_move(&mut self, key: K, now: Instant) {
         let made = self.0.entry(key).or_insert((0, now));
         *made = (made.0 + 1, now);
     }
 
     pub(super) fn forgive(&mut self, now: Instant) {
-        self.0.retain(|_, (_, last)| now < *last + FORGIVEN);
+        self.0.retain(|_, (_, last)| now < *last + BACKOFF_RESET);
     }
 
     /// `wait`, doubled for each recent move; `None` without any.
     pub(super) fn doubled(&self, key: &K, wait: Duration) -> Option<Duration> {
-        self.0.get(key).map(|(moves, _)| wait * (1 << DOUBLINGS.min(*moves)))
+        self.0.get(key).map(|(moves, _)| wait * (1 << MAX_DOUBLINGS.min(*moves)))
     }
 
     /// Whether the doubled `wait` has passed since the last move.

@@ -6,8 +6,8 @@
 //! The transport's handler refers back to the layers that send through it. Closing breaks that cycle, which would keep the
 //! data directory of a stopped node open.
 
-use crate::node::faults::Faults;
-use crate::node::health::work::Counters;
+use crate::node::faults::NodeFaults;
+use crate::node::health::work::WorkCounters;
 use async_trait::async_trait;
 use bytes::Bytes;
 use parking_lot::RwLock;
@@ -20,12 +20,12 @@ use std::time::Duration;
 pub(crate) struct LateTransport {
     /// Held to copy the handle, never while something is sent: that may lead back here.
     bound: RwLock<Option<Arc<dyn Transport>>>,
-    pub(super) counters: Arc<Counters>,
-    faults: Arc<Faults>,
+    pub(super) counters: Arc<WorkCounters>,
+    faults: Arc<NodeFaults>,
 }
 
 impl LateTransport {
-    pub(in crate::node) fn new(faults: Arc<Faults>) -> LateTransport {
+    pub(in crate::node) fn new(faults: Arc<NodeFaults>) -> LateTransport {
         LateTransport { bound: RwLock::default(), counters: Arc::default(), faults }
     }
 

@@ -1,9 +1,9 @@
 //! Gets a node its certificate: from its own new cluster, or by joining one.
 
-use super::storage::{Cluster, NodeHome};
+use super::storage::{ClusterFacts, NodeHome};
 use crate::error::{Error, Result, SqlState};
 use crate::node::membership::records::NodeRecord;
-use crate::node::membership::version::Noted;
+use crate::node::membership::version::StoredVersion;
 use crate::node::membership::{self, Membership};
 use crate::node::options::Network;
 use quorate_net::identity::{ClusterAuthority, ClusterId, Identity, NodeKey};
@@ -21,7 +21,7 @@ pub(in crate::node) async fn join(
     place: &NodeHome,
     known: u16,
     runtime: &Runtime,
-) -> Result<(NodeId, Cluster)> {
+) -> Result<(NodeId, ClusterFacts)> {
     let advertise = addresses_to_join(network, &token.addresses)?;
     let key = NodeKey::generate().map_err(membership::identity_error)?;
     let csr = key.csr_der().map_err(membership::identity_error)?;
@@ -29,9 +29,10 @@ pub(in crate::node) async fn join(
     let identity = Identity::from_pem(&reply.certificate_pem, &key.pem(), &reply.ca_pem);
     let identity = identity.map_err(membership::identity_error)?;
     tracing::info!(node = reply.node, cluster = reply.cluster_name, "joined the cluster");
-    let cluster = Cluster { name: Some(reply.cluster_name), listened: Some(network.listen), members: reply.members };
+    let cluster =
+        ClusterFacts { name: Some(reply.cluster_name), listened: Some(network.listen), members: reply.members };
     // Record the version first: from now on the others send data that only releases with this version understand.
-    place.set_noted(&Noted::joined(required))?;
+    place.set_noted(&StoredVersion::joined(required))?;
     // Record the members before the identity: once that is stored the node has joined, and must find the others.
     place.set_cluster(&cluster)?;
     place.set_identity(&identity)?;
@@ -63,7 +64,7 @@ pub(in crate::node) async fn found(
     place: &NodeHome,
     members: &Membership,
     runtime: &Runtime,
-    known: &mut Cluster,
+    known: &mut ClusterFacts,
 ) -> Result<Identity> {
     let (identity, name) = match members.cluster().await? {
         Some(cluster) => {

@@ -70,12 +70,12 @@ pub(in crate::node) fn thread_seconds() -> Vec<(String, f64)> {
 /// The name and the CPU time in the file `stat` of a process or thread.
 fn name_and_seconds(stat: &str) -> Option<(&str, f64)> {
     /// The unit of times in `/proc`, on all architectures that Quorate runs on.
-    const TICKS: f64 = 100.0;
+    const TICKS_PER_SECOND: f64 = 100.0;
     // The name, in parentheses, may hold spaces.
     let (name, fields) = stat.split_once('(')?.1.rsplit_once(')')?;
     let times = fields.split_ascii_whitespace().skip(11).take(2);
     let ticks: f64 = times.map(|ticks| ticks.parse::<f64>().ok()).sum::<Option<f64>>()?;
-    Some((name, ticks / TICKS))
+    Some((name, ticks / TICKS_PER_SECOND))
 }
 
 fn memory_in(read: impl Fn(&Path) -> Option<String>) -> u64 {

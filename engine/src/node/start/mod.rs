@@ -21,21 +21,21 @@ mod store_loops;
 pub(super) mod threads;
 
 use super::MemoryBudget;
-use super::dispatch::Dispatch;
-use super::faults::Faults;
-use super::health::prober::Prober;
-use super::leases::{self, Sink};
+use super::dispatch::Dispatcher;
+use super::faults::NodeFaults;
+use super::health::prober::HealthProber;
+use super::leases::{self, NodeEffectSink};
 use super::membership::forming::{self, MemberList};
-use super::membership::gate::Gate;
-use super::membership::members::Members;
+use super::membership::gate::RaftTrafficGate;
+use super::membership::members::MemberCache;
 use super::membership::records::NodeRecord;
-use super::membership::recover::Epoch;
-use super::membership::version::{self, Noted};
+use super::membership::recover::RecoveryEpoch;
+use super::membership::version::{self, StoredVersion};
 use super::membership::{Membership, rejoin};
-use super::options::{Network, NodeOptions, RETENTION};
-use super::placement::{self, Sizes};
+use super::options::{DEFAULT_RETENTION, Network, NodeOptions};
+use super::placement::{self, RangeSizes};
 use super::upkeep::{self, aging};
-use super::{ClusterSettings, Inner, Locality, Node, images};
+use super::{ClusterSettings, Locality, Node, NodeInner, snapshots};
 use crate::error::{Error, Result, SqlState};
 use crate::session::Gateway;
 use deferred_transport::LateTransport;
@@ -43,22 +43,22 @@ use parking_lot::Mutex;
 use quorate_exec::catalog::detached::detached_span;
 use quorate_exec::monitor::Monitor;
 use quorate_net::runtime::Runtime;
-use quorate_net::{Handler, Identity, NetError, QuicTransport, Relay, Transport};
+use quorate_net::{Handler, Identity, NetError, QuicTransport, RelayTransport, Transport};
 use quorate_storage::keys::{CATALOG_PREFIX, DIRECTORY_PREFIX, END_PREFIX, ORACLE_PREFIX, USER_PREFIX};
-use quorate_storage::store::driver::Pace;
+use quorate_storage::store::driver::DiskDelays;
 use quorate_storage::store::{Store, StoreSettings};
 use quorate_storage::{
     CATALOG_RANGE, DIRECTORY_RANGE, Engine, FIRST_USER_RANGE, NodeId, ORACLE_RANGE, RangeDescriptor, RangeId,
     ReplicaDescriptor, ReplicaId, ReplicaRole, Span, StoreHandle,
 };
 use quorate_txn::participant::Participants;
-use quorate_txn::transaction::{Client, Observer, Setup};
-use running::{Lives, Running, Tasks};
+use quorate_txn::transaction::{Client, ClientSetup, TransactionObserver};
+use running::{NodeGuard, NodeTasks, RunningNode};
 use std::collections::BTreeMap;
 use std::net::SocketAddr;
 use std::sync::{Arc, OnceLock};
 use std::time::Duration;
-use storage::{Cluster, NodeHome, Purpose, storage_error};
+use storage::{ClusterFacts, NodeHome, OpenPurpose, storage_error};
 use store_loops::{run_tasks, run_threads};
 use tokio_util::sync::CancellationToken;
 
@@ -72,56 +72,56 @@ const LOG_IN_MEMORY: u64 = 2 << 20;
 const QUEUE_ALONE: usize = 1024;
 
 /// The parts that a node is built from, once its id is known.
-pub(super) struct Ground {
-    pub(super) opened: storage::Opened,
+pub(super) struct NodeParts {
+    pub(super) opened: storage::OpenedStorage,
     pub(super) id: NodeId,
     /// Whether the node creates the cluster, or resumes an earlier start that was doing so.
     pub(super) founds: bool,
     /// The newest cluster version that its release knows.
     pub(super) known: u16,
     /// The node's stored knowledge of the cluster.
-    pub(super) cluster: Cluster,
+    pub(super) cluster: ClusterFacts,
     pub(super) settings: StoreSettings,
     pub(super) runtime: Runtime,
-    pub(super) observer: Option<Arc<dyn Observer>>,
+    pub(super) observer: Option<Arc<dyn TransactionObserver>>,
     /// See [`Client::retain`].
     pub(super) retention: Option<Duration>,
     pub(super) runs: StoreRuns,
-    pub(super) profile: Profile,
+    pub(super) profile: NodeProfile,
 }
 
-impl Ground {
+impl NodeParts {
     /// The parts for a restart of a node of this release, with all defaults.
-    pub(super) fn new(opened: storage::Opened, id: NodeId, runtime: Runtime) -> Ground {
-        Ground {
+    pub(super) fn new(opened: storage::OpenedStorage, id: NodeId, runtime: Runtime) -> NodeParts {
+        NodeParts {
             opened,
             id,
             founds: false,
             known: quorate_storage::version::NEWEST,
-            cluster: Cluster::default(),
+            cluster: ClusterFacts::default(),
             settings: StoreSettings::default(),
             runtime,
             observer: None,
             retention: None,
             runs: StoreRuns::Threads,
-            profile: Profile::default(),
+            profile: NodeProfile::default(),
         }
     }
 }
 
 /// The options that describe a node's place in the cluster; see [`NodeOptions`].
-pub(super) struct Profile {
+pub(super) struct NodeProfile {
     pub(super) settings: ClusterSettings,
     pub(super) locality: Locality,
     pub(super) peers: BTreeMap<u64, SocketAddr>,
     pub(super) budget: MemoryBudget,
 }
 
-impl Default for Profile {
+impl Default for NodeProfile {
     /// With the smallest budget, which does not depend on the machine.
-    fn default() -> Profile {
+    fn default() -> NodeProfile {
         let (settings, locality, peers) = Default::default();
-        Profile { settings, locality, peers, budget: MemoryBudget::of(MemoryBudget::LEAST) }
+        NodeProfile { settings, locality, peers, budget: MemoryBudget::of(MemoryBudget::LEAST) }
     }
 }
 
@@ -129,11 +129,11 @@ impl Default for Profile {
 pub(super) enum StoreRuns {
     Threads,
     /// Tasks, on a disk that takes this time for the log, for entries and for background jobs.
-    Tasks([Box<dyn Pace>; 3]),
+    Tasks([Box<dyn DiskDelays>; 3]),
 }
 
 /// How a node reaches others.
-pub(super) enum Net {
+pub(super) enum NetworkSetup {
     Quic(Network),
     Given(Attach),
 }
@@ -152,14 +152,15 @@ pub(super) async fn start_release(
     runtime: Runtime,
 ) -> Result<Node> {
     budget.check()?;
-    let retention = options.cluster.retention.or(Some(options.retention).filter(|retention| *retention != RETENTION));
+    let retention =
+        options.cluster.retention.or(Some(options.retention).filter(|retention| *retention != DEFAULT_RETENTION));
     let settings = ClusterSettings { retention, ..options.cluster };
     settings.check().map_err(|error| {
         Error::new(SqlState::CONFIG_FILE_ERROR, error.message().to_owned())
             .with_hint(error.hint().unwrap_or_default().to_owned())
     })?;
-    let profile = Profile { settings, locality: options.locality, peers: options.peers, budget };
-    let opened = storage::open(options.storage.clone(), Purpose::Node, release, budget, &runtime).await?;
+    let profile = NodeProfile { settings, locality: options.locality, peers: options.peers, budget };
+    let opened = storage::open(options.storage.clone(), OpenPurpose::Node, release, budget, &runtime).await?;
     if holds {
         opened.place.withhold(release)?;
     }
@@ -186,13 +187,13 @@ pub(super) async fn start_release(
     let (id, cluster) = match (&options.join, known) {
         (_, Some(id)) => (id, cluster),
         // Any members noted here belong to a cluster that the node failed to join.
-        (None, None) => (FIRST_NODE, Cluster { members: Vec::new(), ..cluster }),
+        (None, None) => (FIRST_NODE, ClusterFacts { members: Vec::new(), ..cluster }),
         (Some(token), None) => {
             let network = options.network.as_ref().ok_or_else(no_network)?;
             identity::join(token, network, &opened.place, release, &runtime).await?
         }
     };
-    Epoch::of(&opened.place, id)?.check()?;
+    RecoveryEpoch::of(&opened.place, id)?.check()?;
     let (seed, leases) = (runtime.random_u64(), options.leases);
     let is_in_memory = matches!(opened.place, NodeHome::Memory(_));
     let checkpoint_bytes = if is_in_memory { LOG_IN_MEMORY } else { budget.flush_bytes() };
@@ -201,9 +202,10 @@ pub(super) async fn start_release(
         settings.queue = QUEUE_ALONE;
     }
     let founds = known.is_none() && options.join.is_none();
-    let ground = Ground::new(opened, id, runtime);
-    let ground = Ground { founds, known: release, cluster, settings, retention: Some(RETENTION), profile, ..ground };
-    let node = build(ground, options.network.map(Net::Quic)).await?;
+    let ground = NodeParts::new(opened, id, runtime);
+    let ground =
+        NodeParts { founds, known: release, cluster, settings, retention: Some(DEFAULT_RETENTION), profile, ..ground };
+    let node = build(ground, options.network.map(NetworkSetup::Quic)).await?;
     node.inner.running.tasks.spawn(aging::collect_earlier(Arc::downgrade(&node.inner)));
     node.inner.running.tasks.spawn(super::health::monitor::sample(Arc::downgrade(&node.inner)));
     if node.inner.running.transport.is_some() {
@@ -233,27 +235,27 @@ pub(super) async fn start_release(
 
 /// Puts a node together.
 #[crate::boxed]
-pub(super) async fn build(ground: Ground, net: Option<Net>) -> Result<Node> {
-    let Ground { mut opened, id, founds, known, cluster, mut settings, runtime, observer, retention, runs, profile } =
+pub(super) async fn build(ground: NodeParts, net: Option<NetworkSetup>) -> Result<Node> {
+    let NodeParts { mut opened, id, founds, known, cluster, mut settings, runtime, observer, retention, runs, profile } =
         ground;
     let forgotten = rejoin::examine(&mut opened, founds, net.is_some())?;
     let noted = match opened.place.noted()? {
         None if founds => {
-            let noted = Noted::founded(known);
+            let noted = StoredVersion::founded(known);
             opened.place.set_noted(&noted)?;
             noted
         }
-        noted => noted.unwrap_or_else(Noted::nothing),
+        noted => noted.unwrap_or_else(StoredVersion::nothing),
     };
     settings.version = noted.version(known);
     settings.version.withhold(opened.place.withheld()?);
     let identity = opened.place.identity()?;
     let name = match (&identity, &net) {
-        (Some(identity), Some(Net::Quic(_))) => identity::hold_name(identity)?,
+        (Some(identity), Some(NetworkSetup::Quic(_))) => identity::hold_name(identity)?,
         _ => None,
     };
     let scratch = opened.place.scratch()?;
-    let (engine, log, life) = (opened.engine, Arc::downgrade(&opened.log), settings.seed);
+    let (engine, log, boot) = (opened.engine, Arc::downgrade(&opened.log), settings.seed);
     let mut store = Store::open(id, engine.clone(), opened.log, settings).map_err(storage_error)?;
     if let Some(kept) = opened.kept {
         kept.forget();
@@ -265,28 +267,28 @@ pub(super) async fn build(ground: Ground, net: Option<Net>) -> Result<Node> {
         Some(lost) => {
             tracing::warn!(reason = %lost.reason, "this node has lost data, and is only a gateway until it has rejoined")
         }
-        None if net.is_some() => store.store.begin_life(life).map_err(storage_error)?,
+        None if net.is_some() => store.store.begin_boot(boot).map_err(storage_error)?,
         None => {}
     }
 
     let handle = store.handle.clone();
-    let faults = Arc::new(Faults::default());
+    let faults = Arc::new(NodeFaults::default());
     let late = Arc::new(LateTransport::new(faults.clone()));
-    let relay = Relay::new(late.clone());
+    let relay = RelayTransport::new(late.clone());
     let participants = Arc::new(Participants::new(id, engine.clone(), handle.clone(), runtime.clone()));
     participants.compare_with(Arc::new(quorate_exec::catalog::ValueCompare));
     participants.limit_memory(profile.budget.ranges());
     participants.reduce_with(Arc::new(quorate_exec::RowReduce));
-    let (sink, notices) = Sink::new(relay.clone(), &handle, faults.clone());
-    let tasks = Tasks::new(runtime.clone(), handle.clone());
+    let (sink, notices) = NodeEffectSink::new(relay.clone(), &handle, faults.clone());
+    let tasks = NodeTasks::new(runtime.clone(), handle.clone());
     let awaited = cluster.members.iter().map(|(node, _)| NodeId(*node)).filter(|node| *node != id && net.is_some());
-    let gate = Gate::new(handle.clone(), relay.clone(), tasks.clone(), forgotten, awaited);
+    let gate = RaftTrafficGate::new(handle.clone(), relay.clone(), tasks.clone(), forgotten, awaited);
     let threads = match runs {
         StoreRuns::Threads => run_threads(id, store, engine.clone(), sink, runtime.clone(), net.is_none())?,
         StoreRuns::Tasks(pace) => run_tasks(id, store, sink, pace, &tasks),
     };
     let transport = net.is_some().then(|| relay.clone() as Arc<dyn Transport>);
-    let client = Client::new(Setup {
+    let client = Client::new(ClientSetup {
         node: id,
         store: handle.clone(),
         engine: engine.clone(),
@@ -302,9 +304,9 @@ pub(super) async fn build(ground: Ground, net: Option<Net>) -> Result<Node> {
     client.oracle().service().keep_times_from(Some(quorate_txn::TxnId(0)));
 
     tasks.spawn(upkeep::ticks(handle.clone(), runtime.clone()));
-    let sizes = Arc::new(Sizes::new(engine.clone()));
+    let sizes = Arc::new(RangeSizes::new(engine.clone()));
     let monitor = Arc::new(Monitor::new(runtime.clone()));
-    let leases = leases::Leases {
+    let leases = leases::NoticeHandler {
         engine: engine.clone(),
         monitor: monitor.clone(),
         store: handle.clone(),
@@ -318,10 +320,10 @@ pub(super) async fn build(ground: Ground, net: Option<Net>) -> Result<Node> {
     tasks.spawn(watch_locks(client.clone()));
     tasks.spawn(look_after_detached(client.clone()));
 
-    let (network_lives, threads) = (Mutex::default(), Mutex::new(threads));
+    let (network_guard, threads) = (Mutex::default(), Mutex::new(threads));
     let place = Arc::new(opened.place);
     let kept = Mutex::new(Some(place.clone()));
-    let running = Running {
+    let running = RunningNode {
         tasks,
         store: handle,
         engine: engine.clone(),
@@ -330,14 +332,14 @@ pub(super) async fn build(ground: Ground, net: Option<Net>) -> Result<Node> {
         client,
         transport,
         counters: late.counters.clone(),
-        network_lives,
+        network_guard,
         threads,
         place: kept,
     };
     let running = Arc::new(running);
     let known =
         Known { id, founds, cluster, identity, name, place, profile, sizes, engine, monitor, gate, relay, faults };
-    let node = connect(known, net, &late, Lives(running.clone())).await;
+    let node = connect(known, net, &late, NodeGuard(running.clone())).await;
     if node.is_err() {
         running.stop().await;
     }
@@ -348,22 +350,22 @@ pub(super) async fn build(ground: Ground, net: Option<Net>) -> Result<Node> {
 struct Known {
     id: NodeId,
     founds: bool,
-    cluster: Cluster,
+    cluster: ClusterFacts,
     identity: Option<Identity>,
     /// See [`identity::hold_name`].
     name: Option<Box<dyn Send>>,
     place: Arc<NodeHome>,
-    profile: Profile,
-    sizes: Arc<Sizes>,
+    profile: NodeProfile,
+    sizes: Arc<RangeSizes>,
     engine: Arc<dyn Engine>,
     monitor: Arc<Monitor>,
-    gate: Arc<Gate>,
-    relay: Arc<Relay>,
-    faults: Arc<Faults>,
+    gate: Arc<RaftTrafficGate>,
+    relay: Arc<RelayTransport>,
+    faults: Arc<NodeFaults>,
 }
 
 /// Connects a running node to the others, and to its sessions.
-async fn connect(known: Known, net: Option<Net>, late: &LateTransport, running: Lives) -> Result<Node> {
+async fn connect(known: Known, net: Option<NetworkSetup>, late: &LateTransport, running: NodeGuard) -> Result<Node> {
     let Known {
         id,
         founds,
@@ -379,18 +381,18 @@ async fn connect(known: Known, net: Option<Net>, late: &LateTransport, running: 
         relay,
         faults,
     } = known;
-    let Running { tasks, store, client, .. } = &*running.0.clone();
+    let RunningNode { tasks, store, client, .. } = &*running.0.clone();
     let runtime = tasks.runtime();
-    let is_announced = place.noted()? == Some(Noted::founded(store.version().known()));
+    let is_announced = place.noted()? == Some(StoredVersion::founded(store.version().known()));
     let membership = Membership::new(client.clone(), runtime.clone());
-    let members = Arc::new(Members::default());
+    let members = Arc::new(MemberCache::default());
     let mut names = place.names()?;
     let own_name = names.remove(&id.0);
     members.set_names(names);
-    let prober = Prober::new(id, runtime.clone(), relay.clone(), store.clone());
-    let dispatch = Arc::new(Dispatch {
+    let prober = HealthProber::new(id, runtime.clone(), relay.clone(), store.clone());
+    let dispatch = Arc::new(Dispatcher {
         prober: prober.clone(),
-        epoch: Epoch::of(&place, id)?.number,
+        epoch: RecoveryEpoch::of(&place, id)?.number,
         members: members.clone(),
         gate: gate.clone(),
         draining: CancellationToken::new(),
@@ -398,14 +400,14 @@ async fn connect(known: Known, net: Option<Net>, late: &LateTransport, running: 
         runtime: runtime.clone(),
         store: store.clone(),
         server: client.server().clone(),
-        images: images::Receiver::new(store.clone(), client.scratch().cloned(), runtime.clone()),
+        snapshots: snapshots::SnapshotReceiver::new(store.clone(), client.scratch().cloned(), runtime.clone()),
         counters: late.counters.clone(),
         whole: OnceLock::new(),
     });
     let mut advertised = Vec::new();
     match net {
         None => {}
-        Some(Net::Given(attach)) => {
+        Some(NetworkSetup::Given(attach)) => {
             if founds {
                 let joined_at = runtime.wall();
                 let first = NodeRecord { id, node_addresses: Vec::new(), sql_address: None, joined_at };
@@ -414,7 +416,7 @@ async fn connect(known: Known, net: Option<Net>, late: &LateTransport, running: 
             late.bind(attach(relay.receiver(dispatch.clone())));
             tasks.spawn(prober.clone().run());
         }
-        Some(Net::Quic(network)) => {
+        Some(NetworkSetup::Quic(network)) => {
             let identity = match identity {
                 Some(identity) => identity,
                 None => {
@@ -425,7 +427,7 @@ async fn connect(known: Known, net: Option<Net>, late: &LateTransport, running: 
             };
             let join = Arc::new(membership.clone());
             let end = CancellationToken::new();
-            *running.network_lives.lock() = Some(end.clone().drop_guard());
+            *running.network_guard.lock() = Some(end.clone().drop_guard());
             let (home, thread) = threads::prober(id.0, end.clone().cancelled_owned()).map_err(thread_error)?;
             running.threads.lock().push(thread);
             tasks.on(home).spawn(prober.clone().run());
@@ -446,7 +448,7 @@ async fn connect(known: Known, net: Option<Net>, late: &LateTransport, running: 
             place.set_cluster(&cluster)?;
         }
     }
-    let inner = Arc::new(Inner {
+    let inner = Arc::new(NodeInner {
         id,
         runtime: runtime.clone(),
         router: client.router().clone(),
@@ -467,7 +469,7 @@ async fn connect(known: Known, net: Option<Net>, late: &LateTransport, running: 
         stranger: dispatch.stranger.subscribe(),
         locality: profile.locality,
         peers: profile.peers,
-        loads: placement::Loads::default(),
+        loads: placement::LoadBalancer::default(),
         sizes,
         engine,
         monitor,
@@ -513,7 +515,7 @@ async fn connect(known: Known, net: Option<Net>, late: &LateTransport, running: 
     Ok(Node { inner, gateway })
 }
 
-fn start_upkeep(inner: &Arc<Inner>, cluster: Cluster) {
+fn start_upkeep(inner: &Arc<NodeInner>, cluster: ClusterFacts) {
     let (tasks, node) = (&inner.running.tasks, || Arc::downgrade(inner));
     tasks.spawn(upkeep::directory(node()));
     tasks.spawn(super::health::damage::scrub(node()));
@@ -587,7 +589,7 @@ pub(super) fn network_error(address: SocketAddr, error: &NetError) -> Error {
 }
 
 /// Sends the store an event, ignoring that it may have stopped.
-pub(super) fn tell(store: &StoreHandle, event: quorate_storage::store::Event) {
+pub(super) fn tell(store: &StoreHandle, event: quorate_storage::store::StoreEvent) {
     if !store.send(event) {
         tracing::debug!("the store has stopped");
     }

@@ -3,15 +3,15 @@
 //!
 //! `start` fills this in; everything else only uses it. It knows nothing of what the tasks and threads do.
 //!
-//! Invariant: when [`Running::stop`] returns, no task and no thread of the node is left, and then its directory is unlocked.
+//! Invariant: when [`RunningNode::stop`] returns, no task and no thread of the node is left, and then its directory is unlocked.
 //! It can be opened again once the handles in here are dropped too. Only its last memtable is freed later.
 
 use super::storage::NodeHome;
-use crate::node::health::work::Counters;
+use crate::node::health::work::WorkCounters;
 use parking_lot::Mutex;
 use quorate_net::Transport;
 use quorate_net::runtime::Runtime;
-use quorate_storage::store::Event;
+use quorate_storage::store::StoreEvent;
 use quorate_storage::{Engine, Error, StoreHandle};
 use quorate_txn::participant::Participants;
 use quorate_txn::transaction::Client;
@@ -24,7 +24,7 @@ use tokio_util::task::TaskTracker;
 /// Spawns tasks that end with the node. If one panics, the node stops too: otherwise it would look healthy while a part
 /// of its work is no longer done.
 #[derive(Clone)]
-pub(in crate::node) struct Tasks {
+pub(in crate::node) struct NodeTasks {
     stop: CancellationToken,
     tracker: TaskTracker,
     runtime: Runtime,
@@ -42,9 +42,9 @@ impl Drop for Vital {
     }
 }
 
-impl Tasks {
-    pub(in crate::node) fn new(runtime: Runtime, store: StoreHandle) -> Tasks {
-        Tasks { stop: CancellationToken::new(), tracker: TaskTracker::new(), runtime, store }
+impl NodeTasks {
+    pub(in crate::node) fn new(runtime: Runtime, store: StoreHandle) -> NodeTasks {
+        NodeTasks { stop: CancellationToken::new(), tracker: TaskTracker::new(), runtime, store }
     }
 
     pub(in crate::node) fn runtime(&self) -> &Runtime {
@@ -52,8 +52,8 @@ impl Tasks {
     }
 
     /// The same set of tasks, whose new members run in another tokio runtime.
-    pub(super) fn on(&self, home: tokio::runtime::Handle) -> Tasks {
-        Tasks { runtime: self.runtime.on(home), ..self.clone() }
+    pub(super) fn on(&self, home: tokio::runtime::Handle) -> NodeTasks {
+        NodeTasks { runtime: self.runtime.on(home), ..self.clone() }
     }
 
     pub(in crate::node) fn spawn(&self, task: impl Future<Output = ()> + Send + 'static) {
@@ -72,8 +72,8 @@ impl Tasks {
 }
 
 /// The tasks and threads of a node, and what they work on.
-pub(crate) struct Running {
-    pub(in crate::node) tasks: Tasks,
+pub(crate) struct RunningNode {
+    pub(in crate::node) tasks: NodeTasks,
     pub(in crate::node) store: StoreHandle,
     pub(in crate::node) engine: Arc<dyn Engine>,
     /// Weak, so that the files of the log are closed with the store.
@@ -82,29 +82,29 @@ pub(crate) struct Running {
     pub(in crate::node) client: Client,
     /// None if the node is alone.
     pub(in crate::node) transport: Option<Arc<dyn Transport>>,
-    pub(in crate::node) counters: Arc<Counters>,
+    pub(in crate::node) counters: Arc<WorkCounters>,
     /// The network's threads run until this is dropped; held for moments only.
-    pub(super) network_lives: Mutex<Option<DropGuard>>,
+    pub(super) network_guard: Mutex<Option<DropGuard>>,
     /// Taken by the first stop; held for moments only.
     pub(in crate::node) threads: Mutex<Vec<JoinHandle<()>>>,
     /// The node's small files; `None` once the node has ended. Locked while one is written.
     pub(in crate::node) place: Mutex<Option<Arc<NodeHome>>>,
 }
 
-impl Running {
+impl RunningNode {
     /// Ends everything, as a crash of the process would: nothing is handed over.
     pub(in crate::node) async fn stop(&self) {
-        let Tasks { stop, tracker, runtime, store: _ } = &self.tasks;
+        let NodeTasks { stop, tracker, runtime, store: _ } = &self.tasks;
         stop.cancel();
         self.participants.close();
         self.client.close().await;
         if let Some(transport) = &self.transport {
             transport.close().await;
         }
-        drop(self.network_lives.lock().take());
+        drop(self.network_guard.lock().take());
         // The memtable and the cache take almost as long to free as the last flush, so the caller does not wait for that.
         let memory = self.engine.keep_memory();
-        self.store.send(Event::Shutdown);
+        self.store.send(StoreEvent::Shutdown);
         let threads = std::mem::take(&mut *self.threads.lock());
         let joined = runtime.blocking(move || threads.into_iter().all(|thread| thread.join().is_ok()));
         if joined.await != Some(true) {
@@ -120,25 +120,25 @@ impl Running {
     }
 }
 
-impl Drop for Running {
+impl Drop for RunningNode {
     /// If the runtime ended before the node, the storage threads were never told to end, and they would keep the directory.
     fn drop(&mut self) {
-        self.store.try_send(Event::Shutdown);
+        self.store.try_send(StoreEvent::Shutdown);
     }
 }
 
 /// Keeps a node running until it is dropped. Dropping it ends the node in the background, unless it has ended before.
-pub(in crate::node) struct Lives(pub(super) Arc<Running>);
+pub(in crate::node) struct NodeGuard(pub(super) Arc<RunningNode>);
 
-impl Deref for Lives {
-    type Target = Running;
+impl Deref for NodeGuard {
+    type Target = RunningNode;
 
-    fn deref(&self) -> &Running {
+    fn deref(&self) -> &RunningNode {
         &self.0
     }
 }
 
-impl Drop for Lives {
+impl Drop for NodeGuard {
     fn drop(&mut self) {
         if self.place.lock().is_some() {
             let running = self.0.clone();

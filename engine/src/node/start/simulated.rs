@@ -6,21 +6,21 @@
 //! ```
 //! Everything above these seams is the code that ships.
 
-use super::storage::{NodeHome, Opened};
-use super::{Ground, Net, Profile, StoreRuns};
+use super::storage::{NodeHome, OpenedStorage};
+use super::{NetworkSetup, NodeParts, NodeProfile, StoreRuns};
 use crate::error::Result;
 use crate::node::Locality;
-use crate::node::membership::version::Noted;
+use crate::node::membership::version::StoredVersion;
 use crate::node::options::MemoryStorage;
 use crate::node::{ClusterSettings, Node, start};
 use quorate_net::runtime::Runtime;
 use quorate_net::{Handler, Transport};
-use quorate_pgclient::{Dial, Stream};
+use quorate_pgclient::{ByteStream, SocketDialer};
 use quorate_storage::spill::SpillArea;
 use quorate_storage::store::StoreSettings;
-use quorate_storage::store::driver::Pace;
+use quorate_storage::store::driver::DiskDelays;
 use quorate_storage::{Engine, LogStore, NodeId};
-use quorate_txn::transaction::Observer;
+use quorate_txn::transaction::TransactionObserver;
 use rand::Rng;
 use std::sync::Arc;
 use std::time::Duration;
@@ -47,7 +47,7 @@ pub struct Simulated {
     /// The log on the node's disk.
     pub log: Arc<dyn LogStore>,
     /// The time that the disk takes, for the log, for entries and for background jobs.
-    pub pace: [Box<dyn Pace>; 3],
+    pub pace: [Box<dyn DiskDelays>; 3],
     /// Connects the node to the others.
     pub attach: Box<dyn FnOnce(Arc<dyn Handler>) -> Arc<dyn Transport> + Send>,
     /// Settings of its store.
@@ -55,15 +55,15 @@ pub struct Simulated {
     /// The node's values for the settings of the cluster, which may be below their usual bounds.
     pub cluster: ClusterSettings,
     /// Observes all transactions of the node.
-    pub observer: Option<Arc<dyn Observer>>,
+    pub observer: Option<Arc<dyn TransactionObserver>>,
 }
 
 /// Keeps a simulated node off the real network.
 struct Nowhere;
 
 #[async_trait::async_trait]
-impl Dial for Nowhere {
-    async fn dial(&self, _host: &str, _port: u16) -> std::io::Result<Box<dyn Stream>> {
+impl SocketDialer for Nowhere {
+    async fn dial(&self, _host: &str, _port: u16) -> std::io::Result<Box<dyn ByteStream>> {
         Err(std::io::ErrorKind::NetworkUnreachable.into())
     }
 }
@@ -86,12 +86,12 @@ impl Node {
     pub async fn start_simulated_in(simulated: Simulated, locality: Locality) -> Result<Node> {
         let Simulated { node, founds, release, files, runtime, engine, log, pace, attach, settings, cluster, observer } =
             simulated;
-        files.facts.lock().noted.get_or_insert_with(|| Noted::founded(release));
+        files.facts.lock().noted.get_or_insert_with(|| StoredVersion::founded(release));
         let place = NodeHome::Memory(files);
         crate::node::membership::rejoin::resume(&place)?;
         let known = place.cluster()?;
-        let ground = Ground {
-            opened: Opened::new(engine, log, place),
+        let ground = NodeParts {
+            opened: OpenedStorage::new(engine, log, place),
             id: NodeId(node),
             founds,
             known: release,
@@ -101,10 +101,10 @@ impl Node {
             observer,
             retention: None,
             runs: StoreRuns::Tasks(pace),
-            profile: Profile { settings: cluster, locality, ..Profile::default() },
+            profile: NodeProfile { settings: cluster, locality, ..NodeProfile::default() },
         };
         let faults = ground.runtime.rng(SPILL_FAULTS).next_u64();
-        let node = start::build(ground, Some(Net::Given(attach))).await?;
+        let node = start::build(ground, Some(NetworkSetup::Given(attach))).await?;
         node.gateway().memory.spill_to(SpillArea::new(None, SPILL_QUOTA).with_faults(faults));
         // Simulated transactions have few keys, so half of the nodes reserve spans for any number.
         if faults.is_multiple_of(2) {
@@ -116,7 +116,7 @@ impl Node {
 
     /// Sets the way by which subscriptions reach their sources. A simulated node reaches none until this is called.
     #[doc(hidden)]
-    pub fn dial_through(&self, dial: Arc<dyn Dial>) {
+    pub fn dial_through(&self, dial: Arc<dyn SocketDialer>) {
         self.gateway.jobs.dial_through(dial);
     }
 

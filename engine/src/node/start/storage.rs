@@ -2,13 +2,13 @@
 //!
 //! ```text
 //!   DIR/node       whose directory this is
-//!   DIR/cluster    [`Cluster`]: the name, and where the members are, so that they find each other after all had stopped
+//!   DIR/cluster    [`ClusterFacts`]: the name, and where the members are, so that they find each other after all had stopped
 //!   DIR/identity/  certificate and key
-//!   DIR/cluster-version   [`Noted`]: what a release must know to open the directory
+//!   DIR/cluster-version   [`StoredVersion`]: what a release must know to open the directory
 //!   DIR/version-hold      the version that waits for an upgrade to be finalized, if a hold was ever asked for
 //!   DIR/cluster-settings  the settings of the cluster as last read, if any are set
-//!   DIR/epoch      [`Epoch`], once a recovery has used the directory
-//!   DIR/rejoin     [`Rejoin`], once the node has lost data that it had acknowledged
+//!   DIR/epoch      [`RecoveryEpoch`], once a recovery has used the directory
+//!   DIR/rejoin     [`RejoinRecord`], once the node has lost data that it had acknowledged
 //!   DIR/candidacy  [`Candidacy`], if the directory was empty at a start with a list of members
 //! ```
 
@@ -16,20 +16,20 @@ use super::FIRST_NODE;
 use crate::error::{Error, Result, SqlState};
 use crate::node::MemoryBudget;
 use crate::node::membership::forming::Candidacy;
-use crate::node::membership::recover::Epoch;
-use crate::node::membership::rejoin::{self, Rejoin, Stage};
-use crate::node::membership::version::Noted;
+use crate::node::membership::recover::RecoveryEpoch;
+use crate::node::membership::rejoin::{self, RejoinRecord, RejoinStage};
+use crate::node::membership::version::StoredVersion;
 use crate::node::options::{MemoryStorage, Storage};
-use crate::node::settings::Values;
+use crate::node::settings::ClusterSettingValues;
 use bincode::{Decode, Encode};
 use quorate_net::identity::Identity;
 use quorate_net::runtime::Runtime;
 use quorate_storage::engine::{DiskEngine, EngineSettings, LsmEngine};
 use quorate_storage::log::{DiskLog, LogSettings};
 use quorate_storage::range::local;
-use quorate_storage::scratch::Scratch;
+use quorate_storage::scratch::ScratchDirectory;
 use quorate_storage::store::{Store, StoreSettings};
-use quorate_storage::{DataDir, Engine, Feature, Kept, LogStore, NodeId, codec};
+use quorate_storage::{DataDir, Engine, Feature, LogStore, NodeId, SavedFiles, codec};
 use std::net::SocketAddr;
 use std::sync::Arc;
 use std::time::Duration;
@@ -45,11 +45,11 @@ const HOLD_FILE: &str = "version-hold";
 const VERSION_FILE: &str = "cluster-version";
 
 /// How long a node may take to end after its last handle was dropped.
-const ENDING: Duration = Duration::from_secs(2);
+const SHUTDOWN_TIMEOUT: Duration = Duration::from_secs(2);
 
 /// The facts about its cluster that a node needs before it has found a majority.
 #[derive(Clone, Debug, Default, PartialEq, Eq, Encode, Decode)]
-pub(in crate::node) struct Cluster {
+pub(in crate::node) struct ClusterFacts {
     /// The cluster's display name.
     pub(in crate::node) name: Option<String>,
     /// Where this node listened last.
@@ -59,28 +59,28 @@ pub(in crate::node) struct Cluster {
 }
 
 /// The `HOST:PORT` of each member that is known by name.
-pub(in crate::node) type Names = std::collections::BTreeMap<u64, String>;
+pub(in crate::node) type MemberAddresses = std::collections::BTreeMap<u64, String>;
 
 /// The opened storage, and the facts about the node that it records.
-pub(in crate::node) struct Opened {
+pub(in crate::node) struct OpenedStorage {
     pub(in crate::node) engine: Arc<dyn Engine>,
     pub(in crate::node) log: Arc<dyn LogStore>,
     /// Restores the files as they were found when dropped, unless it is forgotten.
-    pub(in crate::node) kept: Option<Kept>,
+    pub(in crate::node) kept: Option<SavedFiles>,
     pub(in crate::node) place: NodeHome,
     /// Why engine and log are empty stand-ins, if opening has found the real ones unusable.
     pub(in crate::node) lost: Option<String>,
 }
 
-impl Opened {
-    pub(in crate::node) fn new(engine: Arc<dyn Engine>, log: Arc<dyn LogStore>, place: NodeHome) -> Opened {
-        Opened { engine, log, kept: None, place, lost: None }
+impl OpenedStorage {
+    pub(in crate::node) fn new(engine: Arc<dyn Engine>, log: Arc<dyn LogStore>, place: NodeHome) -> OpenedStorage {
+        OpenedStorage { engine, log, kept: None, place, lost: None }
     }
 
     /// Empty storage, for a node that has to get its data from the others again.
-    pub(super) fn without_data(place: NodeHome, reason: String) -> Opened {
+    pub(super) fn without_data(place: NodeHome, reason: String) -> OpenedStorage {
         let (engine, log) = MemoryStorage::default().parts();
-        Opened { lost: Some(reason), ..Opened::new(engine, log, place) }
+        OpenedStorage { lost: Some(reason), ..OpenedStorage::new(engine, log, place) }
     }
 
     /// Closes engine and log, leaves their files as they were found, and puts empty ones in memory in their place.
@@ -94,7 +94,7 @@ impl Opened {
 
 /// The reason for opening the storage.
 #[derive(Clone, Copy, PartialEq, Eq)]
-pub(in crate::node) enum Purpose {
+pub(in crate::node) enum OpenPurpose {
     /// A node starts: it resumes rejoining if need be, and leaves alone data that it must not use.
     Node,
     /// A recovery reads whatever there is.
@@ -111,12 +111,12 @@ pub(in crate::node) enum NodeHome {
 /// belong to a node whose last handle was just dropped, so the call waits a moment for it.
 pub(in crate::node) async fn open(
     storage: Storage,
-    purpose: Purpose,
+    purpose: OpenPurpose,
     known: u16,
     budget: MemoryBudget,
     runtime: &Runtime,
-) -> Result<Opened> {
-    let deadline = runtime.now() + ENDING;
+) -> Result<OpenedStorage> {
+    let deadline = runtime.now() + SHUTDOWN_TIMEOUT;
     loop {
         let storage = storage.clone();
         // Reading a large log takes time.
@@ -125,7 +125,7 @@ pub(in crate::node) async fn open(
             Err(quorate_storage::Error::Locked { pid, .. })
                 if (pid == 0 || pid == std::process::id()) && runtime.now() < deadline =>
             {
-                runtime.sleep(ENDING / 100).await;
+                runtime.sleep(SHUTDOWN_TIMEOUT / 100).await;
             }
             opened => return opened.map_err(storage_error),
         }
@@ -134,18 +134,18 @@ pub(in crate::node) async fn open(
 
 fn open_now(
     storage: Storage,
-    purpose: Purpose,
+    purpose: OpenPurpose,
     known: u16,
     budget: MemoryBudget,
-) -> Result<Result<Opened, quorate_storage::Error>> {
+) -> Result<Result<OpenedStorage, quorate_storage::Error>> {
     let place = match open_place(storage, known) {
         Ok(place) => place,
         Err(error) => return Ok(Err(error)),
     };
-    if purpose == Purpose::Node {
+    if purpose == OpenPurpose::Node {
         rejoin::resume(&place)?;
-        if let Stage::Forgotten { forgotten, .. } = place.rejoin()?.stage {
-            return Ok(Ok(Opened::without_data(place, forgotten.reason)));
+        if let RejoinStage::Forgotten { forgotten, .. } = place.rejoin()?.stage {
+            return Ok(Ok(OpenedStorage::without_data(place, forgotten.reason)));
         }
     }
     Ok(open_data(place, purpose, budget))
@@ -158,16 +158,20 @@ fn open_place(storage: Storage, known: u16) -> Result<NodeHome, quorate_storage:
         Storage::Directory(path) => DataDir::open(&path)?,
     };
     match noted(&directory)?.filter(|noted| noted.required > known) {
-        Some(Noted { required: found, .. }) => Err(quorate_storage::Error::Outdated { found, known }),
+        Some(StoredVersion { required: found, .. }) => Err(quorate_storage::Error::Outdated { found, known }),
         None => Ok(NodeHome::Directory(directory)),
     }
 }
 
-fn open_data(place: NodeHome, purpose: Purpose, budget: MemoryBudget) -> Result<Opened, quorate_storage::Error> {
+fn open_data(
+    place: NodeHome,
+    purpose: OpenPurpose,
+    budget: MemoryBudget,
+) -> Result<OpenedStorage, quorate_storage::Error> {
     let mut directory = match place {
         NodeHome::Memory(memory) => {
             let (engine, log) = memory.parts();
-            return Ok(Opened::new(engine, log, NodeHome::Memory(memory)));
+            return Ok(OpenedStorage::new(engine, log, NodeHome::Memory(memory)));
         }
         NodeHome::Directory(directory) => directory,
     };
@@ -178,13 +182,13 @@ fn open_data(place: NodeHome, purpose: Purpose, budget: MemoryBudget) -> Result<
     }
     let (kept, can_repair) = (directory.keep_tails()?, can_repair(&directory)?);
     match open_files(&directory, &settings, &log, can_repair) {
-        Ok((engine, log)) => Ok(Opened {
+        Ok((engine, log)) => Ok(OpenedStorage {
             kept: Some(kept),
-            ..Opened::new(Arc::new(engine), Arc::new(log), NodeHome::Directory(directory))
+            ..OpenedStorage::new(Arc::new(engine), Arc::new(log), NodeHome::Directory(directory))
         }),
-        Err(error @ quorate_storage::Error::Damaged(_)) if can_repair && purpose == Purpose::Node => {
+        Err(error @ quorate_storage::Error::Damaged(_)) if can_repair && purpose == OpenPurpose::Node => {
             drop(kept);
-            Ok(Opened::without_data(NodeHome::Directory(directory), error.to_string()))
+            Ok(OpenedStorage::without_data(NodeHome::Directory(directory), error.to_string()))
         }
         Err(error) => Err(error),
     }
@@ -219,13 +223,13 @@ fn convert(directory: &mut DataDir, settings: &EngineSettings) -> Result<(), quo
 
 /// Whether other nodes could replace damaged replicas of this one.
 fn can_repair(directory: &DataDir) -> Result<bool, quorate_storage::Error> {
-    let cluster: Option<Cluster> = directory.load(CLUSTER_FILE)?.map(|bytes| codec::decode(&bytes)).transpose()?;
+    let cluster: Option<ClusterFacts> = directory.load(CLUSTER_FILE)?.map(|bytes| codec::decode(&bytes)).transpose()?;
     let has_feature = noted(directory)?.is_some_and(|noted| noted.reached >= Feature::Repair.since());
     Ok(has_feature && cluster.is_some_and(|cluster| !cluster.members.is_empty()))
 }
 
 /// The directory's record of the cluster's version, if it has one.
-fn noted(directory: &DataDir) -> Result<Option<Noted>, quorate_storage::Error> {
+fn noted(directory: &DataDir) -> Result<Option<StoredVersion>, quorate_storage::Error> {
     directory.load(VERSION_FILE)?.map(|bytes| codec::decode(&bytes)).transpose()
 }
 
@@ -235,7 +239,7 @@ fn load<T: Decode<()>>(directory: &DataDir, name: &str) -> Result<Option<T>> {
 
 impl NodeHome {
     /// The space for temporary files; a node in memory has none.
-    pub(in crate::node) fn scratch(&self) -> Result<Option<Scratch>> {
+    pub(in crate::node) fn scratch(&self) -> Result<Option<ScratchDirectory>> {
         match self {
             NodeHome::Memory(_) => Ok(None),
             NodeHome::Directory(directory) => directory.scratch().map(Some).map_err(storage_error),
@@ -262,7 +266,7 @@ impl NodeHome {
     }
 
     /// The facts about the cluster as of the node's last run; empty if the node is new.
-    pub(in crate::node) fn cluster(&self) -> Result<Cluster> {
+    pub(in crate::node) fn cluster(&self) -> Result<ClusterFacts> {
         match self {
             NodeHome::Memory(memory) => Ok(memory.facts.lock().cluster.clone()),
             NodeHome::Directory(directory) => Ok(load(directory, CLUSTER_FILE)?.unwrap_or_default()),
@@ -270,7 +274,7 @@ impl NodeHome {
     }
 
     /// Stores the facts about the cluster.
-    pub(in crate::node) fn set_cluster(&self, cluster: &Cluster) -> Result<()> {
+    pub(in crate::node) fn set_cluster(&self, cluster: &ClusterFacts) -> Result<()> {
         match self {
             NodeHome::Memory(memory) => memory.facts.lock().cluster = cluster.clone(),
             NodeHome::Directory(directory) => {
@@ -281,7 +285,7 @@ impl NodeHome {
     }
 
     /// The stored record of the cluster's version, if there is one.
-    pub(in crate::node) fn noted(&self) -> Result<Option<Noted>> {
+    pub(in crate::node) fn noted(&self) -> Result<Option<StoredVersion>> {
         match self {
             NodeHome::Memory(memory) => Ok(memory.facts.lock().noted.clone()),
             NodeHome::Directory(directory) => noted(directory).map_err(storage_error),
@@ -290,7 +294,7 @@ impl NodeHome {
 
     /// Stores the cluster's version. From then on, a release that does not know the required version cannot open the
     /// directory.
-    pub(in crate::node) fn set_noted(&self, noted: &Noted) -> Result<()> {
+    pub(in crate::node) fn set_noted(&self, noted: &StoredVersion) -> Result<()> {
         if self.noted()?.as_ref() == Some(noted) {
             return Ok(());
         }
@@ -323,7 +327,7 @@ impl NodeHome {
     }
 
     /// The settings of the cluster as last read.
-    pub(in crate::node) fn settings(&self) -> Result<Values> {
+    pub(in crate::node) fn settings(&self) -> Result<ClusterSettingValues> {
         match self {
             NodeHome::Memory(memory) => Ok(memory.facts.lock().settings.clone()),
             NodeHome::Directory(directory) => Ok(load(directory, SETTINGS_FILE)?.unwrap_or_default()),
@@ -331,7 +335,7 @@ impl NodeHome {
     }
 
     /// The names of the members as last read, this node's included.
-    pub(in crate::node) fn names(&self) -> Result<Names> {
+    pub(in crate::node) fn names(&self) -> Result<MemberAddresses> {
         match self {
             NodeHome::Memory(memory) => Ok(memory.facts.lock().names.clone()),
             NodeHome::Directory(directory) => Ok(load(directory, NAMES_FILE)?.unwrap_or_default()),
@@ -339,7 +343,7 @@ impl NodeHome {
     }
 
     /// Notes the names of the members, if they have changed.
-    pub(in crate::node) fn set_names(&self, names: &Names) -> Result<()> {
+    pub(in crate::node) fn set_names(&self, names: &MemberAddresses) -> Result<()> {
         match self {
             NodeHome::Memory(memory) => memory.facts.lock().names.clone_from(names),
             NodeHome::Directory(_) if self.names()? == *names => {}
@@ -351,7 +355,7 @@ impl NodeHome {
     }
 
     /// Notes the settings of the cluster, if they have changed.
-    pub(in crate::node) fn set_settings(&self, values: &Values) -> Result<()> {
+    pub(in crate::node) fn set_settings(&self, values: &ClusterSettingValues) -> Result<()> {
         match self {
             NodeHome::Memory(memory) => memory.facts.lock().settings.clone_from(values),
             NodeHome::Directory(_) if self.settings()? == *values => {}
@@ -363,25 +367,25 @@ impl NodeHome {
     }
 
     /// The record that a recovery has left. Only directories are recovered.
-    pub(in crate::node) fn epoch(&self) -> Result<Option<Epoch>> {
+    pub(in crate::node) fn epoch(&self) -> Result<Option<RecoveryEpoch>> {
         let NodeHome::Directory(directory) = self else { return Ok(None) };
         load(directory, EPOCH_FILE)
     }
 
-    pub(in crate::node) fn set_epoch(&self, epoch: Epoch) -> Result<()> {
+    pub(in crate::node) fn set_epoch(&self, epoch: RecoveryEpoch) -> Result<()> {
         let NodeHome::Directory(directory) = self else { return Ok(()) };
         directory.store(EPOCH_FILE, &codec::encode(&epoch)).map_err(storage_error)
     }
 
     /// The node's progress in rejoining, if it had lost data.
-    pub(in crate::node) fn rejoin(&self) -> Result<Rejoin> {
+    pub(in crate::node) fn rejoin(&self) -> Result<RejoinRecord> {
         match self {
             NodeHome::Memory(memory) => Ok(memory.facts.lock().rejoin.clone()),
             NodeHome::Directory(directory) => Ok(load(directory, REJOIN_FILE)?.unwrap_or_default()),
         }
     }
 
-    pub(in crate::node) fn set_rejoin(&self, rejoin: &Rejoin) -> Result<()> {
+    pub(in crate::node) fn set_rejoin(&self, rejoin: &RejoinRecord) -> Result<()> {
         match self {
             NodeHome::Memory(memory) => memory.facts.lock().rejoin = rejoin.clone(),
             NodeHome::Directory(directory) => {

@@ -1,13 +1,13 @@
 //! Runs the loops of a node's store: Raft, applying entries, and background jobs.
 
-use super::running::Tasks;
+use super::running::NodeTasks;
 use super::{thread_error, threads};
 use crate::error::Result;
-use crate::node::leases::Sink;
+use crate::node::leases::NodeEffectSink;
 use quorate_net::runtime::Runtime;
-use quorate_storage::engine::Duty;
-use quorate_storage::store::Opened;
-use quorate_storage::store::driver::{self, Pace};
+use quorate_storage::engine::EngineTask;
+use quorate_storage::store::OpenedStore;
+use quorate_storage::store::driver::{self, DiskDelays};
 use quorate_storage::{Engine, NodeId};
 use std::sync::{Arc, mpsc};
 use std::thread::JoinHandle;
@@ -25,13 +25,13 @@ impl Drop for Served {
 /// sync its log.
 pub(super) fn run_threads(
     id: NodeId,
-    opened: Opened,
+    opened: OpenedStore,
     engine: Arc<dyn Engine>,
-    sink: Sink,
+    sink: NodeEffectSink,
     runtime: Runtime,
     is_alone: bool,
 ) -> Result<Vec<JoinHandle<()>>> {
-    let Opened { store, applier, inbox, handle } = opened;
+    let OpenedStore { store, applier, inbox, handle } = opened;
     let served = Served(engine.clone());
     let serve = |role, duty| {
         let engine = engine.clone();
@@ -39,12 +39,12 @@ pub(super) fn run_threads(
     };
     let mut threads = Vec::new();
     if engine.has_duties() {
-        threads.extend([serve("flush", Duty::Flush)?, serve("compact", Duty::Compact)?]);
+        threads.extend([serve("flush", EngineTask::Flush)?, serve("compact", EngineTask::Compact)?]);
     }
     let (background, to_raft) = (applier.background(), handle.clone());
     let (to_apply, tasks) = driver::apply_queue(applier);
     let (to_background, jobs) = mpsc::channel();
-    let background = threads::spawn_patient(id.0, "replicas", move || {
+    let background = threads::spawn_background(id.0, "replicas", move || {
         let _served = served;
         if let Err(error) = driver::background_loop(&background, &jobs, &to_raft) {
             tracing::error!(node = %id, %error, "installing and deleting replicas stopped");
@@ -70,12 +70,12 @@ pub(super) fn run_threads(
 /// Runs the loops as tasks, on a disk that takes the given times. There are no threads to return.
 pub(super) fn run_tasks(
     id: NodeId,
-    opened: Opened,
-    mut sink: Sink,
-    [mut log_pace, mut engine_pace, mut job_pace]: [Box<dyn Pace>; 3],
-    tasks: &Tasks,
+    opened: OpenedStore,
+    mut sink: NodeEffectSink,
+    [mut log_pace, mut engine_pace, mut job_pace]: [Box<dyn DiskDelays>; 3],
+    tasks: &NodeTasks,
 ) -> Vec<JoinHandle<()>> {
-    let Opened { store, applier, inbox, handle } = opened;
+    let OpenedStore { store, applier, inbox, handle } = opened;
     let (to_apply, work) = tokio::sync::mpsc::unbounded_channel();
     let runtime = tasks.runtime().clone();
     tasks.spawn(async move {

@@ -11,7 +11,7 @@ use std::thread::JoinHandle;
 use tokio::runtime::{Builder, Handle};
 
 /// A niceness that gives a sixth of the CPU share of other threads.
-const PATIENT_NICENESS: i32 = 8;
+const BACKGROUND_NICENESS: i32 = 8;
 
 /// Starts a named thread of node `node` that others wait for.
 pub(crate) fn spawn(node: u64, role: &str, run: impl FnOnce() + Send + 'static) -> io::Result<JoinHandle<()>> {
@@ -23,9 +23,13 @@ pub(crate) fn spawn(node: u64, role: &str, run: impl FnOnce() + Send + 'static) 
 
 /// Starts a named thread of node `node` for long work that statements do not wait for. While the CPUs are busy it gets a
 /// smaller share than they do.
-pub(crate) fn spawn_patient(node: u64, role: &str, run: impl FnOnce() + Send + 'static) -> io::Result<JoinHandle<()>> {
+pub(crate) fn spawn_background(
+    node: u64,
+    role: &str,
+    run: impl FnOnce() + Send + 'static,
+) -> io::Result<JoinHandle<()>> {
     spawn_named(node, role, || {
-        be_nicer(PATIENT_NICENESS);
+        be_nicer(BACKGROUND_NICENESS);
         run();
     })
 }

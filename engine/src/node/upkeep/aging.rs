@@ -3,7 +3,7 @@
 
 use super::rest;
 use crate::error::Result;
-use crate::node::Inner;
+use crate::node::NodeInner;
 use crate::node::membership::identity_error;
 use quorate_txn::timing::{GATEWAY_SILENCE, HOUSEKEEPING_TICK};
 use std::sync::Weak;
@@ -14,13 +14,13 @@ const LAST_COLLECTION: Duration = Duration::from_millis(100);
 /// How long a shutdown waits for the times of the last commits to be written.
 const LAST_TIMES: Duration = Duration::from_secs(1);
 /// The pause after a failure, for example without a majority.
-const AGAIN: Duration = Duration::from_secs(5);
+const RETRY_PAUSE: Duration = Duration::from_secs(5);
 /// How often the expiry dates of certificates are checked.
-const DATES: Duration = Duration::from_hours(1);
+const EXPIRY_CHECK_INTERVAL: Duration = Duration::from_hours(1);
 const DAY_US: u64 = 86_400_000_000;
 
 /// Collects old versions until the participants have run for a retention and do so by themselves.
-pub(in crate::node) async fn collect_earlier(node: Weak<Inner>) {
+pub(in crate::node) async fn collect_earlier(node: Weak<NodeInner>) {
     let Some(inner) = node.upgrade() else { return };
     // Wait until other gateways have reported their old transactions.
     let first = if inner.running.transport.is_some() { GATEWAY_SILENCE } else { HOUSEKEEPING_TICK };
@@ -31,24 +31,24 @@ pub(in crate::node) async fn collect_earlier(node: Weak<Inner>) {
         let read = inner.running.transport.is_none() || inner.read_roster().await.is_ok();
         // A long collection must not keep a node alive whose handles are gone.
         drop(inner);
-        let pause = if read { client.collect_earlier().await.unwrap_or(Some(AGAIN)) } else { Some(AGAIN) };
+        let pause = if read { client.collect_earlier().await.unwrap_or(Some(RETRY_PAUSE)) } else { Some(RETRY_PAUSE) };
         let Some(pause) = pause else { return };
         runtime.sleep(pause).await;
     }
 }
 
 /// Renews the authority's certificate and this node's when they are due.
-pub(in crate::node) async fn renew_certificates(node: Weak<Inner>) {
+pub(in crate::node) async fn renew_certificates(node: Weak<NodeInner>) {
     while let Some(inner) = node.upgrade() {
         let renewed = inner.renew_certificates(inner.runtime.wall()).await;
         if let Err(error) = &renewed {
             tracing::debug!(%error, "the certificates cannot be looked at now");
         }
-        rest(inner, if renewed.is_ok() { DATES } else { AGAIN }).await;
+        rest(inner, if renewed.is_ok() { EXPIRY_CHECK_INTERVAL } else { RETRY_PAUSE }).await;
     }
 }
 
-impl Inner {
+impl NodeInner {
     pub(in crate::node) async fn renew_certificates(&self, wall: u64) -> Result<()> {
         let Some((authority, former_end)) = self.membership.renew_authority(wall).await? else { return Ok(()) };
         if let Some(former_end) = former_end {

@@ -15,16 +15,16 @@ pub(super) mod space;
 pub(super) mod statistics;
 pub(super) mod temporary;
 
-use super::Inner;
+use super::NodeInner;
 use super::membership::Roster;
-use super::membership::records::{NodeRecord, Standing};
+use super::membership::records::{MemberLifecycle, NodeRecord};
 use super::placement::NodeState;
-use super::start::storage::{Cluster, Names};
+use super::start::storage::{ClusterFacts, MemberAddresses};
 use super::start::tell;
 use crate::error::Result;
 use quorate_net::runtime::Runtime;
 use quorate_net::{PeerId, Transport};
-use quorate_storage::store::{Event, ReplicaView};
+use quorate_storage::store::{ReplicaView, StoreEvent};
 use quorate_storage::{NodeId, RangeId, ReplicaRole, Role, StoreHandle};
 use quorate_txn::router::DirectoryRequest;
 use quorate_txn::timing::RAFT_TICK;
@@ -34,25 +34,25 @@ use std::sync::{Arc, Weak};
 use std::time::Duration;
 
 /// How often a node reads the members and the settings.
-const ROSTER: Duration = Duration::from_secs(2);
+const ROSTER_INTERVAL: Duration = Duration::from_secs(2);
 /// How often a node looks for changed descriptors.
-const DESCRIPTORS: Duration = Duration::from_millis(250);
+const DESCRIPTOR_INTERVAL: Duration = Duration::from_millis(250);
 /// Descriptors in one entry of the directory: they fit even with the longest keys.
 const DESCRIPTORS_PER_ENTRY: usize = 32;
 /// How often a node looks for replicas that were removed without learning of it.
-const ORPHANS: Duration = Duration::from_secs(10);
+const ORPHAN_INTERVAL: Duration = Duration::from_secs(10);
 
 /// Sends the store its ticks.
 pub(super) async fn ticks(store: StoreHandle, runtime: Runtime) {
     loop {
         runtime.sleep(RAFT_TICK).await;
         // A store that hangs must not block the thread that runs this.
-        store.try_send(Event::Tick);
+        store.try_send(StoreEvent::Tick);
     }
 }
 
 /// Sleeps without keeping the node alive.
-pub(super) async fn rest(inner: Arc<Inner>, pause: Duration) {
+pub(super) async fn rest(inner: Arc<NodeInner>, pause: Duration) {
     let runtime = inner.runtime.clone();
     drop(inner);
     runtime.sleep(pause).await;
@@ -60,7 +60,7 @@ pub(super) async fn rest(inner: Arc<Inner>, pause: Duration) {
 
 /// Periodically reads the members' addresses, gives them to the transport, and stores them for the next start, when the
 /// members must find each other before any of them can read.
-pub(super) async fn address_book(node: Weak<Inner>, transport: Arc<dyn Transport>, mut cluster: Cluster) {
+pub(super) async fn address_book(node: Weak<NodeInner>, transport: Arc<dyn Transport>, mut cluster: ClusterFacts) {
     let mut has_offered = false;
     while let Some(inner) = node.upgrade() {
         has_offered = has_offered || inner.offer_settings().await.is_ok();
@@ -73,12 +73,12 @@ pub(super) async fn address_book(node: Weak<Inner>, transport: Arc<dyn Transport
         if let Err(error) = inner.compare_listeners().await {
             tracing::debug!(%error, "the listeners of the nodes cannot be compared now");
         }
-        rest(inner, ROSTER).await;
+        rest(inner, ROSTER_INTERVAL).await;
     }
 }
 
 /// Writes the descriptors of led ranges into the directory when they change.
-pub(super) async fn directory(node: Weak<Inner>) {
+pub(super) async fn directory(node: Weak<NodeInner>) {
     let (mut noted, mut seen) = (BTreeMap::new(), None);
     while let Some(inner) = node.upgrade() {
         let revision = Some(inner.running.store.revision());
@@ -88,14 +88,14 @@ pub(super) async fn directory(node: Weak<Inner>) {
                 Err(error) => tracing::debug!(%error, "the directory cannot be written now"),
             }
         }
-        rest(inner, DESCRIPTORS).await;
+        rest(inner, DESCRIPTOR_INTERVAL).await;
     }
 }
 
 /// Sends the current membership to replicas that stay without a leader or a vote, since all members that they knew may
 /// be gone. Replicas of absorbed ranges are destroyed. A range that lost its leader before the directory heard of it is
 /// recorded there; otherwise nodes without a replica would not know that it exists and has stopped.
-pub(super) async fn orphans(node: Weak<Inner>) {
+pub(super) async fn orphans(node: Weak<NodeInner>) {
     let mut before = BTreeSet::new();
     while let Some(inner) = node.upgrade() {
         let views = inner.running.store.all_views().into_iter();
@@ -111,13 +111,13 @@ pub(super) async fn orphans(node: Weak<Inner>) {
             for held in suspects.iter().map(|view| &view.descriptor) {
                 let holder = listed.get(listed.partition_point(|range| range.span.end <= held.span.start));
                 if holder.is_some_and(|holder| holder.supersedes(held)) {
-                    tell(&inner.running.store, Event::Absorbed { range: held.id });
+                    tell(&inner.running.store, StoreEvent::Absorbed { range: held.id });
                 } else if holder.is_none_or(|it| !it.span.contains(&held.span.start) || held.is_newer_than(it)) {
                     unlisted.push(held.as_ref().clone());
                 }
             }
             for descriptor in listed.into_iter().filter(|range| now.contains(&range.id)) {
-                tell(&inner.running.store, Event::Removed { descriptor });
+                tell(&inner.running.store, StoreEvent::Removed { descriptor });
             }
             for ranges in unlisted.chunks(DESCRIPTORS_PER_ENTRY) {
                 // A failed update is retried in the next round.
@@ -125,11 +125,11 @@ pub(super) async fn orphans(node: Weak<Inner>) {
             }
         }
         before = now;
-        rest(inner, ORPHANS).await;
+        rest(inner, ORPHAN_INTERVAL).await;
     }
 }
 
-impl Inner {
+impl NodeInner {
     /// The nodes with a connection to this one, and this one. A killed node is among them for some seconds.
     pub(super) fn connected_nodes(&self) -> BTreeSet<NodeId> {
         let peers = self.running.transport.iter().flat_map(|transport| transport.reachable());
@@ -159,7 +159,7 @@ impl Inner {
     }
 
     /// Tells the transport where the members are. Addresses that the node was started with are tried first.
-    pub(super) fn dial_members(&self, cluster: &Cluster) {
+    pub(super) fn dial_members(&self, cluster: &ClusterFacts) {
         let addresses = |(node, noted): &(u64, Vec<SocketAddr>)| {
             let given = self.peers.get(node);
             (
@@ -188,21 +188,22 @@ impl Inner {
         self.advertised.iter().cloned().chain(self.own_name.lock().clone()).collect()
     }
 
-    async fn look_up_members(&self, transport: &dyn Transport, cluster: &mut Cluster) -> Result<()> {
+    async fn look_up_members(&self, transport: &dyn Transport, cluster: &mut ClusterFacts) -> Result<()> {
         let Roster { admitted, settings, .. } = self.read_roster().await?;
         let (nodes, removed): (Vec<_>, Vec<_>) =
-            admitted.into_iter().partition(|(_, standing)| *standing != Standing::Removed);
+            admitted.into_iter().partition(|(_, standing)| *standing != MemberLifecycle::Removed);
         for (record, _) in removed {
             transport.remove_peer(PeerId(record.id.0));
-            self.running.store.marks().remove(record.id);
+            self.running.store.positions().remove(record.id);
         }
         let nodes = nodes.into_iter().map(|(record, _)| record);
         let (own, others): (Vec<_>, Vec<_>) = nodes.partition(|record| record.id == self.id);
         let members = others.iter().map(|record| (record.id.0, record.socket_addresses())).collect();
-        let current = Cluster { members, ..cluster.clone() };
+        let current = ClusterFacts { members, ..cluster.clone() };
         self.dial_members(&current);
-        let mut names =
-            Names::from_iter(others.iter().filter_map(|record| Some((record.id.0, record.name()?.to_owned()))));
+        let mut names = MemberAddresses::from_iter(
+            others.iter().filter_map(|record| Some((record.id.0, record.name()?.to_owned()))),
+        );
         self.members.set_names(names.clone());
         names.extend(self.own_name.lock().clone().map(|name| (self.id.0, name)));
         if let Some(place) = self.running.place.lock().as_ref() {

@@ -1,20 +1,20 @@
 //! Finds members by their names. In containers all addresses may change at once, and no node can then read the new ones.
 
 use super::rest;
-use crate::node::Inner;
+use crate::node::NodeInner;
 use futures::future::join_all;
 use quorate_storage::NodeId;
 use std::sync::Weak;
 use std::time::Duration;
 
 /// The pause between two rounds, and the time limit of one look-up.
-const PAUSE: Duration = Duration::from_secs(1);
-const LOOKING: Duration = Duration::from_secs(10);
+const ROUND_PAUSE: Duration = Duration::from_secs(1);
+const LOOKUP_TIMEOUT: Duration = Duration::from_secs(10);
 /// Maximum addresses that are dialled for one name.
-const MOST_ADDRESSES: usize = 4;
+const MAX_ADDRESSES: usize = 4;
 
 /// Looks up the names of the members that are not connected, until the node ends.
-pub(in crate::node) async fn resolve(node: Weak<Inner>) {
+pub(in crate::node) async fn resolve(node: Weak<NodeInner>) {
     while let Some(inner) = node.upgrade() {
         let (mut names, runtime) = (inner.members.names(), inner.runtime.clone());
         if !names.is_empty() {
@@ -23,17 +23,16 @@ pub(in crate::node) async fn resolve(node: Weak<Inner>) {
         }
         drop(inner);
         let found =
-            join_all(names.values().map(|name| runtime.timeout(LOOKING, tokio::net::lookup_host(name.clone())))).await;
+            join_all(names.values().map(|name| runtime.timeout(LOOKUP_TIMEOUT, tokio::net::lookup_host(name.clone()))))
+                .await;
         let Some(inner) = node.upgrade() else { return };
         for ((member, name), found) in names.iter().zip(found) {
             match found {
-                Some(Ok(addresses)) => {
-                    inner.members.found_at(NodeId(*member), addresses.take(MOST_ADDRESSES).collect())
-                }
+                Some(Ok(addresses)) => inner.members.found_at(NodeId(*member), addresses.take(MAX_ADDRESSES).collect()),
                 _ => tracing::debug!(member, name, "the name of a member cannot be looked up now"),
             }
             inner.dial(NodeId(*member));
         }
-        rest(inner, PAUSE).await;
+        rest(inner, ROUND_PAUSE).await;
     }
 }

@@ -2,31 +2,31 @@
 //! full.
 
 use super::rest;
-use crate::node::Inner;
+use crate::node::NodeInner;
 use crate::node::start::storage::NodeHome;
 use quorate_net::runtime::Instant;
-use quorate_storage::Space;
+use quorate_storage::DiskSpace;
 use quorate_txn::Client;
 use quorate_txn::timing::{GATEWAY_SILENCE, HOUSEKEEPING_TICK};
 use std::sync::Weak;
 use std::time::Duration;
 
 /// How often the node checks whether a round is due: the retention may change at any time.
-const LOOK: Duration = Duration::from_secs(1);
+const POLL_INTERVAL: Duration = Duration::from_secs(1);
 /// The pause after a failure, for example without a majority.
-const AGAIN: Duration = Duration::from_secs(5);
+const RETRY_PAUSE: Duration = Duration::from_secs(5);
 /// Pause between two rounds while the disk is almost full.
-const SHORT: Duration = Duration::from_secs(30);
+const FULL_DISK_PAUSE: Duration = Duration::from_secs(30);
 /// A round that waits for a prepared transaction is given up after this time.
-const MOST_TIME: Duration = Duration::from_secs(300);
+const MAX_TIME: Duration = Duration::from_secs(300);
 /// Holds are overridden when less than this fraction (1/n) of the disk is free, and less than this many bytes.
-const RESERVE: (u64, u64) = (10, 10 << 30);
+const RESERVE_FRACTION: (u64, u64) = (10, 10 << 30);
 /// A small store on a disk that others have filled needs no more room than its own size, or than this.
-const LEAST_NEED: u64 = 256 << 20;
+const MIN_NEED: u64 = 256 << 20;
 
 /// The free space on a node's disk.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
-pub(in crate::node) enum Room {
+pub(in crate::node) enum FreeSpace {
     Enough,
     /// Less than twice the reserve: the operator is warned of holds.
     Low,
@@ -34,31 +34,31 @@ pub(in crate::node) enum Room {
     Short,
 }
 
-impl Room {
-    fn of(Space { capacity, available }: Space, stored: u64) -> Room {
-        match available.checked_div((capacity / RESERVE.0).min(RESERVE.1).min(stored.max(LEAST_NEED))) {
-            Some(0) => Room::Short,
-            Some(1) => Room::Low,
-            _ => Room::Enough,
+impl FreeSpace {
+    fn of(DiskSpace { capacity, available }: DiskSpace, stored: u64) -> FreeSpace {
+        match available.checked_div((capacity / RESERVE_FRACTION.0).min(RESERVE_FRACTION.1).min(stored.max(MIN_NEED))) {
+            Some(0) => FreeSpace::Short,
+            Some(1) => FreeSpace::Low,
+            _ => FreeSpace::Enough,
         }
     }
 }
 
-impl Inner {
+impl NodeInner {
     /// The file system of the data directory.
-    pub(in crate::node) fn space(&self) -> Option<Space> {
+    pub(in crate::node) fn space(&self) -> Option<DiskSpace> {
         let place = self.running.place.lock().clone();
         let Some(NodeHome::Directory(directory)) = place.as_deref() else { return None };
-        Space::of(directory.path()).ok()
+        DiskSpace::of(directory.path()).ok()
     }
 
-    pub(in crate::node) fn room(&self) -> Room {
-        self.space().map_or(Room::Enough, |space| Room::of(space, self.engine.size()))
+    pub(in crate::node) fn room(&self) -> FreeSpace {
+        self.space().map_or(FreeSpace::Enough, |space| FreeSpace::of(space, self.engine.size()))
     }
 }
 
 /// Runs as long as the node.
-pub(in crate::node) async fn free_space(node: Weak<Inner>) {
+pub(in crate::node) async fn free_space(node: Weak<NodeInner>) {
     let Some(inner) = node.upgrade() else { return };
     // Wait until other gateways have reported their old transactions.
     let first = if inner.running.transport.is_some() { GATEWAY_SILENCE } else { HOUSEKEEPING_TICK };
@@ -67,9 +67,9 @@ pub(in crate::node) async fn free_space(node: Weak<Inner>) {
     while let Some(inner) = node.upgrade() {
         let (client, runtime) = (inner.running.client.clone(), inner.runtime.clone());
         let room = inner.room();
-        let pause = |retention: Duration, failed: bool| match (failed, room != Room::Enough) {
-            (true, _) => AGAIN.min(retention / 4),
-            (false, true) => SHORT.min(retention / 4),
+        let pause = |retention: Duration, failed: bool| match (failed, room != FreeSpace::Enough) {
+            (true, _) => RETRY_PAUSE.min(retention / 4),
+            (false, true) => FULL_DISK_PAUSE.min(retention / 4),
             (false, false) => retention / 4,
         };
         let is_due = client.participants().retention().is_some_and(|retention| {
@@ -83,17 +83,17 @@ pub(in crate::node) async fn free_space(node: Weak<Inner>) {
             if let Err(error) = make_room(&client, room).await {
                 tracing::debug!(%error, "the holds cannot give way now");
             }
-            let done = runtime.timeout(MOST_TIME, round(&client)).await;
+            let done = runtime.timeout(MAX_TIME, round(&client)).await;
             last = Some((runtime.now(), done != Some(true)));
         }
-        runtime.sleep(LOOK).await;
+        runtime.sleep(POLL_INTERVAL).await;
     }
 }
 
-async fn make_room(client: &Client, room: Room) -> Result<(), quorate_txn::Error> {
+async fn make_room(client: &Client, room: FreeSpace) -> Result<(), quorate_txn::Error> {
     match room {
-        Room::Enough => {}
-        Room::Low => {
+        FreeSpace::Enough => {}
+        FreeSpace::Low => {
             for hold in client.binding_holds().await? {
                 tracing::warn!(
                     name = hold.name,
@@ -101,7 +101,7 @@ async fn make_room(client: &Client, room: Room) -> Result<(), quorate_txn::Error
                 );
             }
         }
-        Room::Short => client.pass_holds().await?,
+        FreeSpace::Short => client.pass_holds().await?,
     }
     Ok(())
 }
@@ -125,7 +125,7 @@ mod tests {
     use super::*;
     use crate::node::{Node, NodeOptions};
     use crate::{Database, SqlState};
-    use quorate_planner::catalog::{Group, SchemaId, Table};
+    use quorate_planner::catalog::{SchemaId, Table, TableGroup};
     use quorate_types::row::TableKey;
 
     /// The number of indexes of a table of which the engine holds keys.
@@ -159,12 +159,16 @@ mod tests {
     #[test]
     fn the_reserve_is_a_tenth_of_a_small_disk() {
         let room = |capacity: u64, available: u64| {
-            Room::of(Space { capacity: capacity << 30, available: available << 30 }, 1 << 40)
+            FreeSpace::of(DiskSpace { capacity: capacity << 30, available: available << 30 }, 1 << 40)
         };
-        assert_eq!([4, 5, 10].map(|free| room(50, free)), [Room::Short, Room::Low, Room::Enough]);
-        assert_eq!([9, 19, 20].map(|free| room(4_000, free)), [Room::Short, Room::Low, Room::Enough]);
-        assert_eq!(room(0, 0), Room::Enough, "a file system that tells no size");
-        assert_eq!(Room::of(Space { capacity: 500 << 30, available: 1 << 30 }, 1 << 20), Room::Enough, "a small store");
+        assert_eq!([4, 5, 10].map(|free| room(50, free)), [FreeSpace::Short, FreeSpace::Low, FreeSpace::Enough]);
+        assert_eq!([9, 19, 20].map(|free| room(4_000, free)), [FreeSpace::Short, FreeSpace::Low, FreeSpace::Enough]);
+        assert_eq!(room(0, 0), FreeSpace::Enough, "a file system that tells no size");
+        assert_eq!(
+            FreeSpace::of(DiskSpace { capacity: 500 << 30, available: 1 << 30 }, 1 << 20),
+            FreeSpace::Enough,
+            "a small store"
+        );
     }
 
     #[tokio::test]
@@ -195,7 +199,7 @@ mod tests {
             db.batch(&format!("SET group_by_schema = on; {table}; INSERT INTO s.{name} VALUES (1, 1)")).await.unwrap();
         }
         let schema: u32 = db.query_one("SELECT 's'::regnamespace::int8", ()).await.unwrap();
-        let group = Some(Group::of_schema(SchemaId(schema)));
+        let group = Some(TableGroup::of_schema(SchemaId(schema)));
         let storage = [Table { group, ..Table::default() }.storage_id(); 3];
         db.batch("TRUNCATE s.emptied; DROP TABLE s.dropped").await.unwrap();
         until(&client, storage, [6; 3]).await;

@@ -1,12 +1,13 @@
 //! Keeps the node's statistics of tables fresh.
 
 use crate::session::Gateway;
-use quorate_exec::statistics::Refresher;
+use quorate_exec::statistics::StatisticsRefresher;
 use std::sync::Weak;
 
 /// Runs as long as the node.
 pub(in crate::node) async fn refresh(gateway: Weak<Gateway>) {
-    let Some(mut refresher) = gateway.upgrade().map(|it| Refresher::new(it.statistics.clone(), it.runtime.clone()))
+    let Some(mut refresher) =
+        gateway.upgrade().map(|it| StatisticsRefresher::new(it.statistics.clone(), it.runtime.clone()))
     else {
         return;
     };

@@ -25,11 +25,11 @@ const VERBS: [&str; 7] = [
     "BASE_BACKUP",
 ];
 /// Bytes of a command.
-const MOST_BYTES: usize = 128 << 10;
+const MAX_BYTES: usize = 128 << 10;
 
 /// A command of replication.
 #[derive(Debug, PartialEq, Eq)]
-pub(super) enum Command {
+pub(super) enum ReplicationCommand {
     IdentifySystem,
     CreateSlot(NewSlot),
     DropSlot { name: String, waits: bool },
@@ -47,21 +47,21 @@ pub(in crate::server) fn no_physical() -> Error {
     Error::unsupported("physical replication is not supported", hint)
 }
 
-pub(super) fn parse(text: &str) -> Result<Command> {
-    if text.len() > MOST_BYTES {
-        let message = format!("a replication command can have at most {MOST_BYTES} bytes");
+pub(super) fn parse(text: &str) -> Result<ReplicationCommand> {
+    if text.len() > MAX_BYTES {
+        let message = format!("a replication command can have at most {MAX_BYTES} bytes");
         return Err(Error::new(SqlState::PROGRAM_LIMIT_EXCEEDED, message));
     }
     let mut words = Words(text);
     let command = match words.word() {
-        "IDENTIFY_SYSTEM" => Command::IdentifySystem,
-        "CREATE_REPLICATION_SLOT" => Command::CreateSlot(new_slot(&mut words)?),
-        "DROP_REPLICATION_SLOT" => Command::DropSlot { name: words.name()?, waits: words.keyword("WAIT") },
+        "IDENTIFY_SYSTEM" => ReplicationCommand::IdentifySystem,
+        "CREATE_REPLICATION_SLOT" => ReplicationCommand::CreateSlot(new_slot(&mut words)?),
+        "DROP_REPLICATION_SLOT" => ReplicationCommand::DropSlot { name: words.name()?, waits: words.keyword("WAIT") },
         "START_REPLICATION" => {
             let slot = words.keyword("SLOT").then(|| words.name()).transpose()?;
             let slot = slot.filter(|_| words.keyword("LOGICAL")).ok_or_else(no_physical)?;
             let start = words.word().parse().map_err(|_| syntax())?;
-            Command::Start { slot, start, options: StreamOptions::parse(&words.options()?)? }
+            ReplicationCommand::Start { slot, start, options: StreamOptions::parse(&words.options()?)? }
         }
         _ => return Err(no_physical()),
     };
@@ -187,7 +187,12 @@ mod tests {
     #[test]
     fn both_spellings_of_a_new_slot_are_read() {
         let slot = |is_temporary, snapshot| {
-            Command::CreateSlot(NewSlot { name: "s".into(), plugin: "pgoutput".into(), is_temporary, snapshot })
+            ReplicationCommand::CreateSlot(NewSlot {
+                name: "s".into(),
+                plugin: "pgoutput".into(),
+                is_temporary,
+                snapshot,
+            })
         };
         let read = |rest: &str| parse(&format!("CREATE_REPLICATION_SLOT {rest}")).unwrap();
         assert_eq!(read("S LOGICAL pgoutput;"), slot(false, SnapshotUse::Export));

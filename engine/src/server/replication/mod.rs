@@ -5,13 +5,13 @@
 mod command;
 mod stream;
 
-use super::connection::Connection;
-use super::ending::Flow;
-use super::frontend::{Format, Formats};
+use super::connection::ClientConnection;
+use super::ending::ConnectionResult;
+use super::frontend::{WireFormat, WireFormats};
 use crate::error::Error;
 use crate::session::{ColumnDesc, CommandTag};
 use crate::sql::types::Type as ColumnType;
-use command::Command;
+use command::ReplicationCommand;
 use quorate_types::Value;
 
 pub(super) use command::{is_command, no_physical};
@@ -19,9 +19,9 @@ pub(super) use command::{is_command, no_physical};
 /// One row, with the name of each value.
 type Answer = Vec<(&'static str, Value)>;
 
-impl Connection {
+impl ClientConnection {
     /// Runs a text for which [`is_command`] holds. Returns whether it succeeded.
-    pub(super) async fn run_command(&mut self, text: &str) -> Flow<bool> {
+    pub(super) async fn run_command(&mut self, text: &str) -> ConnectionResult<bool> {
         let outcome = match self.session.begin_command(text).and_then(|()| command::parse(text)) {
             Ok(command) => self.carry_out(text, command).await?,
             Err(error) => Err(error),
@@ -37,10 +37,14 @@ impl Connection {
     }
 
     /// Sends the result of a command, and returns its tag.
-    async fn carry_out(&mut self, text: &str, command: Command) -> Flow<Result<&'static str, Error>> {
+    async fn carry_out(
+        &mut self,
+        text: &str,
+        command: ReplicationCommand,
+    ) -> ConnectionResult<Result<&'static str, Error>> {
         let (input, seat, session) = (&mut self.input, &self.seat, &mut self.session);
         Ok(match command {
-            Command::IdentifySystem => {
+            ReplicationCommand::IdentifySystem => {
                 let database = Value::text(&*session.database);
                 input.attended(seat, session.identify_system()).await.map(|(system, position)| {
                     self.answer(vec![
@@ -52,7 +56,7 @@ impl Connection {
                     "IDENTIFY_SYSTEM"
                 })
             }
-            Command::CreateSlot(slot) => {
+            ReplicationCommand::CreateSlot(slot) => {
                 input.attended(seat, session.create_slot(&slot)).await.map(|(start, snapshot)| {
                     self.answer(vec![
                         ("slot_name", Value::text(slot.name.as_str())),
@@ -63,10 +67,10 @@ impl Connection {
                     "CREATE_REPLICATION_SLOT"
                 })
             }
-            Command::DropSlot { name, waits } => {
+            ReplicationCommand::DropSlot { name, waits } => {
                 input.attended(seat, session.drop_slot(&name, waits)).await.map(|()| "DROP_REPLICATION_SLOT")
             }
-            Command::Start { slot, start, options } => {
+            ReplicationCommand::Start { slot, start, options } => {
                 match input.attended(seat, session.open_stream(text, &slot, start, options)).await {
                     Ok((stream, progress)) => self.stream(stream, progress).await?.map(|()| "START_REPLICATION"),
                     Err(error) => Err(error),
@@ -80,7 +84,8 @@ impl Connection {
             let ty = if matches!(value, Value::Int4(_)) { ColumnType::Int4 } else { ColumnType::Text };
             ColumnDesc { name: (*name).into(), ty, origin: (0, 0) }
         };
-        let (columns, text): (Vec<ColumnDesc>, _) = (answer.iter().map(describe).collect(), Formats::All(Format::Text));
+        let (columns, text): (Vec<ColumnDesc>, _) =
+            (answer.iter().map(describe).collect(), WireFormats::All(WireFormat::Text));
         let row: Vec<Value> = answer.into_iter().map(|(_, value)| value).collect();
         self.output.row_description(&columns, &None, &text);
         self.output.data_row(&row, &columns, &None, &text, &self.plain);

@@ -9,20 +9,20 @@
 //! Invariant: a keepalive never names a position whose transactions follow it in the stream.
 
 use crate::error::{Error, SqlState};
-use crate::server::backend::Bare;
-use crate::server::connection::Connection;
-use crate::server::ending::{Ending, Flow};
+use crate::server::backend::EmptyMessage;
+use crate::server::connection::ClientConnection;
+use crate::server::ending::{ConnectionResult, Disconnect};
 use crate::server::frontend::violation;
-use crate::server::input::Input;
-use crate::server::output::Output;
-use crate::server::registry::Seat;
+use crate::server::input::MessageReader;
+use crate::server::output::MessageWriter;
+use crate::server::registry::RegistryEntry;
 use crate::session::{CommandTag, terminated};
 use pgwire::messages::{copy, terminate};
-use quorate_exec::publish::{Page, Progress, Stream};
+use quorate_exec::publish::{MessagePage, PublicationStream, SlotProgress};
 use quorate_exec::settings::milliseconds;
 use quorate_exec::wall_to_pg;
 use quorate_net::Runtime;
-use quorate_pgclient::replication::{FromSender, Status};
+use quorate_pgclient::replication::{FromSender, StandbyStatus};
 use std::pin::pin;
 use std::time::Duration;
 use tokio::sync::mpsc;
@@ -30,54 +30,62 @@ use tokio::sync::mpsc;
 /// The time that a consumer has to read the pages that were under way when its stream ended.
 const LAST_PAGES: Duration = Duration::from_secs(10);
 
-impl Connection {
+impl ClientConnection {
     /// Serves a stream until either side ends it.
-    pub(super) async fn stream(&mut self, stream: Stream, progress: Progress) -> Flow<Result<(), Error>> {
+    pub(super) async fn stream(
+        &mut self,
+        stream: PublicationStream,
+        progress: SlotProgress,
+    ) -> ConnectionResult<Result<(), Error>> {
         let ended = self.exchange(stream, &progress).await;
         progress.finish().await;
         match ended? {
             Ok(()) => {
-                self.output.bare(Bare::CopyDone);
+                self.output.bare(EmptyMessage::CopyDone);
                 // libpq expects this tag before that of the command.
                 self.output.complete(&CommandTag::counted("COPY", 0));
                 Ok(Ok(()))
             }
-            Err(error) if error.is(SqlState::ADMIN_SHUTDOWN) => Err(Ending::Fatal(error)),
+            Err(error) if error.is(SqlState::ADMIN_SHUTDOWN) => Err(Disconnect::Fatal(error)),
             Err(error) => Ok(Err(error)),
         }
     }
 
-    async fn exchange(&mut self, stream: Stream, progress: &Progress) -> Flow<Result<(), Error>> {
-        let Connection { input, output, session, seat, .. } = self;
+    async fn exchange(
+        &mut self,
+        stream: PublicationStream,
+        progress: &SlotProgress,
+    ) -> ConnectionResult<Result<(), Error>> {
+        let ClientConnection { input, output, session, seat, .. } = self;
         let (session, runtime) = (&*session, session.gateway.runtime.clone());
-        let patience = session.setting("wal_sender_timeout").map_or(0, |value| milliseconds(&value));
+        let timeout = session.setting("wal_sender_timeout").map_or(0, |value| milliseconds(&value));
         let ((to_writer, pages), (keepalives, requests)) = (mpsc::channel(1), mpsc::channel(1));
         let mut writing = pin!(write(output, pages, requests, progress, &runtime));
         let ended = tokio::select! {
             biased;
-            () = seat.clone().until(Seat::is_draining) => Ok(Err(terminated())),
+            () = seat.clone().until(RegistryEntry::is_draining) => Ok(Err(terminated())),
             () = session.must_end() => Ok(Err(session.end_reason().unwrap_or_else(terminated))),
-            heard = listen(input, keepalives, progress, &runtime, Duration::from_millis(patience)) => match heard {
-                Err(Ending::Gone) => return Err(Ending::Gone),
+            heard = listen(input, keepalives, progress, &runtime, Duration::from_millis(timeout)) => match heard {
+                Err(Disconnect::Gone) => return Err(Disconnect::Gone),
                 heard => heard.map(Ok),
             },
-            written = &mut writing => return written.and(Err(Ending::Gone)),
+            written = &mut writing => return written.and(Err(Disconnect::Gone)),
             error = session.send_changes(stream, progress, to_writer) => Ok(Err(error)),
         };
         // A write must not be given up halfway if another message follows it.
-        runtime.timeout(LAST_PAGES, writing).await.unwrap_or(Err(Ending::Gone))?;
+        runtime.timeout(LAST_PAGES, writing).await.unwrap_or(Err(Disconnect::Gone))?;
         ended
     }
 }
 
 /// Writes pages and keepalives, until the pages end.
 async fn write(
-    output: &mut Output,
-    mut pages: mpsc::Receiver<Page>,
+    output: &mut MessageWriter,
+    mut pages: mpsc::Receiver<MessagePage>,
     mut requests: mpsc::Receiver<bool>,
-    progress: &Progress,
+    progress: &SlotProgress,
     runtime: &Runtime,
-) -> Flow<()> {
+) -> ConnectionResult<()> {
     let begun = output.begin(copy::MESSAGE_TYPE_BYTE_COPY_BOTH_RESPONSE);
     output.buffer.extend_from_slice(&[0; 3]);
     output.finish(begun);
@@ -106,41 +114,42 @@ async fn write(
     }
 }
 
-/// Takes the consumer's reports until it sends CopyDone. A silent one is asked for a report after half of `patience`, and given
+/// Takes the consumer's reports until it sends CopyDone. A silent one is asked for a report after half of `timeout`, and given
 /// up after all of it, unless that is zero.
 async fn listen(
-    input: &mut Input,
+    input: &mut MessageReader,
     keepalives: mpsc::Sender<bool>,
-    progress: &Progress,
+    progress: &SlotProgress,
     runtime: &Runtime,
-    patience: Duration,
-) -> Flow<()> {
+    timeout: Duration,
+) -> ConnectionResult<()> {
     // A keepalive that still waits for its turn serves this request too.
     let request = |wants_reply| keepalives.try_send(wants_reply).unwrap_or_default();
     loop {
         while let Some(frame) = input.frame()? {
             match frame.kind {
                 copy::MESSAGE_TYPE_BYTE_COPY_DATA => {
-                    let status = Status::decode(frame.body).map_err(|it| Ending::Fatal(violation(it.to_string())))?;
+                    let status =
+                        StandbyStatus::decode(frame.body).map_err(|it| Disconnect::Fatal(violation(it.to_string())))?;
                     status.iter().for_each(|status| progress.hears(status));
                     if status.is_some_and(|status| status.wants_reply) {
                         request(false);
                     }
                 }
                 copy::MESSAGE_TYPE_BYTE_COPY_DONE => return Ok(()),
-                terminate::MESSAGE_TYPE_BYTE_TERMINATE => return Err(Ending::Gone),
-                other => return Err(Ending::Fatal(violation(format!("invalid standby message type {other}")))),
+                terminate::MESSAGE_TYPE_BYTE_TERMINATE => return Err(Disconnect::Gone),
+                other => return Err(Disconnect::Fatal(violation(format!("invalid standby message type {other}")))),
             }
         }
-        if patience.is_zero() {
+        if timeout.is_zero() {
             input.fill().await?;
-        } else if let Some(filled) = runtime.timeout(patience / 2, input.fill()).await {
+        } else if let Some(filled) = runtime.timeout(timeout / 2, input.fill()).await {
             filled?;
         } else {
             request(true);
-            runtime.timeout(patience / 2, input.fill()).await.unwrap_or_else(|| {
+            runtime.timeout(timeout / 2, input.fill()).await.unwrap_or_else(|| {
                 tracing::info!("a consumer of logical replication is given up: it was silent for wal_sender_timeout");
-                Err(Ending::Gone)
+                Err(Disconnect::Gone)
             })?;
         }
     }

@@ -3,8 +3,8 @@
 
 use super::*;
 use quorate_net::Runtime;
-use quorate_pgclient::replication::{Change, Datum, FromSender, Lsn, Message, Status, Tuple};
-use quorate_pgclient::{Config, Defaults, Tcp};
+use quorate_pgclient::replication::{Change, Datum, FromSender, Lsn, Message, StandbyStatus, Tuple};
+use quorate_pgclient::{Config, ConnectionDefaults, TcpDialer};
 
 /// A replication connection.
 struct Consumer(quorate_pgclient::Client);
@@ -12,8 +12,9 @@ struct Consumer(quorate_pgclient::Client);
 impl Consumer {
     async fn of(server: &Server, user: &str) -> Result<Consumer, String> {
         let text = format!("host=127.0.0.1 port={} user={user} dbname=postgres sslmode=disable", server.port());
-        let config = Config::parse(&text, Defaults::POSTGRES, None).unwrap().with_parameter("replication", "database");
-        config.connect(&Tcp, &Runtime::real()).await.map(Consumer).map_err(|error| error.sqlstate)
+        let config =
+            Config::parse(&text, ConnectionDefaults::POSTGRES, None).unwrap().with_parameter("replication", "database");
+        config.connect(&TcpDialer, &Runtime::real()).await.map(Consumer).map_err(|error| error.sqlstate)
     }
 
     async fn start(&mut self, from: Lsn) -> Result<(), String> {
@@ -50,7 +51,7 @@ impl Consumer {
 
     async fn confirm(&mut self, flushed: Lsn) {
         let mut bytes = Vec::new();
-        Status { flushed, ..Status::default() }.encode(&mut bytes);
+        StandbyStatus { flushed, ..StandbyStatus::default() }.encode(&mut bytes);
         self.0.send(&bytes).await.unwrap();
     }
 }

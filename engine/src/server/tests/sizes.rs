@@ -1,9 +1,9 @@
 //! A future is copied into each that awaits it, so those of the hot path stay small.
 
 use super::Server;
-use crate::server::connection::Connection;
-use crate::server::input::{Frame, Input};
-use crate::server::output::Output;
+use crate::server::connection::ClientConnection;
+use crate::server::input::{Frame, MessageReader};
+use crate::server::output::MessageWriter;
 use crate::server::socket::split;
 use crate::session::{ExecuteMode, Session, StartupParams};
 use tokio::net::TcpStream;
@@ -23,7 +23,13 @@ async fn futures_of_the_hot_path_are_small() {
 
     let place = server.listener.place(&session);
     let (read, write) = split(Either::Left(TcpStream::connect(server.listener.local_addr()).await.unwrap()));
-    let mut connection = Connection::new(Input::new(read, 1), Output::new(write), session, place.seat.clone(), false);
+    let mut connection = ClientConnection::new(
+        MessageReader::new(read, 1),
+        MessageWriter::new(write),
+        session,
+        place.seat.clone(),
+        false,
+    );
     let frame = Frame { kind: b'E', body: bytes::Bytes::new() };
     let extended = size_of_val(&connection.extended(&frame));
     let sizes = [("execute", execute), ("fetch", fetch), ("extended", extended)];

@@ -1,12 +1,12 @@
 //! CHECK TABLE and CHECK CLUSTER: all tables at one ID, then the replicas of their ranges.
 
 use crate::error::{Error, Result, SqlState};
-use crate::session::cancel::Stop;
+use crate::session::cancel::StopHandle;
 use crate::session::cancel::unless_stopped;
 use crate::session::{Row, Session};
-use quorate_exec::check::{Finding, Verdict, check_table, full_name};
+use quorate_exec::check::{CheckFinding, CheckVerdict, check_table, full_name};
 use quorate_planner::catalog::acl::ObjectClass;
-use quorate_planner::catalog::{Actor, CatalogView, Relation, Table};
+use quorate_planner::catalog::{ActingRole, CatalogView, Relation, Table};
 use quorate_planner::parser::maintenance::TableName;
 use quorate_storage::Span;
 use quorate_storage::keys::{DIRECTORY_PREFIX, END_PREFIX};
@@ -16,16 +16,16 @@ use std::sync::Arc;
 
 impl Session {
     /// Checks these tables, or else the cluster.
-    pub(crate) async fn check(&mut self, names: &[TableName], text: &str, stop: &mut Stop) -> Result<Vec<Row>> {
+    pub(crate) async fn check(&mut self, names: &[TableName], text: &str, stop: &mut StopHandle) -> Result<Vec<Row>> {
         let runtime = self.gateway.runtime.clone();
         let findings =
             unless_stopped(&stop.cancel, &runtime, &mut stop.left, std::pin::pin!(self.findings(names, text))).await;
         self.abandon().await;
-        let row = |Finding { object, subject, verdict, detail }: Finding| {
+        let row = |CheckFinding { object, subject, verdict, detail }: CheckFinding| {
             let status = match verdict {
-                Verdict::Passed => "ok",
-                Verdict::Failed => "failed",
-                Verdict::NotChecked => "not checked",
+                CheckVerdict::Passed => "ok",
+                CheckVerdict::Failed => "failed",
+                CheckVerdict::NotChecked => "not checked",
             };
             vec![object.into(), subject.into(), Value::text(status), detail.into()]
         };
@@ -33,7 +33,7 @@ impl Session {
     }
 
     #[crate::boxed]
-    async fn findings(&mut self, names: &[TableName], text: &str) -> Result<Vec<Finding>> {
+    async fn findings(&mut self, names: &[TableName], text: &str) -> Result<Vec<CheckFinding>> {
         self.begin_own(true).await?;
         self.begin_job(text.into(), self.gateway.runtime.now());
         let view = self.block.as_ref().and_then(|block| block.view.clone()).unwrap_or_default();
@@ -58,8 +58,8 @@ impl Session {
         }
         for (object, span) in spans {
             for finding in gateway.cluster.check_replicas(&span).await? {
-                let object = if finding.verdict == Verdict::Passed { object.clone() } else { finding.object };
-                findings.push(Finding { object, ..finding });
+                let object = if finding.verdict == CheckVerdict::Passed { object.clone() } else { finding.object };
+                findings.push(CheckFinding { object, ..finding });
             }
         }
         Ok(findings)
@@ -80,7 +80,8 @@ impl Session {
             Some(_) => return Err(Error::new(SqlState::WRONG_OBJECT_TYPE, format!("\"{name}\" is not a table"))),
             None => return Err(Error::new(SqlState::UNDEFINED_TABLE, format!("relation \"{name}\" does not exist"))),
         };
-        if !Actor::new(view, self.database_id, self.identity.actor.role).owns(view, ObjectClass::Table, table.id.0) {
+        if !ActingRole::new(view, self.database_id, self.identity.actor.role).owns(view, ObjectClass::Table, table.id.0)
+        {
             return Err(Error::new(SqlState::INSUFFICIENT_PRIVILEGE, format!("must be owner of table {name}")));
         }
         Ok(table)

@@ -12,27 +12,27 @@
 //! The time stays last, where tools for PostgreSQL look for it.
 
 use crate::error::Error;
-use crate::session::statement::execution::Attempted;
+use crate::session::statement::execution::AttemptResult;
 use crate::session::transaction::commit_trace::milliseconds;
 use crate::session::{Row, Session};
 use crate::sql::types::Value;
-use quorate_exec::{Outcome, Program, Run};
+use quorate_exec::{PlanRun, Program, RunOutcome};
 use quorate_planner::catalog::quote_ident;
 use quorate_planner::parser::ExplainOptions;
-use quorate_planner::plan::actual::{self, Actual, Actuals};
+use quorate_planner::plan::actual::{self, OperatorActuals, PlanActuals};
 use quorate_planner::plan::explain::{Explanation, SETTINGS};
 use quorate_planner::plan::{Expr, Plan, PlanBody};
-use quorate_planner::statistics::{Evaluate, Source};
+use quorate_planner::statistics::{ConstantEvaluator, StatisticsSource};
 use quorate_txn::trace::oracle_requests;
 use quorate_txn::{CommitPath, Committed};
 use std::sync::Arc;
 
 /// An EXPLAIN whose rows are not written yet.
-pub(in crate::session) struct Explained {
+pub(in crate::session) struct PendingExplain {
     explanation: Explanation,
     options: ExplainOptions,
     /// The totals of a statement that has run: its rows and time, and the requests of all its operators.
-    whole: Option<Actual>,
+    whole: Option<OperatorActuals>,
 }
 
 impl Session {
@@ -59,7 +59,7 @@ impl Session {
         plan: &Arc<Plan>,
         options: ExplainOptions,
         params: &[Value],
-    ) -> Result<Attempted, Error> {
+    ) -> Result<AttemptResult, Error> {
         let guessed = self.without_statistics(plan).filter(|_| !options.no_costs);
         let mut remarks = Vec::from_iter(guessed.map(|tables| ("No Statistics", tables)));
         if options.settings {
@@ -67,15 +67,19 @@ impl Session {
         }
         let actuals = if options.analyze { Some(self.profile(plan, params).await?) } else { None };
         let evaluator = self.evaluator(params)?;
-        let is_false = |gate: &Expr| Evaluate::value(&evaluator, gate).is_some_and(|value| !value.is_true());
+        let is_false = |gate: &Expr| ConstantEvaluator::value(&evaluator, gate).is_some_and(|value| !value.is_true());
         let mut explanation =
             quorate_types::meter::run(|| Ok(Explanation::new(plan, options, actuals.as_ref(), &is_false)))?;
         explanation.totals.append(&mut remarks);
-        Ok(Attempted::Explained(Box::new(Explained { explanation, options, whole: actuals.as_ref().map(whole) })))
+        Ok(AttemptResult::Explained(Box::new(PendingExplain {
+            explanation,
+            options,
+            whole: actuals.as_ref().map(whole),
+        })))
     }
 
     /// Runs a plan to its end, and returns the figures of its operators.
-    async fn profile(&mut self, plan: &Arc<Plan>, params: &[Value]) -> Result<Actuals, Error> {
+    async fn profile(&mut self, plan: &Arc<Plan>, params: &[Value]) -> Result<PlanActuals, Error> {
         if matches!(plan.body, PlanBody::Ddl(_)) {
             let message = "EXPLAIN ANALYZE of a definition is not supported";
             return Err(Error::unsupported(message, "Explain the query alone."));
@@ -85,10 +89,10 @@ impl Session {
         if self.is_read_only() {
             program.refuse_writes()?;
         }
-        let mut run = Run::new(program, self.env(params.to_vec())?);
+        let mut run = PlanRun::new(program, self.env(params.to_vec())?);
         run.env_mut().begin_profile();
         let mut returned = 0;
-        while let Outcome::Rows(rows) = self.pull(&mut run).await? {
+        while let RunOutcome::Rows(rows) = self.pull(&mut run).await? {
             returned += rows.len() as u64;
             if !matches!(plan.body, PlanBody::Query(_)) {
                 break;
@@ -96,14 +100,14 @@ impl Session {
         }
         let time = self.gateway.runtime.now().saturating_duration_since(begin);
         let mut actuals = run.env_mut().end_profile();
-        let statement = actuals.entry(actual::STATEMENT).or_default();
+        let statement = actuals.entry(actual::STATEMENT_KEY).or_default();
         (statement.rows, statement.times) = (run.count().max(returned), Some((time, time)));
         Ok(actuals)
     }
 
     /// The rows of an EXPLAIN, which `has_committed` if it stands alone.
-    pub(in crate::session) fn explain_rows(&self, explained: Explained, has_committed: bool) -> Vec<Row> {
-        let Explained { mut explanation, options, whole } = explained;
+    pub(in crate::session) fn explain_rows(&self, explained: PendingExplain, has_committed: bool) -> Vec<Row> {
+        let PendingExplain { mut explanation, options, whole } = explained;
         if let Some(whole) = whole.filter(|_| !options.no_summary) {
             let committed = self.last_commit.as_ref().map(|last| &last.committed);
             let wrote = committed.filter(|committed| has_committed && committed.path != CommitPath::ReadOnly);
@@ -120,15 +124,15 @@ impl Session {
     }
 }
 
-fn whole(actuals: &Actuals) -> Actual {
-    Actual {
+fn whole(actuals: &PlanActuals) -> OperatorActuals {
+    OperatorActuals {
         requests: actuals.values().map(|actual| actual.requests).sum(),
         remote_requests: actuals.values().map(|actual| actual.remote_requests).sum(),
-        ..actuals.get(&actual::STATEMENT).cloned().unwrap_or_default()
+        ..actuals.get(&actual::STATEMENT_KEY).cloned().unwrap_or_default()
     }
 }
 
-fn summary(whole: &Actual, wrote: Option<&Committed>) -> Vec<(&'static str, String)> {
+fn summary(whole: &OperatorActuals, wrote: Option<&Committed>) -> Vec<(&'static str, String)> {
     let mut totals = vec![
         ("Rows", whole.rows.to_string()),
         ("Requests to Ranges", whole.requests.to_string()),

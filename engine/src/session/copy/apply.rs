@@ -11,7 +11,7 @@ use crate::error::{Error, Result, SqlState};
 use crate::session::cancel::unless_stopped;
 use crate::session::{ExecuteMode, Execution, Prepared, Session};
 use quorate_exec::settings::split_names;
-use quorate_exec::{Replica, Streamed};
+use quorate_exec::{ReplicatedTable, StreamedChange};
 use quorate_pgclient::replication::{Change, Relation};
 use quorate_planner::catalog::acl::ObjectClass;
 use quorate_planner::catalog::trigger::Events;
@@ -36,21 +36,22 @@ struct Code {
 
 /// The tables of a stream, by their OIDs at the source. It outlasts transactions, also those that fail.
 #[derive(Default)]
-pub(crate) struct Applier {
+pub(crate) struct ChangeApplier {
     targets: BTreeMap<u32, Target>,
 }
 
 struct Target {
     table: TableId,
-    replica: Replica,
+    replica: ReplicatedTable,
     /// The statement, and the name of the table in it.
     prepared: Option<(String, Arc<Prepared>)>,
 }
 
-impl Applier {
+impl ChangeApplier {
     /// Takes the description of a table of the source, whose later changes go to `table`.
     pub(crate) fn describe(&mut self, relation: Relation, unsent_key: Vec<String>, table: TableId) {
-        self.targets.insert(relation.id, Target { table, replica: Replica::new(relation, unsent_key), prepared: None });
+        self.targets
+            .insert(relation.id, Target { table, replica: ReplicatedTable::new(relation, unsent_key), prepared: None });
     }
 
     fn target(&mut self, relation: u32) -> Result<&mut Target> {
@@ -62,10 +63,10 @@ impl Applier {
 impl Session {
     /// Applies changes in a transaction block, which must be rolled back after an error.
     #[crate::boxed]
-    pub(crate) async fn apply(&mut self, applier: &mut Applier, changes: &[Streamed]) -> Result<()> {
+    pub(crate) async fn apply(&mut self, applier: &mut ChangeApplier, changes: &[StreamedChange]) -> Result<()> {
         // A call may end within a statement of the source, while rows share a deferrable key.
         self.run_plain("SET CONSTRAINTS ALL DEFERRED").await?;
-        let truncates = |streamed: &Streamed| matches!(streamed.change, Change::Truncate { .. });
+        let truncates = |streamed: &StreamedChange| matches!(streamed.change, Change::Truncate { .. });
         for part in changes.chunk_by(|one, other| !truncates(one) && !truncates(other)) {
             let applied = match &part[0].change {
                 Change::Truncate { relations, restarts_identity, .. } => {
@@ -81,9 +82,9 @@ impl Session {
         Ok(())
     }
 
-    async fn change_rows(&mut self, applier: &mut Applier, changes: &[Streamed]) -> Result<()> {
-        let relation = |streamed: &Streamed| streamed.change.relations().first().copied().unwrap_or_default();
-        let mut groups = BTreeMap::<u32, (usize, Vec<&Streamed>)>::new();
+    async fn change_rows(&mut self, applier: &mut ChangeApplier, changes: &[StreamedChange]) -> Result<()> {
+        let relation = |streamed: &StreamedChange| streamed.change.relations().first().copied().unwrap_or_default();
+        let mut groups = BTreeMap::<u32, (usize, Vec<&StreamedChange>)>::new();
         for (at, streamed) in changes.iter().enumerate() {
             groups.entry(relation(streamed)).or_insert_with(|| (at, Vec::new())).1.push(streamed);
         }
@@ -104,7 +105,7 @@ impl Session {
         Ok(())
     }
 
-    async fn change_table(&mut self, target: &mut Target, changes: &[&Streamed]) -> Result<()> {
+    async fn change_table(&mut self, target: &mut Target, changes: &[&StreamedChange]) -> Result<()> {
         let prepared = self.statement_for(target).await?;
         let copy = self.execute_as(&prepared, &self.code_of(&[target.table])?).await?.take_copy_in();
         let CopyIn { mut run, .. } = copy.ok_or_else(|| Error::internal("a COPY takes no rows"))?;
@@ -160,7 +161,12 @@ impl Session {
 
     /// Foreign keys do not bind a replica. So if one points here from a table that is not truncated too, such as one that
     /// was copied later, the rows are deleted instead.
-    async fn truncate(&mut self, applier: &mut Applier, relations: &[u32], restarts_identity: bool) -> Result<()> {
+    async fn truncate(
+        &mut self,
+        applier: &mut ChangeApplier,
+        relations: &[u32],
+        restarts_identity: bool,
+    ) -> Result<()> {
         let (mut tables, mut names) = (Vec::new(), Vec::new());
         for relation in relations {
             let table = applier.target(*relation)?.table;
@@ -287,7 +293,7 @@ fn dropped() -> Error {
 }
 
 /// Adds the position to an error that concerns no single row.
-fn located(error: Error, what: &str, streamed: &Streamed) -> Error {
+fn located(error: Error, what: &str, streamed: &StreamedChange) -> Error {
     if error.is_retryable() {
         return error;
     }

@@ -6,42 +6,42 @@ pub(super) mod out;
 
 use super::cancel::unless_stopped;
 use super::statement::execution::ExecuteMode;
-use super::transaction::block::Block;
+use super::transaction::block::TransactionBlock;
 use super::{CommandTag, CopyFormat, ResultSink, Session};
 use crate::error::{Error, SqlState};
 use crate::sql::types::Value;
 use futures::future::BoxFuture;
 use quorate_exec::copy::binary::RowDecoder;
-use quorate_exec::copy::{Decoder, Layout, Line};
-use quorate_exec::monitor::{Command, Tracker};
-use quorate_exec::{Inserter, Run, Step};
+use quorate_exec::copy::{CopyDecoder, CopyLine, Layout};
+use quorate_exec::monitor::{ProgressCommand, ProgressTracker};
+use quorate_exec::{Inserter, PlanRun, ProgramOp};
 use quorate_net::runtime::Instant;
 use quorate_planner::parser::Script;
 use quorate_planner::plan::{CopyFrom, PlanBody};
-use quorate_txn::{Mark, Transaction};
+use quorate_txn::{Transaction, WriteMark};
 use quorate_types::Encoding;
 use quorate_types::interrupt::canceled;
 use std::sync::Arc;
 use std::time::Duration;
 
 /// The number of rows that are written at a time.
-const BATCH: usize = 1_000;
+const BATCH_ROWS: usize = 1_000;
 /// Bytes of data after which fewer rows are written.
 const BATCH_BYTES: usize = 2 << 20;
 
 /// One row of the data.
 enum Input {
-    Line(Line),
+    Line(CopyLine),
     /// A row in binary format, with its number.
     Row(u64, Vec<Value>),
 }
 
 /// A COPY FROM STDIN in progress.
 pub struct CopyIn {
-    run: Box<Run>,
-    decoder: Decoder,
+    run: Box<PlanRun>,
+    decoder: CopyDecoder,
     inserter: Inserter,
-    tracker: Tracker,
+    tracker: ProgressTracker,
     binary: Option<RowDecoder>,
     pending: Vec<Input>,
     /// The bytes of data since rows were last written.
@@ -53,7 +53,7 @@ pub struct CopyIn {
     /// When `statement_timeout` ends it while the listener waits for data.
     deadline: Option<Instant>,
     /// The mark before its first write.
-    mark: Option<Mark>,
+    mark: Option<WriteMark>,
     /// The statements that follow in the same text. Without the trait object, each crate that drops a session would compile the
     /// drop code of the whole syntax tree.
     pub(super) rest: Option<(Arc<str>, Box<dyn FnOnce() -> Script + Send + Sync>)>,
@@ -68,7 +68,7 @@ impl std::fmt::Debug for CopyIn {
     }
 }
 
-fn plan(run: &Run) -> Option<&CopyFrom> {
+fn plan(run: &PlanRun) -> Option<&CopyFrom> {
     match &run.program().plan.body {
         PlanBody::CopyFrom(copy) => Some(copy),
         _ => None,
@@ -77,12 +77,12 @@ fn plan(run: &Run) -> Option<&CopyFrom> {
 
 impl CopyIn {
     /// The mark before its first write, if its transaction is the open one.
-    fn mark(&self, serial: u64) -> Option<Mark> {
+    fn mark(&self, serial: u64) -> Option<WriteMark> {
         self.mark.filter(|_| self.serial == serial)
     }
 
     /// The COPY's transaction, if that is the open one.
-    fn txn<'b>(&self, block: &'b mut Option<Block>, serial: u64) -> Result<&'b mut Transaction, Error> {
+    fn txn<'b>(&self, block: &'b mut Option<TransactionBlock>, serial: u64) -> Result<&'b mut Transaction, Error> {
         let txn = block.as_mut().filter(|_| self.serial == serial).and_then(|block| block.txn.as_mut());
         txn.ok_or_else(|| Error::internal("the transaction of a COPY has ended"))
     }
@@ -121,7 +121,7 @@ impl CopyIn {
     }
 
     /// The values of a line.
-    fn values(&self, copy: &CopyFrom, line: &Line) -> Result<Vec<Value>, Error> {
+    fn values(&self, copy: &CopyFrom, line: &CopyLine) -> Result<Vec<Value>, Error> {
         let types = &self.run.env().types;
         let mut values = Vec::with_capacity(line.fields.len());
         for (at, (field, ty)) in line.fields.iter().zip(&copy.fields).enumerate() {
@@ -136,14 +136,14 @@ impl CopyIn {
 }
 
 impl Session {
-    pub(super) fn begin_copy(&self, run: Box<Run>, mode: ExecuteMode, left: Option<Duration>) -> Option<CopyIn> {
+    pub(super) fn begin_copy(&self, run: Box<PlanRun>, mode: ExecuteMode, left: Option<Duration>) -> Option<CopyIn> {
         let copy = plan(&run)?;
         let (layout, table) = (self.copy_layout(&copy.format), &copy.insert.table.name);
         Some(CopyIn {
             binary: layout.binary.then(|| RowDecoder::new(table, &copy.names, &copy.fields, layout.encoding)),
-            decoder: Decoder::new(layout, table, &copy.names),
+            decoder: CopyDecoder::new(layout, table, &copy.names),
             inserter: Inserter::new(run.program().target.clone()?),
-            tracker: self.state.activity.track(Command::CopyFrom, copy.insert.table.id.0),
+            tracker: self.state.activity.track(ProgressCommand::CopyFrom, copy.insert.table.id.0),
             run,
             pending: Vec::new(),
             received: 0,
@@ -185,7 +185,7 @@ impl Session {
         copy.decode(Some(data))?;
         copy.received += data.len();
         copy.tracker.update(|progress| progress.bytes += data.len() as u64);
-        let is_due = copy.pending.len() >= BATCH || copy.received >= BATCH_BYTES;
+        let is_due = copy.pending.len() >= BATCH_ROWS || copy.received >= BATCH_BYTES;
         if is_due { self.copy_rows(copy, false).await } else { Ok(()) }
     }
 
@@ -208,7 +208,7 @@ impl Session {
 
     async fn copy_batches(&mut self, copy: &mut CopyIn, end: bool) -> Result<(), Error> {
         let takes_all = end || std::mem::take(&mut copy.received) >= BATCH_BYTES;
-        while copy.pending.len() >= if takes_all { 1 } else { BATCH } {
+        while copy.pending.len() >= if takes_all { 1 } else { BATCH_ROWS } {
             self.copy_batch(copy).await?;
         }
         if end {
@@ -225,7 +225,7 @@ impl Session {
         let txn = copy.txn(&mut self.block, self.serial)?;
         let source = program.source.clone().ok_or_else(|| Error::internal("COPY without a source"))?;
         quorate_exec::begin_copy(&mut copy.run.context(txn, &self.gateway.client)).await?;
-        let count = copy.pending.len().min(if Inserter::takes_single_rows(&program) { 1 } else { BATCH });
+        let count = copy.pending.len().min(if Inserter::takes_single_rows(&program) { 1 } else { BATCH_ROWS });
         let mut inputs: Vec<Input> = copy.pending.drain(..count).collect();
         // The line of each row: WHERE may leave some out.
         let (mut rows, mut origins) = (Vec::with_capacity(count), Vec::with_capacity(count));
@@ -238,7 +238,7 @@ impl Session {
             let mut context = copy.run.context(txn, &self.gateway.client);
             match &source.step {
                 // Without WHERE a line is one row of expressions, which needs no operator.
-                Step::Values(values) if values.len() == 1 => rows.push(context.evaluate(&values[0], &[]).await?),
+                ProgramOp::Values(values) if values.len() == 1 => rows.push(context.evaluate(&values[0], &[]).await?),
                 _ => rows.extend(context.collect(&source).await?),
             }
             origins.resize(rows.len(), origin);

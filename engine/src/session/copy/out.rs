@@ -3,8 +3,8 @@
 use crate::error::Error;
 use crate::session::{CopyFormat, Execution, Fetch, Session};
 use quorate_exec::copy::{Layout, binary, encode_line, forced_quotes};
-use quorate_exec::monitor::{Command, Tracker};
-use quorate_planner::plan::{CopyTo, Need, Plan};
+use quorate_exec::monitor::{ProgressCommand, ProgressTracker};
+use quorate_planner::plan::{CopyTo, Plan, RequiredPrivilege};
 use quorate_types::{Type, Value};
 
 /// Rows of COPY TO STDOUT, each with the end of its line. A quoted field of CSV may hold newlines, so only the writer of
@@ -48,11 +48,11 @@ pub(in crate::session) struct CopyOut {
     begun: bool,
     ended: bool,
     /// Dropped with the last row.
-    tracker: Option<Tracker>,
+    tracker: Option<ProgressTracker>,
 }
 
 impl CopyOut {
-    fn new(copy: &CopyTo, layout: Layout, tracker: Tracker) -> CopyOut {
+    fn new(copy: &CopyTo, layout: Layout, tracker: ProgressTracker) -> CopyOut {
         CopyOut {
             tracker: Some(tracker),
             layout,
@@ -107,11 +107,11 @@ impl Session {
     /// Begins a COPY TO STDOUT, which is the body of `plan`.
     pub(in crate::session) fn begin_copy_out(&self, plan: &Plan, copy: &CopyTo) -> CopyOut {
         let mut read = plan.needs.iter().filter_map(|need| match need {
-            Need::Rows { relation, .. } => Some(*relation),
+            RequiredPrivilege::Rows { relation, .. } => Some(*relation),
             _ => None,
         });
         let relation = read.next().filter(|_| read.next().is_none()).unwrap_or(0);
-        CopyOut::new(copy, self.copy_layout(&copy.format), self.state.activity.track(Command::CopyTo, relation))
+        CopyOut::new(copy, self.copy_layout(&copy.format), self.state.activity.track(ProgressCommand::CopyTo, relation))
     }
 
     /// The next rows of COPY TO STDOUT; `None` at the end, when [`Execution::tag`] is final.

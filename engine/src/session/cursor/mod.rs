@@ -11,23 +11,23 @@
 mod scroll;
 
 use super::cancel::unless_stopped;
-use super::statement::declared::{Declared, declared};
+use super::statement::declared::{DeclaredTypes, declared};
 use super::statement::execution::{ExecuteMode, Execution};
 use super::statement::prepared::describe;
 use super::{ColumnDesc, CommandTag, Prepared, Row, Session};
 use crate::error::{Error, SqlState};
 use parking_lot::Mutex;
-use quorate_exec::{ListedCursor, LockedRows, Program, Run, wall_to_pg};
+use quorate_exec::{ListedCursor, LockedRows, PlanRun, Program, wall_to_pg};
 use quorate_planner::catalog::TableId;
-use quorate_planner::parser::Direction;
+use quorate_planner::parser::FetchDirection;
 use quorate_planner::plan::DeclaredCursor;
 use quorate_types::Value;
-use scroll::{Passed, Scroll};
+use scroll::{PassedRows, ScrollBuffer};
 use std::sync::Arc;
 
 /// The progress of a portal's or cursor's statement.
 #[derive(Debug)]
-pub(crate) enum Progress {
+pub(crate) enum CursorProgress {
     /// Bound, not executed.
     Bound(Vec<Value>),
     /// Executed; rows are left.
@@ -44,11 +44,11 @@ const CURSOR_BYTES: usize = 4 << 10;
 /// A statement whose rows are fetched by name.
 pub(super) struct SqlCursor {
     /// Fetching has exclusive access and takes no lock. The mutex makes the session `Sync`, which expressions are not.
-    progress: Mutex<Progress>,
-    scroll: Scroll,
+    progress: Mutex<CursorProgress>,
+    scroll: ScrollBuffer,
     origin: Origin,
     columns: Option<Arc<[ColumnDesc]>>,
-    declared: Declared,
+    declared: DeclaredTypes,
     /// The tables whose keys follow the columns in each row, with the width of each key.
     keys: Vec<(TableId, usize)>,
     /// The cursor's serial number among the streams and savepoints of the session.
@@ -99,8 +99,8 @@ impl Session {
         self.streams += 1;
         Ok(SqlCursor {
             memory,
-            progress: Mutex::new(Progress::Taken),
-            scroll: Scroll::new(self, Some(false), None),
+            progress: Mutex::new(CursorProgress::Taken),
+            scroll: ScrollBuffer::new(self, Some(false), None),
             origin,
             columns: None,
             declared: None,
@@ -126,13 +126,13 @@ impl Session {
         let mut cursor = self.new_cursor(name, if *hold { Origin::ToHold } else { Origin::Declared }, sql)?;
         let program = Arc::new(Program::new(plan.clone())?);
         cursor.memory.charge(params, if program.footprint.is_charged() { 0 } else { program.footprint.bytes() })?;
-        let mut run = Run::new(program, self.env_with_snapshot(params.to_vec())?);
+        let mut run = PlanRun::new(program, self.env_with_snapshot(params.to_vec())?);
         run.env_mut().row_by_row = true;
         let locked = if *locks { LockedRows::of(keys, &run) } else { None };
         let stream = self.keep_cursor(Box::new(run)).await?;
         let cursor = SqlCursor {
-            progress: Mutex::new(Progress::Running(Box::new(Execution::of_stream(None, stream)))),
-            scroll: Scroll::new(self, *scroll, locked),
+            progress: Mutex::new(CursorProgress::Running(Box::new(Execution::of_stream(None, stream)))),
+            scroll: ScrollBuffer::new(self, *scroll, locked),
             columns: plan.columns.as_deref().map(describe),
             declared: declared(plan.columns.as_deref()),
             keys: keys.clone(),
@@ -152,7 +152,7 @@ impl Session {
         let sql = prepared.as_ref().map(|prepared| prepared.sql.clone()).unwrap_or_default();
         let mut portal = self.new_cursor(name, Origin::Portal(prepared.clone()), sql)?;
         portal.memory.charge(&params, 0)?;
-        portal.progress = Mutex::new(Progress::Bound(params));
+        portal.progress = Mutex::new(CursorProgress::Bound(params));
         if let Some(prepared) = prepared {
             (portal.columns, portal.declared) = (prepared.columns.clone(), prepared.declared.clone());
         }
@@ -161,7 +161,7 @@ impl Session {
     }
 
     /// The progress of a named portal, for the listener to run it.
-    pub(crate) fn portal_progress(&mut self, name: &str) -> Option<&mut Progress> {
+    pub(crate) fn portal_progress(&mut self, name: &str) -> Option<&mut CursorProgress> {
         let portal = self.cursors.get_mut(name).filter(|cursor| matches!(cursor.origin, Origin::Portal(_)))?;
         Some(portal.progress.get_mut())
     }
@@ -171,7 +171,7 @@ impl Session {
     pub(crate) async fn fetch_cursor(
         &mut self,
         name: &str,
-        direction: Direction,
+        direction: FetchDirection,
         skip: bool,
     ) -> Result<Execution, Error> {
         if !self.cursors.contains_key(name) {
@@ -179,10 +179,10 @@ impl Session {
         }
         let mut cursor = self.cursors.remove(name).ok_or_else(|| no_cursor(name))?;
         let rows = (!skip).then(|| (Vec::new(), self.memory.reserve("the rows of a FETCH")));
-        let mut passed = Passed { count: 0, rows };
+        let mut passed = PassedRows { count: 0, rows };
         let mut source = self.source_of(name, &mut cursor).await?;
         let went = cursor.scroll.go((self, &mut source), direction, &mut passed).await;
-        *cursor.progress.get_mut() = Progress::Running(source);
+        *cursor.progress.get_mut() = CursorProgress::Running(source);
         let (width, columns, declared) = (cursor.width(), cursor.columns.clone(), cursor.declared.clone());
         if went.as_ref().err().is_none_or(|error| error.is(SqlState::OBJECT_NOT_IN_PREREQUISITE_STATE)) {
             self.cursors.insert(name.to_owned(), cursor);
@@ -198,7 +198,12 @@ impl Session {
     }
 
     /// Runs FETCH or MOVE on a cursor that a routine has opened.
-    async fn fetch_of_routine(&mut self, name: &str, direction: Direction, skip: bool) -> Result<Execution, Error> {
+    async fn fetch_of_routine(
+        &mut self,
+        name: &str,
+        direction: FetchDirection,
+        skip: bool,
+    ) -> Result<Execution, Error> {
         self.state.cursor_columns(name).ok_or_else(|| no_cursor(name))?;
         self.follow_lock_timeout();
         let (mut env, mut left) = (self.env(Vec::new())?, self.time_left());
@@ -228,10 +233,10 @@ impl Session {
     /// Takes the statement out of a cursor, and gives it the running statement's remaining time. A portal's may have to
     /// be started first.
     async fn source_of(&mut self, name: &str, cursor: &mut SqlCursor) -> Result<Box<Execution>, Error> {
-        let source = match (std::mem::replace(cursor.progress.get_mut(), Progress::Taken), &cursor.origin) {
-            (Progress::Running(execution), _) => execution,
-            (Progress::Done(tag), _) if cursor.columns.is_some() => Box::new(Execution::done(tag)),
-            (Progress::Bound(params), Origin::Portal(Some(prepared))) if cursor.columns.is_some() => {
+        let source = match (std::mem::replace(cursor.progress.get_mut(), CursorProgress::Taken), &cursor.origin) {
+            (CursorProgress::Running(execution), _) => execution,
+            (CursorProgress::Done(tag), _) if cursor.columns.is_some() => Box::new(Execution::done(tag)),
+            (CursorProgress::Bound(params), Origin::Portal(Some(prepared))) if cursor.columns.is_some() => {
                 Box::new(self.execute(prepared, params, ExecuteMode::Pipelined).await?)
             }
             _ => {
@@ -265,7 +270,7 @@ impl Session {
             true => error.with_hint("Declare it WITHOUT HOLD, in a transaction."),
             false => error,
         })?;
-        *cursor.progress.get_mut() = Progress::Running(source);
+        *cursor.progress.get_mut() = CursorProgress::Running(source);
         cursor.keys.clear();
         self.cursors.insert(name, cursor);
         Ok(())
@@ -281,7 +286,7 @@ impl Session {
             None => (std::mem::take(&mut self.cursors).into_values().collect(), "CLOSE CURSOR ALL"),
         };
         for cursor in closed {
-            if let Progress::Running(execution) = cursor.progress.into_inner() {
+            if let CursorProgress::Running(execution) = cursor.progress.into_inner() {
                 self.close(*execution).await?;
             }
         }
@@ -297,7 +302,7 @@ impl Session {
     }
 
     /// The declared types of a cursor's columns.
-    pub(crate) fn cursor_declared(&self, name: &str) -> Declared {
+    pub(crate) fn cursor_declared(&self, name: &str) -> DeclaredTypes {
         match self.cursors.get(name) {
             Some(cursor) => cursor.declared.clone(),
             None => declared(self.state.cursor_columns(name).as_deref()),

@@ -12,17 +12,17 @@ use crate::error::{Error, SqlState};
 use crate::session::statement::execution::Execution;
 use crate::session::{Row, Session};
 use quorate_exec::{LockedRows, MemoryCharge};
-use quorate_planner::parser::Direction;
+use quorate_planner::parser::FetchDirection;
 
 /// The number of rows that are read at a time.
-const BATCH: usize = 1024;
+const BATCH_ROWS: usize = 1024;
 /// The number of rows that a cursor keeps without being declared SCROLL.
-const FEW: usize = 1_000;
+const MAX_ROWS_WITHOUT_SCROLL: usize = 1_000;
 const PURPOSE: &str = "the rows of a cursor";
 
 /// The rows that a cursor has read.
 #[derive(Debug)]
-pub(super) struct Scroll {
+pub(super) struct ScrollBuffer {
     kept: Vec<Row>,
     memory: MemoryCharge,
     /// The number of rows before those that are kept.
@@ -35,15 +35,15 @@ pub(super) struct Scroll {
 }
 
 /// The rows that one FETCH or MOVE has passed.
-pub(in crate::session) struct Passed {
+pub(in crate::session) struct PassedRows {
     pub count: u64,
     /// `None` for MOVE.
     pub rows: Option<(Vec<Row>, MemoryCharge)>,
 }
 
-impl Passed {
-    fn counted() -> Passed {
-        Passed { count: 0, rows: None }
+impl PassedRows {
+    fn counted() -> PassedRows {
+        PassedRows { count: 0, rows: None }
     }
 
     fn add(&mut self, row: Option<&Row>) -> Result<(), Error> {
@@ -57,11 +57,11 @@ impl Passed {
     }
 }
 
-impl Scroll {
+impl ScrollBuffer {
     /// `scroll`: whether DECLARE said SCROLL or NO SCROLL.
-    pub fn new(session: &Session, scroll: Option<bool>, locked: Option<LockedRows>) -> Scroll {
-        let keeps = scroll.map_or(FEW, |scroll| if scroll { usize::MAX } else { 0 });
-        Scroll {
+    pub fn new(session: &Session, scroll: Option<bool>, locked: Option<LockedRows>) -> ScrollBuffer {
+        let keeps = scroll.map_or(MAX_ROWS_WITHOUT_SCROLL, |scroll| if scroll { usize::MAX } else { 0 });
+        ScrollBuffer {
             kept: Vec::new(),
             memory: session.memory.reserve(PURPOSE),
             dropped: 0,
@@ -94,7 +94,7 @@ impl Scroll {
         Ok(())
     }
 
-    fn backward(&mut self, count: usize, passed: &mut Passed) -> Result<(), Error> {
+    fn backward(&mut self, count: usize, passed: &mut PassedRows) -> Result<(), Error> {
         for _ in 0..count.min(self.position) {
             self.rewind(self.position - 1)?;
             passed.add(self.current())?;
@@ -104,8 +104,8 @@ impl Scroll {
 
     /// Reads up to `count` more rows.
     async fn read_on(&mut self, session: &mut Session, source: &mut Execution, count: usize) -> Result<(), Error> {
-        session.ask_for(source, count.min(BATCH));
-        let fetch = session.fetch(source, count.min(BATCH)).await?;
+        session.ask_for(source, count.min(BATCH_ROWS));
+        let fetch = session.fetch(source, count.min(BATCH_ROWS)).await?;
         self.memory.charge_rows(&fetch.rows)?;
         let txn = session.block.as_ref().and_then(|block| block.txn.as_ref());
         for row in fetch.rows {
@@ -121,7 +121,7 @@ impl Scroll {
     /// Reads all rows that are left, so that the cursor can outlive its transaction.
     pub async fn read_all(&mut self, session: &mut Session, source: &mut Execution) -> Result<(), Error> {
         while !self.is_exhausted {
-            self.read_on(session, source, BATCH).await?;
+            self.read_on(session, source, BATCH_ROWS).await?;
         }
         Ok(())
     }
@@ -130,7 +130,7 @@ impl Scroll {
         &mut self,
         (session, source): (&mut Session, &mut Execution),
         mut count: usize,
-        passed: &mut Passed,
+        passed: &mut PassedRows,
     ) -> Result<(), Error> {
         while count > 0 {
             if self.position < self.read() {
@@ -153,22 +153,22 @@ impl Scroll {
     pub async fn go(
         &mut self,
         (session, source): (&mut Session, &mut Execution),
-        direction: Direction,
-        passed: &mut Passed,
+        direction: FetchDirection,
+        passed: &mut PassedRows,
     ) -> Result<(), Error> {
         let size = |count: i64| usize::try_from(count.unsigned_abs()).unwrap_or(usize::MAX);
-        let skipped = &mut Passed::counted();
+        let skipped = &mut PassedRows::counted();
         match direction {
-            Direction::Rows(0) | Direction::Relative(0) => {}
-            Direction::Rows(count @ 1..) => return self.forward((session, source), size(count), passed).await,
-            Direction::Rows(count) => return self.backward(size(count), passed),
-            Direction::Relative(count @ 1..) => self.forward((session, source), size(count), skipped).await?,
-            Direction::Relative(count) => self.rewind(self.position.saturating_sub(size(count)))?,
-            Direction::Absolute(row @ 0..) => match size(row).checked_sub(self.position) {
+            FetchDirection::Rows(0) | FetchDirection::Relative(0) => {}
+            FetchDirection::Rows(count @ 1..) => return self.forward((session, source), size(count), passed).await,
+            FetchDirection::Rows(count) => return self.backward(size(count), passed),
+            FetchDirection::Relative(count @ 1..) => self.forward((session, source), size(count), skipped).await?,
+            FetchDirection::Relative(count) => self.rewind(self.position.saturating_sub(size(count)))?,
+            FetchDirection::Absolute(row @ 0..) => match size(row).checked_sub(self.position) {
                 Some(ahead) => self.forward((session, source), ahead, skipped).await?,
                 None => self.rewind(size(row))?,
             },
-            Direction::Absolute(from_end) => {
+            FetchDirection::Absolute(from_end) => {
                 self.forward((session, source), usize::MAX, skipped).await?;
                 self.rewind(self.position.saturating_sub(size(from_end)))?;
             }

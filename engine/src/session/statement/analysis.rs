@@ -1,24 +1,24 @@
 //! The analysis of a new statement: the transaction and the catalog with which its first plan is made.
 
-use super::plans::Values;
+use super::plans::ParameterValues;
 use super::prepared::Prepared;
 use crate::error::{Error, SqlState};
 use crate::session::Session;
-use crate::session::transaction::begin::{Purpose, Start};
+use crate::session::transaction::begin::{BeginPurpose, StartMode};
 use crate::session::transaction::newer_catalog::{NewerCatalog, is_unknown_name};
 use crate::session::transaction::retry_hint::with_retry_hint;
 use quorate_exec::catalog::store;
 use quorate_planner::binder::{BindContext, changes_default_template};
-use quorate_planner::catalog::{Basis, CatalogView, DEFAULT_TEMPLATE};
+use quorate_planner::catalog::{CatalogBasis, CatalogView, DEFAULT_TEMPLATE};
 use quorate_planner::parser::Statement;
 use quorate_planner::plan::Plan;
-use quorate_txn::{Error as TxnError, First, RetryReason};
+use quorate_txn::{Error as TxnError, FirstOperation, RetryReason};
 use quorate_types::Type;
 use quorate_types::error::wants_restart;
 use std::sync::Arc;
 
 /// A parsed statement that awaits its analysis.
-pub(super) struct Text {
+pub(super) struct ParsedStatement {
     pub sql: Arc<str>,
     pub statement: Statement,
     /// Types of parameters that the client gave.
@@ -28,7 +28,7 @@ pub(super) struct Text {
 }
 
 /// A first plan, and its look-ups in the catalog.
-pub(super) type Analysis = (Plan, Arc<Basis>);
+pub(super) type StatementAnalysis = (Plan, Arc<CatalogBasis>);
 
 impl Session {
     /// Plans a statement in a transaction, which is not kept if none was open.
@@ -50,7 +50,7 @@ impl Session {
         }
         let result = match result {
             Some(result) => result,
-            None => self.analyse_in_transaction(Text { sql, statement, given, literals }).await,
+            None => self.analyse_in_transaction(ParsedStatement { sql, statement, given, literals }).await,
         };
         if !was_open {
             self.abandon().await;
@@ -74,7 +74,7 @@ impl Session {
         Ok(())
     }
 
-    async fn analyse_in_transaction(&mut self, text: Text) -> Result<Arc<Prepared>, Error> {
+    async fn analyse_in_transaction(&mut self, text: ParsedStatement) -> Result<Arc<Prepared>, Error> {
         let had_snapshot = self.block.as_ref().is_some_and(|block| block.txn.is_some());
         self.ensure_transaction_for_statement().await?;
         let error = match self.bind(&text, self.view()?) {
@@ -95,12 +95,18 @@ impl Session {
         given: &[Option<Type>],
         literals: bool,
     ) -> Option<Result<Arc<Prepared>, Error>> {
-        if let Err(error) =
-            self.ensure_transaction_of(First::Read, Start::Defer, Purpose::Statement, self.gateway.runtime.now()).await
+        if let Err(error) = self
+            .ensure_transaction_of(
+                FirstOperation::Read,
+                StartMode::Defer,
+                BeginPurpose::Statement,
+                self.gateway.runtime.now(),
+            )
+            .await
         {
             return Some(Err(error));
         }
-        let text = Text { sql: sql.clone(), statement: statement.clone(), given: given.to_vec(), literals };
+        let text = ParsedStatement { sql: sql.clone(), statement: statement.clone(), given: given.to_vec(), literals };
         let result = self.view().and_then(|view| self.bind(&text, view)).and_then(|it| self.new_prepared(text, it));
         if result.as_ref().is_ok_and(|prepared| prepared.columns.is_none() && prepared.parameters.is_empty()) {
             return Some(result);
@@ -117,7 +123,7 @@ impl Session {
 
     /// Plans a statement with the newest catalog, after the transaction's own has given `error`.
     #[crate::boxed]
-    async fn analyse_with_newest(&mut self, text: &Text, error: Error) -> Result<Analysis, Error> {
+    async fn analyse_with_newest(&mut self, text: &ParsedStatement, error: Error) -> Result<StatementAnalysis, Error> {
         match self.seek_newer_catalog().await? {
             NewerCatalog::Absent => Err(error),
             NewerCatalog::Taken => {
@@ -132,11 +138,11 @@ impl Session {
         }
     }
 
-    fn bind(&self, text: &Text, catalog: &CatalogView) -> Result<Analysis, Error> {
-        let (Text { sql, statement, given, literals }, actor) = (text, &*self.identity.actor);
+    fn bind(&self, text: &ParsedStatement, catalog: &CatalogView) -> Result<StatementAnalysis, Error> {
+        let (ParsedStatement { sql, statement, given, literals }, actor) = (text, &*self.identity.actor);
         let context =
             BindContext { catalog, path: &self.path, sql, parameters: given, literals: *literals, actor: Some(actor) };
-        let (plan, basis) = self.plan(statement, context, Values::Unknown)?;
+        let (plan, basis) = self.plan(statement, context, ParameterValues::Unknown)?;
         plan.needs.check_schemas(catalog, actor)?;
         Ok((plan, basis))
     }

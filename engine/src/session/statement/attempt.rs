@@ -1,26 +1,26 @@
 //! The attempts at a statement: each gets an S and a plan, runs, and commits if it stands alone. A conflict leads to the next one
 //! as long as the client has seen nothing of the transaction. The steps that need no wait are in `steps.rs`.
 
-use super::execution::{Attempted, ExecuteMode, Execution};
-use super::prepared::{Planned, Prepared};
-use super::rivals::Rivals;
-use super::steps::{Attempt, Step};
+use super::execution::{AttemptResult, ExecuteMode, Execution};
+use super::prepared::{CachedPlan, Prepared};
+use super::rivals::StatementConflicts;
+use super::steps::{AttemptStep, StatementAttempt};
 use crate::error::{Error, SqlState};
 use crate::session::Session;
-use crate::session::transaction::begin::{Purpose, Start};
+use crate::session::transaction::begin::{BeginPurpose, StartMode};
 use crate::session::transaction::newer_catalog::{NewerCatalog, is_unknown_name};
 use crate::session::transaction::retry_hint::with_retry_hint;
 use crate::sql::types::Value;
 use quorate_net::Backoff;
 use quorate_net::runtime::boxed;
 use quorate_txn::trace::counting_oracle_requests;
-use quorate_txn::{Mark, Scope};
+use quorate_txn::{LockScope, WriteMark};
 use quorate_types::error::wants_restart;
 use std::sync::Arc;
 use std::time::Duration;
 
 /// Maximum attempts at a statement before its 40001 is returned.
-const ATTEMPTS: u32 = 100;
+const MAX_ATTEMPTS: u32 = 100;
 /// Longest wait between attempts.
 const BACKOFF: Backoff = Backoff::new(Duration::from_millis(1), Duration::from_millis(100));
 
@@ -33,7 +33,7 @@ struct Failed {
 /// The state that the attempts at a statement share.
 #[derive(Default)]
 struct History {
-    rivals: Option<Box<Rivals>>,
+    rivals: Option<Box<StatementConflicts>>,
     /// An attempt has moved the transaction to a newer catalog. Once is enough to see all that preceded the statement.
     has_newer_catalog: bool,
 }
@@ -45,11 +45,11 @@ impl Session {
         prepared: &Arc<Prepared>,
         params: &[Value],
         mode: ExecuteMode,
-        begun: Option<(Attempt, Step)>,
+        begun: Option<(StatementAttempt, AttemptStep)>,
     ) -> Result<Execution, Error> {
         let (mut attempt, mut step) = match begun {
             Some(begun) => begun,
-            None => (self.before_attempts(prepared, params, mode).await?, Step::Begin),
+            None => (self.before_attempts(prepared, params, mode).await?, AttemptStep::Begin),
         };
         let (mut count, mut history, is_call) = (0, History::default(), prepared.statement.kind.is_call());
         loop {
@@ -64,9 +64,9 @@ impl Session {
             // The first retry follows at once, so the S of its restart is still fresh.
             let is_restarted = matches!(&attempted, Err(Failed { error, again: true }) if wants_restart(error));
             attempt.start = match attempt.start {
-                Start::Call => Start::Call,
-                _ if count == 1 && is_restarted && !is_call => Start::Keep,
-                _ => Start::Ask,
+                StartMode::Call => StartMode::Call,
+                _ if count == 1 && is_restarted && !is_call => StartMode::Keep,
+                _ => StartMode::Ask,
             };
             if matches!(attempted, Err(Failed { again: true, .. })) {
                 self.state.keeper.undo_statement();
@@ -78,7 +78,7 @@ impl Session {
                     (count, attempt.notices, history) = (0, self.notices.len(), History::default())
                 }
                 Ok(execution) => return Ok(execution),
-                Err(Failed { again: true, error }) if count < ATTEMPTS => {
+                Err(Failed { again: true, error }) if count < MAX_ATTEMPTS => {
                     self.before_retry(count, &error, &mut history).await?
                 }
                 Err(Failed { error, again }) => {
@@ -91,7 +91,7 @@ impl Session {
             // The client gets only the notices of the last attempt.
             self.notices.truncate(attempt.notices);
             (attempt.now, attempt.is_first) = (self.gateway.runtime.now(), self.is_before_first_statement());
-            (attempt.is_retry, step) = (true, Step::Begin);
+            (attempt.is_retry, step) = (true, AttemptStep::Begin);
         }
     }
 
@@ -102,7 +102,7 @@ impl Session {
         prepared: &Prepared,
         params: &[Value],
         mode: ExecuteMode,
-    ) -> Result<Attempt, Error> {
+    ) -> Result<StatementAttempt, Error> {
         self.refuse_in_failed(&prepared.statement.kind)?;
         if params.len() != prepared.param_types.len() {
             let message = format!(
@@ -153,44 +153,46 @@ impl Session {
         &mut self,
         prepared: &Arc<Prepared>,
         params: &[Value],
-        attempt: &mut Attempt,
-        mut step: Step,
+        attempt: &mut StatementAttempt,
+        mut step: AttemptStep,
         history: &mut History,
     ) -> Result<Execution, Failed> {
         loop {
-            let has_declined = matches!(step, Step::Run(_));
+            let has_declined = matches!(step, AttemptStep::Run(_));
             step = match step {
-                Step::Begin => {
+                AttemptStep::Begin => {
                     self.begin_waiting(prepared, attempt).await?;
                     self.plan_attempt(prepared, params, attempt)
                 }
-                Step::Enter(planned) | Step::Run(planned) => {
+                AttemptStep::Enter(planned) | AttemptStep::Run(planned) => {
                     let attempted = self.guarded(&planned, params, has_declined).await;
                     if let Some(rivals) = &mut history.rivals {
                         self.note_contested(rivals, &planned);
                     }
-                    attempted.map_or_else(Step::Fail, |attempted| self.conclude(planned, attempted, attempt.alone))
+                    attempted
+                        .map_or_else(AttemptStep::Fail, |attempted| self.conclude(planned, attempted, attempt.alone))
                 }
-                Step::Commit(planned, attempted) => return self.commit_alone(&planned, attempted).await,
-                Step::Fail(error) if !attempt.alone && !history.has_newer_catalog && is_unknown_name(&error) => {
+                AttemptStep::Commit(planned, attempted) => return self.commit_alone(&planned, attempted).await,
+                AttemptStep::Fail(error) if !attempt.alone && !history.has_newer_catalog && is_unknown_name(&error) => {
                     return Err(self.failed_on_name(attempt.mark, error, attempt.is_first, history).await);
                 }
-                Step::Fail(error) => {
+                AttemptStep::Fail(error) => {
                     return Err(Box::pin(self.failed_attempt(attempt.mark, error, attempt.is_first)).await);
                 }
-                Step::Refuse(error) => return Err(Failed { error, again: false }),
-                Step::Over(execution) => return Ok(execution),
+                AttemptStep::Refuse(error) => return Err(Failed { error, again: false }),
+                AttemptStep::Over(execution) => return Ok(execution),
             }
         }
     }
 
     /// Waits for the transaction and the S of an attempt.
-    async fn begin_waiting(&mut self, prepared: &Prepared, attempt: &Attempt) -> Result<(), Failed> {
+    async fn begin_waiting(&mut self, prepared: &Prepared, attempt: &StatementAttempt) -> Result<(), Failed> {
         if let Err(error) = self.read_as_of(prepared.statement.as_of) {
             return Err(Box::pin(self.failed_attempt(None, error, false)).await);
         }
         let first = prepared.first_operation(attempt.alone);
-        let Err(error) = self.ensure_transaction_of(first, attempt.start, Purpose::Statement, attempt.now).await else {
+        let Err(error) = self.ensure_transaction_of(first, attempt.start, BeginPurpose::Statement, attempt.now).await
+        else {
             return Ok(());
         };
         // A wait for the catalog that was stopped leaves the transaction to its savepoints.
@@ -199,7 +201,7 @@ impl Session {
     }
 
     /// Commits a statement that is a transaction of its own.
-    async fn commit_alone(&mut self, planned: &Planned, attempted: Attempted) -> Result<Execution, Failed> {
+    async fn commit_alone(&mut self, planned: &CachedPlan, attempted: AttemptResult) -> Result<Execution, Failed> {
         let start = self.block.as_ref().and_then(|block| block.txn.as_ref()).map(|txn| txn.start_id());
         let Err(error) = self.commit_unsettled().await else {
             return Ok(self.execution(planned, attempted, ExecuteMode::Autocommit));
@@ -230,7 +232,7 @@ impl Session {
     }
 
     /// Decides whether an attempt that failed is made again, and brings the transaction into the state for it.
-    async fn failed_attempt(&mut self, mark: Option<Mark>, error: Error, first: bool) -> Failed {
+    async fn failed_attempt(&mut self, mark: Option<WriteMark>, error: Error, first: bool) -> Failed {
         let error = self.as_told(error).await;
         if wants_restart(&error)
             && let (Some(block), Some(mark)) = (&mut self.block, mark)
@@ -250,7 +252,7 @@ impl Session {
             }
         }
         // The session keeps its advisory locks, so the same deadlock would come again.
-        let is_stuck = error.is(SqlState::DEADLOCK_DETECTED) && self.state.keeper.has_claims(Scope::Session);
+        let is_stuck = error.is(SqlState::DEADLOCK_DETECTED) && self.state.keeper.has_claims(LockScope::Session);
         if first
             && !is_stuck
             && error.is_retryable()
@@ -267,7 +269,13 @@ impl Session {
 
     /// Like `failed_attempt`, for a name that was looked up while the statement ran, and that a newer catalog may have.
     #[crate::boxed]
-    async fn failed_on_name(&mut self, mark: Option<Mark>, error: Error, first: bool, history: &mut History) -> Failed {
+    async fn failed_on_name(
+        &mut self,
+        mark: Option<WriteMark>,
+        error: Error,
+        first: bool,
+        history: &mut History,
+    ) -> Failed {
         let error = match self.seek_newer_catalog().await {
             Ok(NewerCatalog::Taken) => {
                 history.has_newer_catalog = true;

@@ -9,7 +9,7 @@ use quorate_exec::catalog::store::descriptor_key;
 use quorate_exec::open_abandoned;
 use quorate_net::Backoff;
 use quorate_planner::catalog::TableId;
-use quorate_txn::admission::{Wait, waiting};
+use quorate_txn::admission::{WaitReason, waiting};
 use quorate_txn::{Error as TxnError, Isolation, LockMode, LockWait};
 use std::pin::pin;
 use std::time::Duration;
@@ -17,7 +17,7 @@ use std::time::Duration;
 /// The pauses between two polls of the table.
 const PAUSES: Backoff = Backoff::new(Duration::from_millis(1), Duration::from_millis(50));
 /// How long a statement waits for a closed table before it checks whether the change was abandoned.
-const PATIENCE: Duration = Duration::from_millis(500);
+const CLOSED_TABLE_TIMEOUT: Duration = Duration::from_millis(500);
 
 impl Session {
     /// Waits until the table is open. Returns the error that restarts the statement, or the reason why it cannot
@@ -35,7 +35,7 @@ impl Session {
         let runtime = self.gateway.runtime.clone();
         let limit = Duration::from_millis(self.settings.derived().lock_timeout);
         let began = runtime.now();
-        let (mut pause, mut look) = (PAUSES, PATIENCE);
+        let (mut pause, mut look) = (PAUSES, CLOSED_TABLE_TIMEOUT);
         while self.current_catalog().await?.table(table).is_some_and(|table| table.closed) {
             let waited = runtime.now() - began;
             if !limit.is_zero() && waited >= limit {
@@ -44,9 +44,9 @@ impl Session {
             if waited >= look {
                 open_abandoned(&self.gateway.client, table).await?;
                 self.await_descriptor(table).await?;
-                look = waited + PATIENCE;
+                look = waited + CLOSED_TABLE_TIMEOUT;
             }
-            waiting(pin!(runtime.sleep(pause.step())), || Wait::Idle).await;
+            waiting(pin!(runtime.sleep(pause.step())), || WaitReason::Idle).await;
             pause = pause.after(1);
         }
         self.advance().await

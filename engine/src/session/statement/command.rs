@@ -6,11 +6,11 @@ use crate::error::{Error, SqlState};
 use crate::session::settings::show_columns;
 use crate::session::transaction::commit_trace;
 use crate::session::{ColumnDesc, CommandTag, Prepared, Session};
-use quorate_exec::notify::Listen;
-use quorate_exec::{Outcome, Program, Run};
+use quorate_exec::notify::ListenChange;
+use quorate_exec::{PlanRun, Program, RunOutcome};
 use quorate_planner::binder::BindContext;
 use quorate_planner::compile;
-use quorate_planner::parser::{Discard, ExplainOptions, Statement, StatementKind};
+use quorate_planner::parser::{DiscardTarget, ExplainOptions, Statement, StatementKind};
 use quorate_planner::plan::OutputColumn;
 use quorate_types::{Type, Value};
 use std::sync::Arc;
@@ -79,9 +79,10 @@ impl Session {
             K::CloseCursor(name) => self.close_cursor(name.as_deref()).await?,
             K::Deallocate(name) => self.deallocate(name.as_deref())?,
             K::Discard(what) => self.discard(*what, mode).await?,
-            K::Listen(channel) => Box::pin(self.listen(Listen::On(channel.as_str().into()), mode)).await?,
+            K::Listen(channel) => Box::pin(self.listen(ListenChange::On(channel.as_str().into()), mode)).await?,
             K::Unlisten(channel) => {
-                let change = channel.as_deref().map_or(Listen::AllOff, |channel| Listen::Off(channel.into()));
+                let change =
+                    channel.as_deref().map_or(ListenChange::AllOff, |channel| ListenChange::Off(channel.into()));
                 Box::pin(self.listen(change, mode)).await?
             }
             K::Nothing(tag) => CommandTag::new(*tag),
@@ -106,7 +107,7 @@ impl Session {
     }
 
     /// The declared types of [`Session::session_columns`].
-    pub(super) fn session_declared(&self, kind: &StatementKind) -> crate::session::Declared {
+    pub(super) fn session_declared(&self, kind: &StatementKind) -> crate::session::DeclaredTypes {
         match kind {
             StatementKind::Fetch { name, skip: false, .. } => self.cursor_declared(name),
             StatementKind::Execute { name, into: None, .. } => self.kept_statement(name)?.declared.clone(),
@@ -237,13 +238,13 @@ impl Session {
             BindContext { catalog: &view, path: &self.path, sql, parameters: &[], literals: false, actor: Some(actor) };
         let plan = self.watched(|| compile::plan_arguments(execute, &self.parameter_types(prepared), context))?;
         self.permit_needs(&plan.needs)?;
-        let mut run = Run::new(Arc::new(Program::new(Arc::new(plan))?), self.env(Vec::new())?);
+        let mut run = PlanRun::new(Arc::new(Program::new(Arc::new(plan))?), self.env(Vec::new())?);
         let (cancel, runtime, mut left) = (self.cancel.clone(), self.gateway.runtime.clone(), self.time_left());
         match crate::session::cancel::unless_stopped(&cancel, &runtime, &mut left, std::pin::pin!(self.pull(&mut run)))
             .await?
         {
-            Outcome::Rows(mut rows) => Ok(rows.pop().unwrap_or_default()),
-            Outcome::Done => Ok(Vec::new()),
+            RunOutcome::Rows(mut rows) => Ok(rows.pop().unwrap_or_default()),
+            RunOutcome::Done => Ok(Vec::new()),
         }
     }
 
@@ -261,12 +262,12 @@ impl Session {
         }
     }
 
-    async fn discard(&mut self, what: Discard, mode: ExecuteMode) -> Result<CommandTag, Error> {
-        if matches!(what, Discard::All | Discard::Temp) {
+    async fn discard(&mut self, what: DiscardTarget, mode: ExecuteMode) -> Result<CommandTag, Error> {
+        if matches!(what, DiscardTarget::All | DiscardTarget::Temp) {
             self.discard_temporary(mode).await?;
         }
         let tag = match what {
-            Discard::All => {
+            DiscardTarget::All => {
                 self.prepared.clear();
                 self.state.channels.leave_all();
                 self.cursors.clear();
@@ -280,15 +281,15 @@ impl Session {
                 self.sequences = Arc::default();
                 "DISCARD ALL"
             }
-            Discard::Plans => {
+            DiscardTarget::Plans => {
                 self.gateway.plans.clear();
                 "DISCARD PLANS"
             }
-            Discard::Sequences => {
+            DiscardTarget::Sequences => {
                 self.sequences = Arc::default();
                 "DISCARD SEQUENCES"
             }
-            Discard::Temp => "DISCARD TEMP",
+            DiscardTarget::Temp => "DISCARD TEMP",
         };
         Ok(CommandTag::new(tag))
     }

@@ -5,14 +5,14 @@ use super::prepared::Prepared;
 use quorate_planner::parser::{Statement, StatementKind};
 use std::sync::Arc;
 
-const MOST_TEXTS: usize = 8;
-const LONGEST_TEXT: usize = 128;
+const MAX_TEXTS: usize = 8;
+const MAX_TEXT: usize = 128;
 
 /// Parsed texts of a single BEGIN, COMMIT or ROLLBACK, the newest last.
 #[derive(Default)]
-pub(in crate::session) struct Controls(Vec<Arc<Prepared>>);
+pub(in crate::session) struct ControlStatementCache(Vec<Arc<Prepared>>);
 
-impl Controls {
+impl ControlStatementCache {
     pub(super) fn get(&self, sql: &str) -> Option<&Arc<Prepared>> {
         self.0.iter().find(|known| *known.sql == *sql)
     }
@@ -21,9 +21,9 @@ impl Controls {
     pub(super) fn offer(&mut self, sql: &str, statements: &[Statement]) {
         use StatementKind::{Begin, Commit, Rollback};
         if let [statement @ Statement { kind: Begin { .. } | Commit { .. } | Rollback { .. }, .. }] = statements
-            && sql.len() <= LONGEST_TEXT
+            && sql.len() <= MAX_TEXT
         {
-            if self.0.len() == MOST_TEXTS {
+            if self.0.len() == MAX_TEXTS {
                 self.0.remove(0);
             }
             self.0.push(Arc::new(Prepared::of_session(sql.into(), statement.clone(), None)));

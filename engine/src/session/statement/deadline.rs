@@ -5,7 +5,7 @@
 //!    Parse, Bind     begin it for the Execute that follows, if that has arrived with them
 //!    Execute, FETCH  of a running portal or cursor have a deadline of their own
 //! ```
-//! The time between the fetches of an embedded program does not count: see `Stream::left`.
+//! The time between the fetches of an embedded program does not count: see `RowStream::left`.
 //!
 //! Invariant: a statement whose changes are committed is not stopped while its rows are sent.
 

@@ -4,7 +4,7 @@
 //! program gets and gives a label as text. The listener needs their OIDs and binary forms, so its sessions exchange values as
 //! they are stored, with the declared types beside them.
 
-use super::prepared::Planned;
+use super::prepared::CachedPlan;
 use crate::error::{Error, SqlState};
 use crate::session::{ColumnDesc, ExecuteMode, Execution, Prepared, Row, Session};
 use quorate_planner::catalog::CatalogView;
@@ -14,16 +14,16 @@ use std::borrow::Cow;
 use std::sync::Arc;
 
 /// The declared types of a result's columns; `None` if its `ColumnDesc`s describe them fully.
-pub(crate) type Declared = Option<Arc<[Type]>>;
+pub(crate) type DeclaredTypes = Option<Arc<[Type]>>;
 
 /// The declared types of a result. As in PostgreSQL, clients see a domain as its base type.
-pub(in crate::session) fn declared(columns: Option<&[OutputColumn]>) -> Declared {
+pub(in crate::session) fn declared(columns: Option<&[OutputColumn]>) -> DeclaredTypes {
     let columns = columns.filter(|columns| columns.iter().any(|column| column.ty.has_named()))?;
     Some(columns.iter().map(|column| column.ty.base().clone()).collect())
 }
 
 /// The type of the column at `index` of a result.
-pub(crate) fn column_type<'a>(column: &'a ColumnDesc, declared: &'a Declared, index: usize) -> Cow<'a, Type> {
+pub(crate) fn column_type<'a>(column: &'a ColumnDesc, declared: &'a DeclaredTypes, index: usize) -> Cow<'a, Type> {
     declared.as_ref().and_then(|types| types.get(index)).map_or_else(|| column.ty.as_type(), Cow::Borrowed)
 }
 
@@ -46,7 +46,7 @@ impl Session {
     }
 
     /// Turns the stored values of named types into those that the caller expects.
-    pub(super) fn export(&self, declared: &Declared, rows: &mut [Row]) -> Result<(), Error> {
+    pub(super) fn export(&self, declared: &DeclaredTypes, rows: &mut [Row]) -> Result<(), Error> {
         let Some(types) = declared.as_ref().filter(|_| !self.stored_values) else { return Ok(()) };
         let context = self.type_context();
         for (value, ty) in rows.iter_mut().flat_map(|row| row.iter_mut().zip(types.iter())) {
@@ -56,7 +56,7 @@ impl Session {
     }
 
     /// Whether the caller, who knows the columns of `prepared`, would misread the stored values that come from `planned`.
-    pub(super) fn would_misread(&self, prepared: &Prepared, planned: &Planned) -> bool {
+    pub(super) fn would_misread(&self, prepared: &Prepared, planned: &CachedPlan) -> bool {
         let has_named = prepared.declared.is_some() || planned.declared.is_some();
         let differs = |(at, column)| {
             let (known, now) =

@@ -1,12 +1,12 @@
 //! The effects of evaluation on the session: notices, settings, granted locks, and the catalog that a routine has changed.
 
 use crate::session::Session;
-use quorate_exec::Run;
+use quorate_exec::PlanRun;
 use std::sync::Arc;
 
 impl Session {
     /// Notices and settings that evaluation left behind.
-    pub(in crate::session) fn take_effects(&mut self, run: &mut Run) {
+    pub(in crate::session) fn take_effects(&mut self, run: &mut PlanRun) {
         self.take_effects_of(run.env_mut());
     }
 

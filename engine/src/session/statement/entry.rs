@@ -1,13 +1,13 @@
 //! The last checks before a plan runs: its S, closed tables, read-only transactions and the gates of LOCK TABLE.
 
-use super::prepared::Planned;
+use super::prepared::CachedPlan;
 use crate::error::Error;
 use crate::session::{Notice, Session};
 use quorate_planner::plan::PlanBody;
 
 impl Session {
     /// Waits until a plan may run.
-    pub(super) async fn enter_plan(&mut self, planned: &Planned) -> Result<(), Error> {
+    pub(super) async fn enter_plan(&mut self, planned: &CachedPlan) -> Result<(), Error> {
         if let Some(txn) = self.block.as_mut().and_then(|block| block.txn.as_mut())
             && txn.is_deferred()
             && !(planned.may_run_deferred() && txn.passes_at_once(&planned.gates))
@@ -31,7 +31,7 @@ impl Session {
     }
 
     /// Like `enter_plan`, for a plan that has its S and whose tables are open; `false` if it must wait at a gate.
-    pub(super) fn enter_plan_now(&mut self, planned: &Planned) -> Result<bool, Error> {
+    pub(super) fn enter_plan_now(&mut self, planned: &CachedPlan) -> Result<bool, Error> {
         self.refuse_stale_write(planned)?;
         if self.is_read_only() {
             planned.program.refuse_writes()?;
@@ -46,7 +46,7 @@ impl Session {
     }
 
     /// An earlier plan may have chosen a stale S.
-    fn refuse_stale_write(&self, planned: &Planned) -> Result<(), Error> {
+    fn refuse_stale_write(&self, planned: &CachedPlan) -> Result<(), Error> {
         if self.settings.derived().max_staleness > 0
             && !planned.program.only_reads()
             && let Some(txn) = self.block.as_ref().and_then(|block| block.txn.as_ref())
@@ -56,7 +56,7 @@ impl Session {
         Ok(())
     }
 
-    fn note_entry(&mut self, planned: &Planned) {
+    fn note_entry(&mut self, planned: &CachedPlan) {
         self.lists = self.lists_for(planned);
         for (sqlstate, message) in &planned.program.plan.notices {
             self.notices.push(Notice { sqlstate: *sqlstate, ..Notice::new(message.clone()) });

@@ -9,27 +9,27 @@
 
 use crate::error::Error;
 use crate::session::Session;
-use crate::session::transaction::block::Block;
+use crate::session::transaction::block::TransactionBlock;
 use crate::sql::types::{TypeContext, Value};
 use parking_lot::Mutex;
-use quorate_exec::{Env, Facts, wall_to_pg};
+use quorate_exec::{Env, SessionFacts, wall_to_pg};
 use quorate_planner::catalog::names::CatalogNames;
-use quorate_planner::catalog::{Actor, CatalogView, RoleId, SearchPath};
+use quorate_planner::catalog::{ActingRole, CatalogView, RoleId, SearchPath};
 use std::sync::Arc;
 
 /// The parts of the last environment. The mutexes are never contended; they let a session make one without `&mut`.
 #[derive(Default)]
-pub(in crate::session) struct Environment {
+pub(in crate::session) struct EnvCache {
     /// The cleared environment of the last statement. It has facts of its own.
     spare: Mutex<Option<Box<Env>>>,
-    facts: Mutex<Option<Arc<Facts>>>,
+    facts: Mutex<Option<Arc<SessionFacts>>>,
     /// Names for `regclass` with the path that they were made for: of expressions, and of values from the client.
     names: [Mutex<Option<(Arc<CatalogNames>, Arc<SearchPath>)>>; 2],
     /// The role as which the starting statement runs all code, if it is a subscription's.
     pub(in crate::session) restricted_to: Option<RoleId>,
 }
 
-impl Environment {
+impl EnvCache {
     /// Takes back a cleared environment.
     pub(super) fn keep(&mut self, env: Box<Env>) {
         *self.spare.get_mut() = Some(env);
@@ -65,7 +65,7 @@ impl Session {
         }
     }
 
-    fn names(&self, view: &Arc<CatalogView>, actor: Option<&Arc<Actor>>) -> Arc<CatalogNames> {
+    fn names(&self, view: &Arc<CatalogView>, actor: Option<&Arc<ActingRole>>) -> Arc<CatalogNames> {
         let escapes_bytea = self.settings.derived().escapes_bytea;
         let mut kept = self.environment.names[usize::from(actor.is_some())].lock();
         if let Some((names, path)) = &*kept
@@ -90,7 +90,7 @@ impl Session {
         Ok(env)
     }
 
-    /// Like [`Session::env`], in the place of the last statement's. The caller [gives it back](Environment::keep).
+    /// Like [`Session::env`], in the place of the last statement's. The caller [gives it back](EnvCache::keep).
     pub(super) fn reused_env(&mut self, params: &[Value]) -> Result<Box<Env>, Error> {
         let Some(mut env) = self.environment.spare.get_mut().take() else { return self.first_env(params) };
         let (block, view) = self.block_with_view()?;
@@ -132,24 +132,24 @@ impl Session {
         Ok(env)
     }
 
-    fn block_with_view(&self) -> Result<(&Block, &Arc<CatalogView>), Error> {
+    fn block_with_view(&self) -> Result<(&TransactionBlock, &Arc<CatalogView>), Error> {
         let block = self.block.as_ref().ok_or_else(|| Error::internal("no transaction is open"))?;
         Ok((block, block.view.as_ref().ok_or_else(|| Error::internal("the transaction has no catalog"))?))
     }
 
-    fn types_in(&self, block: &Block) -> TypeContext {
+    fn types_in(&self, block: &TransactionBlock) -> TypeContext {
         let derived = self.settings.derived();
         TypeContext { zone: derived.zone.clone(), now: block.now, style: derived.style, names: None }
     }
 
-    fn statement_time(&self, block: &Block) -> i64 {
+    fn statement_time(&self, block: &TransactionBlock) -> i64 {
         if block.alone && block.statements == 0 { block.now } else { wall_to_pg(self.gateway.runtime.wall()) }
     }
 
     /// Brings the facts of an earlier statement up to date. They are copied if a portal or a cursor still has them.
-    fn update_facts(&self, shared: &mut Arc<Facts>, block: &Block, view: &Arc<CatalogView>) {
+    fn update_facts(&self, shared: &mut Arc<SessionFacts>, block: &TransactionBlock, view: &Arc<CatalogView>) {
         // Every field is named, so that a new one has to say whether it changes.
-        let Facts {
+        let SessionFacts {
             actor,
             login,
             session,
@@ -190,8 +190,8 @@ impl Session {
         (*read_only, *isolation, *is_as_of) = (block.read_only, block.level().name(), block.as_of.is_some());
     }
 
-    fn first_facts(&self, view: &Arc<CatalogView>) -> Facts {
-        Facts {
+    fn first_facts(&self, view: &Arc<CatalogView>) -> SessionFacts {
+        SessionFacts {
             actor: self.identity.actor.clone(),
             login: self.identity.login,
             session: self.identity.session_role(),

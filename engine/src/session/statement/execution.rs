@@ -7,16 +7,16 @@
 //! ```
 //! Statements that change rows run to their end, and commit if they stand alone, before a row of theirs is shown.
 
-use super::prepared::{Planned, Prepared};
+use super::prepared::{CachedPlan, Prepared};
 use crate::error::{Error, SqlState};
-use crate::session::admin::explain::Explained;
+use crate::session::admin::explain::PendingExplain;
 use crate::session::cancel::unless_stopped;
 use crate::session::copy::out::CopyOut;
 use crate::session::transaction::retry_hint::with_retry_hint;
-use crate::session::{ColumnDesc, CommandTag, CopyFormat, CopyIn, Declared, Fetch, Row, Session};
+use crate::session::{ColumnDesc, CommandTag, CopyFormat, CopyIn, DeclaredTypes, Fetch, Row, Session};
 use crate::sql::types::Value;
 use futures::future::{BoxFuture, Either, Ready, ready};
-use quorate_exec::{MemoryCharge, Outcome, Run, UndecodedRows};
+use quorate_exec::{MemoryCharge, PlanRun, RunOutcome, UndecodedRows};
 use quorate_net::runtime::boxed;
 use quorate_planner::parser::StatementKind;
 use quorate_planner::plan::{Plan, PlanBody};
@@ -29,7 +29,7 @@ use std::sync::Arc;
 const FIRST_ROWS: usize = 256;
 
 /// A statement that has run as far as it can without waiting: its result, or the future of the rest.
-pub(crate) type Started<'s> = Either<Ready<Result<Execution, Error>>, BoxFuture<'s, Result<Execution, Error>>>;
+pub(crate) type StartedStatement<'s> = Either<Ready<Result<Execution, Error>>, BoxFuture<'s, Result<Execution, Error>>>;
 
 /// When an implicit transaction ends.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
@@ -46,7 +46,7 @@ pub enum ExecuteMode {
 #[derive(Debug)]
 pub struct Execution {
     columns: Option<Arc<[ColumnDesc]>>,
-    pub(crate) declared: Declared,
+    pub(crate) declared: DeclaredTypes,
     tag: CommandTag,
     ready: VecDeque<Row>,
     /// All rows, in place of `ready`, until the first fetch.
@@ -140,17 +140,17 @@ impl Execution {
 }
 
 /// The result of one attempt at a statement.
-pub(in crate::session) enum Attempted {
+pub(in crate::session) enum AttemptResult {
     /// All rows (or none), and the tag.
     Finished(CommandTag, Vec<Row>),
     /// All rows in their stored form, and the tag.
     Undecoded(CommandTag, UndecodedRows),
     /// The first rows; more follow.
-    Streaming(Box<Run>, Vec<Row>),
+    Streaming(Box<PlanRun>, Vec<Row>),
     /// COPY FROM STDIN wants data.
-    CopyIn(Box<Run>),
+    CopyIn(Box<PlanRun>),
     /// An EXPLAIN, whose rows tell of its commit too.
-    Explained(Box<Explained>),
+    Explained(Box<PendingExplain>),
 }
 
 impl Session {
@@ -176,7 +176,7 @@ impl Session {
         prepared: &'s Arc<Prepared>,
         params: &'s [Value],
         mode: ExecuteMode,
-    ) -> Started<'s> {
+    ) -> StartedStatement<'s> {
         self.begin_statement();
         self.execute_begun(prepared, params, mode)
     }
@@ -187,7 +187,7 @@ impl Session {
         prepared: &'s Arc<Prepared>,
         params: &'s [Value],
         mode: ExecuteMode,
-    ) -> Started<'s> {
+    ) -> StartedStatement<'s> {
         let mode = match self.standalone_mode(&prepared.statement.kind, mode) {
             Ok(mode) => mode,
             Err(error) => {
@@ -233,16 +233,21 @@ impl Session {
     /// has passed its gates, and has been tried as a plain call.
     pub(super) async fn guarded(
         &mut self,
-        planned: &Planned,
+        planned: &CachedPlan,
         params: &[Value],
         has_declined: bool,
-    ) -> Result<Attempted, Error> {
+    ) -> Result<AttemptResult, Error> {
         let (cancel, runtime, mut left) = (self.cancel.clone(), self.gateway.runtime.clone(), self.time_left());
         let work = std::pin::pin!(self.run(planned, params, has_declined));
         unless_stopped(&cancel, &runtime, &mut left, work).await
     }
 
-    async fn run(&mut self, planned: &Planned, params: &[Value], has_declined: bool) -> Result<Attempted, Error> {
+    async fn run(
+        &mut self,
+        planned: &CachedPlan,
+        params: &[Value],
+        has_declined: bool,
+    ) -> Result<AttemptResult, Error> {
         if !has_declined {
             self.enter_plan(planned).await?;
         }
@@ -255,14 +260,19 @@ impl Session {
             | PlanBody::Declare(_) => Box::pin(self.run_special(planned, params)).await,
             PlanBody::CopyFrom(_) => {
                 let env = self.env_with_snapshot(params.to_vec())?;
-                Ok(Attempted::CopyIn(Box::new(Run::new(planned.program.clone(), env))))
+                Ok(AttemptResult::CopyIn(Box::new(PlanRun::new(planned.program.clone(), env))))
             }
             _ => self.run_rows(planned, params, has_declined).await,
         }
     }
 
-    async fn run_rows(&mut self, planned: &Planned, params: &[Value], has_declined: bool) -> Result<Attempted, Error> {
-        let mut run = Run::new(planned.program.clone(), self.reused_env(params)?);
+    async fn run_rows(
+        &mut self,
+        planned: &CachedPlan,
+        params: &[Value],
+        has_declined: bool,
+    ) -> Result<AttemptResult, Error> {
+        let mut run = PlanRun::new(planned.program.clone(), self.reused_env(params)?);
         if has_declined {
             run.skip_point();
         }
@@ -273,12 +283,12 @@ impl Session {
         let mut bytes = 0;
         while rows.len() < FIRST_ROWS && bytes < PART_BYTES {
             match self.pull(&mut run).await? {
-                Outcome::Rows(more) if rows.is_empty() => rows = more,
-                Outcome::Rows(more) => {
+                RunOutcome::Rows(more) if rows.is_empty() => rows = more,
+                RunOutcome::Rows(more) => {
                     bytes += more.iter().flatten().map(Value::heap_size).sum::<usize>();
                     rows.extend(more);
                 }
-                Outcome::Done => return Ok(self.end_run(run, rows)),
+                RunOutcome::Done => return Ok(self.end_run(run, rows)),
             }
             if !matches!(run.program().plan.body, PlanBody::Query(_) | PlanBody::CopyTo(_)) {
                 return Ok(self.end_run(run, rows));
@@ -290,20 +300,20 @@ impl Session {
         if let Some(txn) = self.block.as_mut().and_then(|block| block.txn.as_mut()) {
             txn.before_streaming().await?;
         }
-        Ok(Attempted::Streaming(Box::new(run), rows))
+        Ok(AttemptResult::Streaming(Box::new(run), rows))
     }
 
-    fn end_run(&mut self, mut run: Run, rows: Vec<Row>) -> Attempted {
+    fn end_run(&mut self, mut run: PlanRun, rows: Vec<Row>) -> AttemptResult {
         let (undecoded, tag) = (run.take_undecoded(), tag_of(&run));
         self.environment.keep(run.into_env());
         match undecoded {
-            Some(rows) => Attempted::Undecoded(tag, rows),
-            None => Attempted::Finished(tag, rows),
+            Some(rows) => AttemptResult::Undecoded(tag, rows),
+            None => AttemptResult::Finished(tag, rows),
         }
     }
 
     /// Pulls the next rows of a run in the open transaction, and applies the side effects of evaluation.
-    pub(in crate::session) async fn pull(&mut self, run: &mut Run) -> Result<Outcome, Error> {
+    pub(in crate::session) async fn pull(&mut self, run: &mut PlanRun) -> Result<RunOutcome, Error> {
         let block = self.block.as_mut().ok_or_else(|| Error::internal("no transaction is open"))?;
         let txn = block.txn.as_mut().ok_or_else(|| Error::internal("no transaction is open"))?;
         let outcome = run.next(txn, &self.gateway.client).await;
@@ -314,21 +324,21 @@ impl Session {
         outcome
     }
 
-    pub(super) fn execution(&mut self, planned: &Planned, attempted: Attempted, mode: ExecuteMode) -> Execution {
+    pub(super) fn execution(&mut self, planned: &CachedPlan, attempted: AttemptResult, mode: ExecuteMode) -> Execution {
         let columns = planned.columns.clone();
         let mut execution = match attempted {
-            Attempted::Finished(tag, rows) => Execution::with_rows(tag, columns, rows),
-            Attempted::Undecoded(tag, rows) => Execution { columns, undecoded: Some(rows), ..Execution::done(tag) },
-            Attempted::Explained(explained) => {
+            AttemptResult::Finished(tag, rows) => Execution::with_rows(tag, columns, rows),
+            AttemptResult::Undecoded(tag, rows) => Execution { columns, undecoded: Some(rows), ..Execution::done(tag) },
+            AttemptResult::Explained(explained) => {
                 let rows = self.explain_rows(*explained, mode == ExecuteMode::Autocommit);
                 Execution::with_rows(CommandTag::new("EXPLAIN"), columns, rows)
             }
-            Attempted::Streaming(run, rows) => {
+            AttemptResult::Streaming(run, rows) => {
                 let tag = tag_of(&run);
                 let stream = Some(self.keep_stream(run, self.time_left()));
                 Execution { stream, mode, ..Execution::with_rows(tag, columns, rows) }
             }
-            Attempted::CopyIn(run) => {
+            AttemptResult::CopyIn(run) => {
                 let tag = CommandTag::counted("COPY", 0);
                 let copy_in = self.begin_copy(run, mode, self.time_left()).map(Box::new);
                 Execution { copy_in, ..Execution::done(tag) }
@@ -389,7 +399,7 @@ impl Session {
             return Err(Error::new(SqlState::INVALID_CURSOR_NAME, "portal does not exist: its transaction has ended"));
         };
         let next = self.next_rows(&mut stream).await.and_then(|next| {
-            if let (Outcome::Rows(rows), false) = (&next, execution.ready.is_empty()) {
+            if let (RunOutcome::Rows(rows), false) = (&next, execution.ready.is_empty()) {
                 execution
                     .memory
                     .get_or_insert_with(|| Box::new(self.memory.reserve("the rows of a portal")))
@@ -398,13 +408,13 @@ impl Session {
             Ok(next)
         });
         match next {
-            Ok(Outcome::Rows(rows)) => {
+            Ok(RunOutcome::Rows(rows)) => {
                 execution.ready.extend(rows);
                 execution.tag = tag_of(&stream.run);
                 self.put_stream(number, stream);
                 Ok(())
             }
-            Ok(Outcome::Done) => {
+            Ok(RunOutcome::Done) => {
                 execution.tag = tag_of(&stream.run);
                 execution.stream = None;
                 if execution.mode == ExecuteMode::Autocommit {
@@ -447,7 +457,7 @@ pub(crate) fn failed_transaction() -> Error {
 }
 
 /// The tag of a run, counting its rows so far.
-fn tag_of(run: &Run) -> CommandTag {
+fn tag_of(run: &PlanRun) -> CommandTag {
     counted_tag(&run.program().plan, run.count())
 }
 

@@ -7,7 +7,7 @@ use quorate_types::identifier::cut_name;
 use std::borrow::Cow;
 
 /// The most notices for one text.
-const MOST_NOTICES: usize = 100;
+const MAX_NOTICES: usize = 100;
 
 impl Session {
     /// A text with its long names cut, and those names. Nodes of cluster version 4 cut none, so they could not find an object whose
@@ -23,7 +23,7 @@ impl Session {
     /// Like [`Session::cut_names`], with a notice for each name.
     pub(super) fn cut_names_aloud<'t>(&mut self, sql: &'t str) -> Cow<'t, str> {
         let (text, names) = self.cut_names(sql);
-        for name in names.iter().take(MOST_NOTICES) {
+        for name in names.iter().take(MAX_NOTICES) {
             let message = format!("identifier \"{name}\" will be truncated to \"{}\"", cut_name(name));
             self.notices.push(Notice { sqlstate: SqlState::NAME_TOO_LONG, ..Notice::new(message) });
         }

@@ -1,10 +1,10 @@
 //! Statements by name: PREPARE and the wire protocol's Parse share one set of names.
 
-use super::prepared::Planned;
+use super::prepared::CachedPlan;
 use crate::error::{Error, SqlState};
 use crate::session::{Prepared, Session};
 use quorate_exec::{ListedStatement, SessionLists, wall_to_pg};
-use quorate_types::budget::UNIT;
+use quorate_types::budget::CHARGE_UNIT_BYTES;
 use std::sync::Arc;
 
 /// The number of small statements per session whose memory is not charged.
@@ -31,7 +31,7 @@ impl Session {
         self.refuse_taken_name(name)?;
         let created = wall_to_pg(self.gateway.runtime.wall());
         // Drivers keep some hundred small statements, which sessions share.
-        let is_counted = |bytes: &usize| *bytes >= UNIT || self.prepared.len() >= FREE_STATEMENTS;
+        let is_counted = |bytes: &usize| *bytes >= CHARGE_UNIT_BYTES || self.prepared.len() >= FREE_STATEMENTS;
         let uncharged = prepared.footprints().into_iter().filter(|part| !part.is_charged()).map(|part| part.bytes());
         let bytes = Some(uncharged.sum::<usize>() + size_of::<Prepared>()).filter(is_counted);
         let mut memory = self.memory.reserve("prepared statements");
@@ -59,7 +59,7 @@ impl Session {
     }
 
     /// The cursors and statements that a plan may look at: in their views, or by WHERE CURRENT OF.
-    pub(super) fn lists_for(&self, planned: &Planned) -> Option<Arc<SessionLists>> {
+    pub(super) fn lists_for(&self, planned: &CachedPlan) -> Option<Arc<SessionLists>> {
         if !planned.reads_lists && (self.cursors.is_empty() || planned.program.plan.writes().is_none()) {
             return None;
         }

@@ -6,7 +6,7 @@ use crate::session::Prepared;
 use lru::LruCache;
 use parking_lot::Mutex;
 use quorate_planner::catalog::CatalogView;
-use quorate_types::meter::Footprint;
+use quorate_types::meter::MemoryFootprint;
 use std::collections::BTreeSet;
 use std::sync::Arc;
 use std::sync::atomic::{AtomicUsize, Ordering};
@@ -18,7 +18,7 @@ const MAX_STATEMENT_BYTES: usize = MAX_BYTES / 2;
 
 /// Notes that a statement gets one more plan. If it is cached, its first plans stand in for this one in the count of
 /// bytes.
-pub(super) fn note_plan(prepared: &Prepared, plan: &Footprint) {
+pub(super) fn note_plan(prepared: &Prepared, plan: &MemoryFootprint) {
     if prepared.is_shared.load(Ordering::Relaxed) && plan.bytes() <= MAX_STATEMENT_BYTES {
         plan.release();
     }
@@ -56,11 +56,11 @@ impl PlanCache {
 
     pub(in crate::session) fn put(&self, key: String, prepared: Arc<Prepared>) {
         let parts = prepared.footprints();
-        let bytes: usize = parts.iter().map(Footprint::bytes).sum();
+        let bytes: usize = parts.iter().map(MemoryFootprint::bytes).sum();
         if bytes > self.entries.lock().limit / 2 {
             return;
         }
-        parts.iter().for_each(Footprint::release);
+        parts.iter().for_each(MemoryFootprint::release);
         prepared.is_shared.store(true, Ordering::Relaxed);
         let mut entries = self.entries.lock();
         let replaced = entries.by_key.put(key, (prepared, bytes));

@@ -5,16 +5,16 @@
 //!                                 ├─ some do ─► class of the values              the plan kept for that class, or a new one
 //!                                 └─ they decide whether an index may be used    a plan for this execution alone
 //! ```
-//! A kept plan has a copy for each partition that values select ([`quorate_planner::plan::Narrowing`]).
+//! A kept plan has a copy for each partition that values select ([`quorate_planner::plan::PartitionPlans`]).
 //! A kept plan serves while the catalog, the search path, the options and the statistics of its tables stay the same.
 //! `stamp.rs` spares a session those checks.
 //!
 //! Invariant: EXPLAIN takes the same path, so it shows the plan that runs.
 
-use super::prepared::{Planned, replanned};
+use super::prepared::{CachedPlan, replanned};
 use crate::error::Error;
 use crate::session::{Prepared, Session};
-use quorate_exec::statistics::Evaluator;
+use quorate_exec::statistics::EstimateEvaluator;
 use quorate_planner::catalog::CatalogView;
 use quorate_planner::parser::{self, Statement, StatementKind};
 use quorate_planner::{compile, optimizer};
@@ -24,13 +24,13 @@ use std::sync::Arc;
 use std::time::Duration;
 
 /// Maximum plans of one statement: for eight classes, and those made without values.
-const MOST_PLANS: usize = 10;
+const MAX_PLANS: usize = 10;
 /// The longest wait for stored statistics, after which the statement runs without them.
 const LOAD_TIME: Duration = Duration::from_millis(500);
 
 /// The values of the parameters while a plan is made.
 #[derive(Clone, Copy)]
-pub(in crate::session) enum Values<'v> {
+pub(in crate::session) enum ParameterValues<'v> {
     Unknown,
     /// The values serve only for estimates, and the plan is right for any others.
     Typical(&'v [Value]),
@@ -38,20 +38,20 @@ pub(in crate::session) enum Values<'v> {
     Exact(&'v [Value]),
 }
 
-impl<'v> Values<'v> {
+impl<'v> ParameterValues<'v> {
     pub(super) fn typical(self) -> &'v [Value] {
         match self {
-            Values::Unknown => &[],
-            Values::Typical(values) | Values::Exact(values) => values,
+            ParameterValues::Unknown => &[],
+            ParameterValues::Typical(values) | ParameterValues::Exact(values) => values,
         }
     }
 
     pub(super) fn exact(self) -> &'v [Value] {
-        if let Values::Exact(values) = self { values } else { &[] }
+        if let ParameterValues::Exact(values) = self { values } else { &[] }
     }
 }
 
-impl Planned {
+impl CachedPlan {
     /// Whether values choose at most its partitions. Those need no rights of their own.
     fn serves_all_values(&self) -> bool {
         let plan = &self.program.plan;
@@ -61,7 +61,11 @@ impl Planned {
 
 impl Session {
     /// The plan for one execution, if the session may run it.
-    pub(super) fn permitted_plan(&mut self, prepared: &Arc<Prepared>, values: &[Value]) -> Result<Arc<Planned>, Error> {
+    pub(super) fn permitted_plan(
+        &mut self,
+        prepared: &Arc<Prepared>,
+        values: &[Value],
+    ) -> Result<Arc<CachedPlan>, Error> {
         if prepared.explains.is_some() {
             return self.permitted(self.plan_for(prepared, values)?);
         }
@@ -81,12 +85,12 @@ impl Session {
         }
     }
 
-    fn permitted(&self, planned: Arc<Planned>) -> Result<Arc<Planned>, Error> {
+    fn permitted(&self, planned: Arc<CachedPlan>) -> Result<Arc<CachedPlan>, Error> {
         self.permit(&planned).map(|()| planned)
     }
 
     /// The plan for one execution.
-    fn plan_for(&self, prepared: &Prepared, values: &[Value]) -> Result<Arc<Planned>, Error> {
+    fn plan_for(&self, prepared: &Prepared, values: &[Value]) -> Result<Arc<CachedPlan>, Error> {
         if let (Some(subject), StatementKind::Explain { options, .. }) = (&prepared.explains, &prepared.statement.kind)
         {
             let planned = self.plan_for(subject, values)?;
@@ -101,22 +105,22 @@ impl Session {
     fn plan_for_values(
         &self,
         prepared: &Prepared,
-        general: &Arc<Planned>,
+        general: &Arc<CachedPlan>,
         values: &[Value],
-    ) -> Result<Arc<Planned>, Error> {
+    ) -> Result<Arc<CachedPlan>, Error> {
         let plan = &general.program.plan;
         if plan.wants_values {
-            return self.plan_again(prepared, Values::Exact(values)).map(Arc::new);
+            return self.plan_again(prepared, ParameterValues::Exact(values)).map(Arc::new);
         }
         if !plan.choices.has_classes() {
             return self.narrowed(general, values);
         }
         let class = plan.choices.class(&self.evaluator(values)?);
-        self.narrowed(&self.kept_plan(prepared, Some(class), Values::Typical(values))?, values)
+        self.narrowed(&self.kept_plan(prepared, Some(class), ParameterValues::Typical(values))?, values)
     }
 
     /// The copy of a plan for the partitions that the values select, or else the plan itself.
-    fn narrowed(&self, mut planned: &Arc<Planned>, values: &[Value]) -> Result<Arc<Planned>, Error> {
+    fn narrowed(&self, mut planned: &Arc<CachedPlan>, values: &[Value]) -> Result<Arc<CachedPlan>, Error> {
         while let Some(narrowing) = &planned.narrowing {
             let compile = |plan| {
                 let copy = self.planned(plan, planned.basis.clone())?;
@@ -133,23 +137,28 @@ impl Session {
     }
 
     /// The plan of a statement for the catalog of the open transaction, made without values.
-    pub(in crate::session) fn plan_of(&self, prepared: &Prepared) -> Result<Arc<Planned>, Error> {
-        let planned = self.kept_plan(prepared, None, Values::Unknown)?;
+    pub(in crate::session) fn plan_of(&self, prepared: &Prepared) -> Result<Arc<CachedPlan>, Error> {
+        let planned = self.kept_plan(prepared, None, ParameterValues::Unknown)?;
         // A kept plan may be that of an embedded session, for which such types are all text.
         if self.would_misread(prepared, &planned) { Err(replanned()) } else { Ok(planned) }
     }
 
-    fn kept_plan(&self, prepared: &Prepared, class: Option<u64>, values: Values<'_>) -> Result<Arc<Planned>, Error> {
+    fn kept_plan(
+        &self,
+        prepared: &Prepared,
+        class: Option<u64>,
+        values: ParameterValues<'_>,
+    ) -> Result<Arc<CachedPlan>, Error> {
         if self.has_overlay() {
             return self.plan_again(prepared, values).map(Arc::new);
         }
         let (view, options) = (self.view()?, self.planning());
-        let serves = |planned: &&Arc<Planned>| {
+        let serves = |planned: &&Arc<CachedPlan>| {
             let plan = &planned.program.plan;
             // Only a choice between keys and a scan depends on whether the transaction may write.
             let may_write = if plan.choices.tables.is_empty() { options.may_write } else { planned.options.may_write };
             planned.class == class
-                && options == (optimizer::Options { may_write, ..planned.options })
+                && options == (optimizer::OptimizerOptions { may_write, ..planned.options })
                 && planned.path == self.path
                 && self.is_up_to_date(planned, view)
                 && plan.needs.suits(view, &self.identity.actor)
@@ -157,11 +166,11 @@ impl Session {
         if let Some(planned) = prepared.plans.lock().iter().rev().find(serves) {
             return Ok(planned.clone());
         }
-        let planned = Arc::new(Planned { class, ..self.plan_again(prepared, values)? });
+        let planned = Arc::new(CachedPlan { class, ..self.plan_again(prepared, values)? });
         super::plan_cache::note_plan(prepared, &planned.program.footprint);
         let mut plans = prepared.plans.lock();
         plans.retain(|known| self.is_up_to_date(known, view));
-        if plans.len() >= MOST_PLANS {
+        if plans.len() >= MAX_PLANS {
             let oldest = plans.iter().position(|known| known.class.is_some());
             plans.remove(oldest.unwrap_or(0));
         }
@@ -169,12 +178,12 @@ impl Session {
         Ok(planned)
     }
 
-    fn is_up_to_date(&self, planned: &Planned, view: &CatalogView) -> bool {
+    fn is_up_to_date(&self, planned: &CachedPlan, view: &CatalogView) -> bool {
         planned.basis.holds_in(view) && planned.program.plan.choices.are_current(&*self.gateway.statistics)
     }
 
-    pub(super) fn planning(&self) -> optimizer::Options {
-        optimizer::Options { may_write: self.may_write_serializably(), ..self.settings.derived().planning }
+    pub(super) fn planning(&self) -> optimizer::OptimizerOptions {
+        optimizer::OptimizerOptions { may_write: self.may_write_serializably(), ..self.settings.derived().planning }
     }
 
     pub(super) fn may_write_serializably(&self) -> bool {
@@ -182,8 +191,8 @@ impl Session {
         block.is_some_and(|block| block.isolation == Isolation::Serializable)
     }
 
-    pub(in crate::session) fn evaluator(&self, values: &[Value]) -> Result<Evaluator, Error> {
-        Ok(Evaluator::new(self.env_without_names(values.to_vec())?))
+    pub(in crate::session) fn evaluator(&self, values: &[Value]) -> Result<EstimateEvaluator, Error> {
+        Ok(EstimateEvaluator::new(self.env_without_names(values.to_vec())?))
     }
 
     /// Reads the statistics that a new plan has asked for, so that not even the first execution runs without them.

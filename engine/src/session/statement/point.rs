@@ -1,20 +1,20 @@
 //! Runs a plan for one key as a plain call. Its row takes the place of an earlier result's, so the session allocates nothing.
 
-use super::execution::{Attempted, counted_tag};
-use super::prepared::Planned;
+use super::execution::{AttemptResult, counted_tag};
+use super::prepared::CachedPlan;
 use crate::error::Error;
 use crate::session::{Row, Session};
 use crate::sql::types::Value;
 
 impl Session {
     /// Whether a plan is one for one key, and waits neither for its S nor for its table to open.
-    pub(super) fn may_run_now(&self, planned: &Planned) -> bool {
+    pub(super) fn may_run_now(&self, planned: &CachedPlan) -> bool {
         let txn = self.block.as_ref().and_then(|block| block.txn.as_ref());
         planned.program.is_point() && planned.closed.is_none() && txn.is_some_and(|txn| !txn.is_deferred())
     }
 
     /// Runs such a plan to its end; `None` if its operators must run it, to wait or to report an error.
-    pub(super) fn run_now(&mut self, planned: &Planned, params: &[Value]) -> Result<Option<Attempted>, Error> {
+    pub(super) fn run_now(&mut self, planned: &CachedPlan, params: &[Value]) -> Result<Option<AttemptResult>, Error> {
         if self.cancel.is_requested() || self.time_left().is_some_and(|left| left.is_zero()) {
             return Ok(None);
         }
@@ -24,7 +24,7 @@ impl Session {
         let attempted = interrupt.watch_sync(|| {
             let mut outcome = self.point.run(&planned.program, &mut env, txn, &self.gateway.client)?;
             let rows = outcome.row().map_or_else(Vec::new, |row| exchange(row, std::mem::take(&mut self.spare_rows)));
-            Some(Attempted::Finished(counted_tag(&planned.program.plan, outcome.count), rows))
+            Some(AttemptResult::Finished(counted_tag(&planned.program.plan, outcome.count), rows))
         });
         env.clear();
         self.environment.keep(env);

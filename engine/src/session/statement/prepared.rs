@@ -1,19 +1,19 @@
 //! Prepared statements and their plans.
 //!
 //! ```text
-//!   text ─► fingerprint ─► PlanCache ─► Prepared ─► Planned { basis in the catalog, search path, program }
+//!   text ─► fingerprint ─► PlanCache ─► Prepared ─► CachedPlan { basis in the catalog, search path, program }
 //!                │ literals become parameters           └ made again when one of these has changed
 //!                └ none: parsed and planned as written
 //! ```
 //! The cache belongs to the node: a plan holds no values, and what it depends on besides the catalog (database, search
 //! path, types of parameters) is part of its key.
 //!
-//! Invariant: a plan runs only with a catalog in which its [`Basis`] holds; after uncommitted DDL, statements are
+//! Invariant: a plan runs only with a catalog in which its [`CatalogBasis`] holds; after uncommitted DDL, statements are
 //! planned afresh.
 
-use super::analysis::{Analysis, Text};
-use super::declared::{Declared, declared};
-use super::plans::Values;
+use super::analysis::{ParsedStatement, StatementAnalysis};
+use super::declared::{DeclaredTypes, declared};
+use super::plans::ParameterValues;
 use crate::error::{Error, SqlState};
 use crate::session::{ColumnDesc, Session, TransactionStatus};
 use futures::FutureExt as _;
@@ -22,9 +22,9 @@ use parking_lot::Mutex;
 use quorate_exec::catalog::{closed_table, gates, relied_spans};
 use quorate_exec::{Program, SessionLists};
 use quorate_planner::binder::BindContext;
-use quorate_planner::catalog::{Basis, CatalogView, SearchPath, TableId};
+use quorate_planner::catalog::{CatalogBasis, CatalogView, SearchPath, TableId};
 use quorate_planner::parser::{Fingerprint, Statement, StatementKind};
-use quorate_planner::plan::{Narrowing, OutputColumn, Plan};
+use quorate_planner::plan::{OutputColumn, PartitionPlans, Plan};
 use quorate_planner::{compile, optimizer};
 use quorate_txn::{Gate, Isolation};
 use quorate_types::{Type, Value, stable};
@@ -46,10 +46,10 @@ pub struct Prepared {
     pub(crate) parameters: Vec<Type>,
     /// Columns of the result; `None` if the statement returns no rows.
     pub columns: Option<Arc<[ColumnDesc]>>,
-    pub(crate) declared: Declared,
+    pub(crate) declared: DeclaredTypes,
     pub(in crate::session) statement: Statement,
     /// The statement's entry in `pg_stat_statements`, from its first execution on.
-    pub(in crate::session) shape: std::sync::OnceLock<Arc<quorate_exec::monitor::Shape>>,
+    pub(in crate::session) shape: std::sync::OnceLock<Arc<quorate_exec::monitor::StatementStats>>,
     /// Whether the plan cache holds the statement.
     pub(super) is_shared: std::sync::atomic::AtomicBool,
     /// The newest version of the catalog in which a plan of it was found to hold.
@@ -63,27 +63,27 @@ pub struct Prepared {
     /// The parameters stand for literals of a text.
     pub(in crate::session) literals: bool,
     /// The catalog that types and columns come from, and their basis in it if it was committed.
-    analysed: (Weak<CatalogView>, Option<Arc<Basis>>),
+    analysed: (Weak<CatalogView>, Option<Arc<CatalogBasis>>),
     /// The statement's plans, the newest last.
-    pub(in crate::session) plans: Mutex<Vec<Arc<Planned>>>,
+    pub(in crate::session) plans: Mutex<Vec<Arc<CachedPlan>>>,
     /// For an EXPLAIN: the statement whose plans it shows.
     pub(super) explains: Option<Arc<Prepared>>,
 }
 
 /// A plan with the conditions that it was made for.
-pub(in crate::session) struct Planned {
-    pub basis: Arc<Basis>,
+pub(in crate::session) struct CachedPlan {
+    pub basis: Arc<CatalogBasis>,
     pub path: Arc<SearchPath>,
-    pub options: optimizer::Options,
+    pub options: optimizer::OptimizerOptions,
     /// The class of the parameters that it was made for; `None` if it was made without them.
     pub class: Option<u64>,
     /// The plan, ready to run.
     pub program: Arc<Program>,
     /// Columns of its result.
     pub columns: Option<Arc<[ColumnDesc]>>,
-    pub declared: Declared,
+    pub declared: DeclaredTypes,
     /// The parts of the catalog that the plan depends on.
-    pub relied: Arc<[quorate_txn::Relied]>,
+    pub relied: Arc<[quorate_txn::CatalogDependency]>,
     /// The gates of its tables, which LOCK TABLE may close.
     pub gates: Arc<[Gate]>,
     /// Whether it reads `pg_cursors` or `pg_prepared_statements`.
@@ -91,7 +91,7 @@ pub(in crate::session) struct Planned {
     /// A closed table that the plan writes to.
     pub closed: Option<TableId>,
     /// The copies of the plan for single partitions, which spare a statement by key the work for all others.
-    pub narrowing: Option<Box<Narrowing<Arc<Planned>>>>,
+    pub narrowing: Option<Box<PartitionPlans<Arc<CachedPlan>>>>,
 }
 
 impl std::fmt::Debug for Prepared {
@@ -134,7 +134,7 @@ impl Prepared {
     }
 
     /// The memory of its syntax tree and of its plans so far.
-    pub(super) fn footprints(&self) -> Vec<quorate_types::meter::Footprint> {
+    pub(super) fn footprints(&self) -> Vec<quorate_types::meter::MemoryFootprint> {
         let plans = self.plans.lock();
         plans.iter().map(|planned| &planned.program.footprint).chain([&self.statement.footprint]).cloned().collect()
     }
@@ -279,8 +279,12 @@ impl Session {
             .then(|| self.described(prepared.sql.clone(), prepared.statement.clone()))
     }
 
-    pub(super) fn new_prepared(&self, text: Text, (plan, basis): Analysis) -> Result<Arc<Prepared>, Error> {
-        let Text { sql, statement, given, literals } = text;
+    pub(super) fn new_prepared(
+        &self,
+        text: ParsedStatement,
+        (plan, basis): StatementAnalysis,
+    ) -> Result<Arc<Prepared>, Error> {
+        let ParsedStatement { sql, statement, given, literals } = text;
         let parameters = plan.parameters.clone();
         let planned = self.planned(plan, basis)?;
         Ok(Arc::new(Prepared {
@@ -308,10 +312,10 @@ impl Session {
         &self,
         statement: &Statement,
         context: BindContext<'_>,
-        values: Values<'_>,
-    ) -> Result<(Plan, Arc<Basis>), Error> {
+        values: ParameterValues<'_>,
+    ) -> Result<(Plan, Arc<CatalogBasis>), Error> {
         let knowledge = self.evaluator(values.typical())?.into_knowledge();
-        let (plan, basis) = Basis::of(context.catalog, |catalog| {
+        let (plan, basis) = CatalogBasis::of(context.catalog, |catalog| {
             self.watched(|| {
                 let context = BindContext { catalog, ..context };
                 compile::plan_with(statement, context, self.planning(), values.exact(), &knowledge)
@@ -322,20 +326,20 @@ impl Session {
         Ok((plan, basis))
     }
 
-    pub(in crate::session) fn planned(&self, plan: Plan, basis: Arc<Basis>) -> Result<Planned, Error> {
+    pub(in crate::session) fn planned(&self, plan: Plan, basis: Arc<CatalogBasis>) -> Result<CachedPlan, Error> {
         self.watched(|| plan.room.provide(|| self.compiled(plan, basis)))
     }
 
-    fn compiled(&self, plan: Plan, basis: Arc<Basis>) -> Result<Planned, Error> {
+    fn compiled(&self, plan: Plan, basis: Arc<CatalogBasis>) -> Result<CachedPlan, Error> {
         let (columns, relied, closed) =
             (plan.columns.as_deref().map(describe), relied_spans(&plan), closed_table(&plan.body));
         let declared = declared(plan.columns.as_deref());
         let program = Arc::new(Program::new(Arc::new(plan))?);
         let (path, options) = (self.path.clone(), self.planning());
         let (gates, reads_lists) = (gates(&program.plan), SessionLists::are_read_by(&program.plan));
-        Ok(Planned {
+        Ok(CachedPlan {
             class: None,
-            narrowing: Narrowing::of(&program.plan),
+            narrowing: PartitionPlans::of(&program.plan),
             gates,
             reads_lists,
             basis,
@@ -349,7 +353,7 @@ impl Session {
         })
     }
 
-    pub(super) fn plan_again(&self, prepared: &Prepared, values: Values<'_>) -> Result<Planned, Error> {
+    pub(super) fn plan_again(&self, prepared: &Prepared, values: ParameterValues<'_>) -> Result<CachedPlan, Error> {
         let view = self.view()?;
         let given: Vec<Option<Type>> = if prepared.literals {
             prepared.given.clone()

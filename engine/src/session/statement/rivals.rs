@@ -9,7 +9,7 @@
 //! ```
 //! Invariant: plain reads are never kept out.
 
-use super::prepared::Planned;
+use super::prepared::CachedPlan;
 use crate::error::{Error, SqlState};
 use crate::session::Session;
 use crate::session::cancel::unless_stopped;
@@ -20,7 +20,7 @@ use quorate_planner::catalog::acl::{ObjectClass, Rights};
 use quorate_planner::plan::{Ddl, PlanBody};
 use quorate_storage::Feature;
 use quorate_storage::mutation::planted;
-use quorate_txn::{Barrier, Error as TxnError, Gate, Isolation, LockWait, RetryReason, Sharing, TxnOptions};
+use quorate_txn::{Barrier, Error as TxnError, Gate, Isolation, LockSharing, LockWait, RetryReason, TxnOptions};
 use std::collections::BTreeMap;
 use std::time::Duration;
 
@@ -36,24 +36,31 @@ const TIME_FACTOR: u32 = 3;
 const YIELDING_ATTEMPTS: u32 = 6;
 
 /// The conflicts of one statement, from its first on.
-pub(super) struct Rivals {
+pub(super) struct StatementConflicts {
     since: Instant,
     conflicts: u32,
     /// The tables to close: exclusively if the statement must pass the gate itself.
-    tables: BTreeMap<u32, Sharing>,
+    tables: BTreeMap<u32, LockSharing>,
     barrier: Option<Barrier>,
     barred_attempts: u32,
     /// Gates are closed in descending order. Rivals that pass them in another order than they are closed cause deadlocks.
     descends: bool,
 }
 
-impl Rivals {
-    fn new(since: Instant) -> Rivals {
-        Rivals { since, conflicts: 0, tables: BTreeMap::new(), barrier: None, barred_attempts: 0, descends: false }
+impl StatementConflicts {
+    fn new(since: Instant) -> StatementConflicts {
+        StatementConflicts {
+            since,
+            conflicts: 0,
+            tables: BTreeMap::new(),
+            barrier: None,
+            barred_attempts: 0,
+            descends: false,
+        }
     }
 
-    fn gates(&self) -> Vec<(Gate, Sharing)> {
-        let level = |sharing| if sharing == Sharing::Exclusive { GATE_OF_ROW_LOCKS } else { GATE_OF_WRITES };
+    fn gates(&self) -> Vec<(Gate, LockSharing)> {
+        let level = |sharing| if sharing == LockSharing::Exclusive { GATE_OF_ROW_LOCKS } else { GATE_OF_WRITES };
         let all = self.tables.iter().map(|(&object, &sharing)| (Gate { object, level: level(sharing) }, sharing));
         if self.descends { all.rev().collect() } else { all.collect() }
     }
@@ -61,7 +68,7 @@ impl Rivals {
 
 impl Session {
     /// Notes the tables that an attempt has used. Its transaction must still be open.
-    pub(super) fn note_contested(&self, rivals: &mut Rivals, planned: &Planned) {
+    pub(super) fn note_contested(&self, rivals: &mut StatementConflicts, planned: &CachedPlan) {
         // Other schema changes keep writers out by themselves, or must not.
         if matches!(&planned.program.plan.body, PlanBody::Ddl(ddl) if !matches!(**ddl, Ddl::CreateTable(_) | Ddl::Refresh { .. }))
         {
@@ -80,18 +87,24 @@ impl Session {
             let rights = self.identity.actor.rights_on(catalog, ObjectClass::Table, object);
             let may_lock = [Rights::UPDATE, Rights::DELETE, Rights::TRUNCATE].into_iter().any(|it| rights.has(it));
             if level == highest {
-                rivals.tables.insert(object, Sharing::Exclusive);
+                rivals.tables.insert(object, LockSharing::Exclusive);
             } else if may_lock && block.isolation == Isolation::Serializable {
-                rivals.tables.entry(object).or_insert(Sharing::Shared);
+                rivals.tables.entry(object).or_insert(LockSharing::Shared);
             }
         }
     }
 
     /// Counts the failure of an attempt, and keeps rivals out of the next one if there were enough. Returns whether it does.
     #[crate::boxed]
-    pub(super) async fn resist(&mut self, rivals: &mut Option<Box<Rivals>>, error: &Error) -> Result<bool, Error> {
+    pub(super) async fn resist(
+        &mut self,
+        rivals: &mut Option<Box<StatementConflicts>>,
+        error: &Error,
+    ) -> Result<bool, Error> {
         let now = self.gateway.runtime.now();
-        let (rivals, Some(block)) = (rivals.get_or_insert_with(|| Box::new(Rivals::new(now))), &mut self.block) else {
+        let (rivals, Some(block)) =
+            (rivals.get_or_insert_with(|| Box::new(StatementConflicts::new(now))), &mut self.block)
+        else {
             return Ok(false);
         };
         match std::error::Error::source(error).and_then(|source| source.downcast_ref::<TxnError>()) {
@@ -134,7 +147,7 @@ impl Session {
         Ok(rivals.barrier.is_some())
     }
 
-    async fn close_barrier(&self, barrier: &Barrier, gates: &[(Gate, Sharing)]) -> Result<(), Error> {
+    async fn close_barrier(&self, barrier: &Barrier, gates: &[(Gate, LockSharing)]) -> Result<(), Error> {
         if let Some(txn) = self.block.as_ref().and_then(|block| block.txn.as_ref()) {
             // The holder of a gate may be waiting for this transaction's rows.
             return Ok(barrier.close(txn, gates, LockWait::NoWait).await?);

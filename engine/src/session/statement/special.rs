@@ -1,22 +1,22 @@
 //! Planned statements without an operator tree: DDL, EXPLAIN, DECLARE, LOCK TABLE, SHOW RANGES and SHOW NODES.
 
-use super::execution::Attempted;
-use super::prepared::Planned;
+use super::execution::AttemptResult;
+use super::prepared::CachedPlan;
 use crate::error::Error;
 use crate::session::{CommandTag, Session};
-use quorate_exec::{DdlContext, Run, copy_database, run_ddl};
+use quorate_exec::{DdlContext, PlanRun, copy_database, run_ddl};
 use quorate_planner::plan::{Ddl, PlanBody};
 use quorate_types::Value;
 
 impl Session {
-    pub(super) async fn run_special(&mut self, planned: &Planned, params: &[Value]) -> Result<Attempted, Error> {
+    pub(super) async fn run_special(&mut self, planned: &CachedPlan, params: &[Value]) -> Result<AttemptResult, Error> {
         let plan = planned.program.plan.clone();
         match &plan.body {
             PlanBody::Ddl(ddl) => {
                 if matches!(**ddl, Ddl::Access(_) | Ddl::SetOwner { .. }) {
                     self.changes_rights();
                 }
-                let mut run = Run::new(planned.program.clone(), self.env(params.to_vec())?);
+                let mut run = PlanRun::new(planned.program.clone(), self.env(params.to_vec())?);
                 let block = self.block.as_mut().ok_or_else(|| Error::internal("no transaction is open"))?;
                 let in_block = !block.alone;
                 let txn = block.txn.as_mut().ok_or_else(|| Error::internal("no transaction is open"))?;
@@ -41,24 +41,24 @@ impl Session {
                     Some(rows) => CommandTag::counted("SELECT", rows),
                     None => CommandTag::new(plan.tag),
                 };
-                Ok(Attempted::Finished(tag, Vec::new()))
+                Ok(AttemptResult::Finished(tag, Vec::new()))
             }
             PlanBody::Explain { options, plan } => self.explain(plan, *options, params).await,
             PlanBody::Declare(cursor) => {
                 self.declare(cursor, self.job.statement(), params).await?;
-                Ok(Attempted::Finished(CommandTag::new(planned.program.plan.tag), Vec::new()))
+                Ok(AttemptResult::Finished(CommandTag::new(planned.program.plan.tag), Vec::new()))
             }
             PlanBody::LockTables { mode, tables, no_wait } => {
                 self.lock_tables(tables, *mode, *no_wait).await?;
-                Ok(Attempted::Finished(CommandTag::new(plan.tag), Vec::new()))
+                Ok(AttemptResult::Finished(CommandTag::new(plan.tag), Vec::new()))
             }
             PlanBody::ShowRanges { table } => {
                 let rows = self.show_ranges(table.as_deref()).await?;
-                Ok(Attempted::Finished(CommandTag::counted("SHOW", rows.len() as u64), rows))
+                Ok(AttemptResult::Finished(CommandTag::counted("SHOW", rows.len() as u64), rows))
             }
             _ => {
                 let rows = self.show_nodes().await?;
-                Ok(Attempted::Finished(CommandTag::counted("SHOW", rows.len() as u64), rows))
+                Ok(AttemptResult::Finished(CommandTag::counted("SHOW", rows.len() as u64), rows))
             }
         }
     }

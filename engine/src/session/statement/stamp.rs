@@ -9,19 +9,19 @@
 //! Invariant: a plan has a stamp only if it was chosen under those conditions; if it serves all values, it or its copy for a
 //! partition was permitted too.
 
-use super::prepared::{Planned, Prepared};
+use super::prepared::{CachedPlan, Prepared};
 use crate::error::Error;
 use crate::session::Session;
 use quorate_exec::settings::Settings;
-use quorate_planner::catalog::{Actor, CatalogView, SearchPath};
+use quorate_planner::catalog::{ActingRole, CatalogView, SearchPath};
 use std::sync::{Arc, Weak};
 
 /// Statements whose numbers differ by this share a slot.
-const SLOTS: usize = 64;
+const CACHE_SLOTS: usize = 64;
 
 /// All that decides which kept plan a statement runs, and whether it may, apart from statistics and values.
 #[derive(Clone, Copy, PartialEq, Eq)]
-pub(super) struct Stamp {
+pub(super) struct PlanCacheKey {
     /// The number of the session's [`Conditions`].
     generation: u64,
     /// These two alternate between transactions, and matter to their own statements only.
@@ -34,39 +34,43 @@ struct Conditions {
     catalog: Weak<CatalogView>,
     rights: Weak<CatalogView>,
     settings: Weak<Settings>,
-    actor: Weak<Actor>,
+    actor: Weak<ActingRole>,
     path: Weak<SearchPath>,
 }
 
 /// The references are weak, so that a statement's memory is freed when its client drops it.
 struct Entry {
     statement: Weak<Prepared>,
-    plan: Weak<Planned>,
-    stamp: Stamp,
+    plan: Weak<CachedPlan>,
+    stamp: PlanCacheKey,
 }
 
 /// The plans, made without values, that the session's recent statements have run.
 pub(in crate::session) struct StampedPlans {
     conditions: Conditions,
     generation: u64,
-    slots: Box<[Option<Entry>; SLOTS]>,
+    slots: Box<[Option<Entry>; CACHE_SLOTS]>,
 }
 
 impl Default for StampedPlans {
     fn default() -> StampedPlans {
-        StampedPlans { conditions: Conditions::default(), generation: 0, slots: Box::new([const { None }; SLOTS]) }
+        StampedPlans {
+            conditions: Conditions::default(),
+            generation: 0,
+            slots: Box::new([const { None }; CACHE_SLOTS]),
+        }
     }
 }
 
 impl StampedPlans {
-    pub(super) fn get(&self, prepared: &Arc<Prepared>, stamp: Stamp) -> Option<Arc<Planned>> {
-        let entry = self.slots[prepared.number % SLOTS].as_ref()?;
+    pub(super) fn get(&self, prepared: &Arc<Prepared>, stamp: PlanCacheKey) -> Option<Arc<CachedPlan>> {
+        let entry = self.slots[prepared.number % CACHE_SLOTS].as_ref()?;
         if entry.stamp == stamp && is_same(&entry.statement, prepared) { entry.plan.upgrade() } else { None }
     }
 
-    pub(super) fn put(&mut self, prepared: &Arc<Prepared>, plan: &Arc<Planned>, stamp: Stamp) {
+    pub(super) fn put(&mut self, prepared: &Arc<Prepared>, plan: &Arc<CachedPlan>, stamp: PlanCacheKey) {
         let entry = Entry { statement: Arc::downgrade(prepared), plan: Arc::downgrade(plan), stamp };
-        self.slots[prepared.number % SLOTS] = Some(entry);
+        self.slots[prepared.number % CACHE_SLOTS] = Some(entry);
     }
 }
 
@@ -85,7 +89,7 @@ fn moves<T>(known: &mut Weak<T>, current: &Arc<T>) -> bool {
 
 impl Session {
     /// The stamp of the statement that is about to run.
-    pub(super) fn stamp(&mut self) -> Result<Stamp, Error> {
+    pub(super) fn stamp(&mut self) -> Result<PlanCacheKey, Error> {
         let may_write = self.may_write_serializably();
         let open = self.block.as_ref().and_then(|block| Some((block, block.view.as_ref()?)));
         let (block, view) = open.ok_or_else(|| Error::internal("no transaction is open"))?;
@@ -96,6 +100,6 @@ impl Session {
             | moves(actor, &self.identity.actor)
             | moves(path, &self.path);
         self.stamped.generation += u64::from(has_changed);
-        Ok(Stamp { generation: self.stamped.generation, may_write, is_as_of: block.as_of.is_some() })
+        Ok(PlanCacheKey { generation: self.stamped.generation, may_write, is_as_of: block.as_of.is_some() })
     }
 }

@@ -9,7 +9,7 @@
 use super::execution::ExecuteMode;
 use crate::error::{Error, SqlState};
 use crate::session::Session;
-use quorate_planner::parser::{Definition, Discard, StatementKind};
+use quorate_planner::parser::{DdlStatement, DiscardTarget, StatementKind};
 use sqlparser::ast::Statement as Tree;
 
 impl Session {
@@ -32,15 +32,15 @@ fn standalone(kind: &StatementKind) -> Option<&'static str> {
     match kind {
         StatementKind::Vacuum { analyze: false, .. } => Some("VACUUM"),
         StatementKind::Maintenance(what) => Some(what.tag()),
-        StatementKind::Discard(Discard::All) => Some("DISCARD ALL"),
+        StatementKind::Discard(DiscardTarget::All) => Some("DISCARD ALL"),
         StatementKind::CommitPrepared(_) => Some("COMMIT PREPARED"),
         StatementKind::RollbackPrepared(_) => Some("ROLLBACK PREPARED"),
-        StatementKind::Definition(it) if matches!(**it, Definition::DropDatabase { .. }) => Some("DROP DATABASE"),
-        StatementKind::Definition(it) if matches!(**it, Definition::Reindex { concurrently: true, .. }) => {
+        StatementKind::Definition(it) if matches!(**it, DdlStatement::DropDatabase { .. }) => Some("DROP DATABASE"),
+        StatementKind::Definition(it) if matches!(**it, DdlStatement::Reindex { concurrently: true, .. }) => {
             Some("REINDEX CONCURRENTLY")
         }
-        StatementKind::Definition(it) if let Definition::ReindexAll(scope) = &**it => Some(scope.statement()),
-        StatementKind::Definition(it) if matches!(**it, Definition::Cluster { table: None, .. }) => Some("CLUSTER"),
+        StatementKind::Definition(it) if let DdlStatement::ReindexAll(scope) = &**it => Some(scope.statement()),
+        StatementKind::Definition(it) if matches!(**it, DdlStatement::Cluster { table: None, .. }) => Some("CLUSTER"),
         StatementKind::Sql(tree) => match &**tree {
             Tree::CreateIndex(index) if index.concurrently => Some("CREATE INDEX CONCURRENTLY"),
             _ => None,

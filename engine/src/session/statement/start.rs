@@ -1,8 +1,8 @@
 //! Decides how a statement gets its S: which ones run before they have it, and which may read a stale one.
 
-use super::prepared::{Planned, Prepared};
+use super::prepared::{CachedPlan, Prepared};
 use crate::session::Session;
-use crate::session::transaction::begin::Start;
+use crate::session::transaction::begin::StartMode;
 use quorate_planner::parser::StatementKind;
 use quorate_planner::plan::PlanBody;
 
@@ -21,7 +21,7 @@ impl Prepared {
     }
 }
 
-impl Planned {
+impl CachedPlan {
     /// Whether it runs in the executor from its first step on, which lets nothing out before S has confirmed the plan.
     pub(super) fn may_run_deferred(&self) -> bool {
         use PlanBody::{Delete, Insert, Merge, Query, Update, With};
@@ -36,16 +36,17 @@ impl Planned {
 
 impl Session {
     /// How the first attempt at a statement gets its S.
-    pub(super) fn first_start(&self, prepared: &Prepared, alone: bool) -> Start {
-        let start = if matches!(prepared.kind_to_run(), StatementKind::Sql(_)) { Start::Defer } else { Start::Ask };
+    pub(super) fn first_start(&self, prepared: &Prepared, alone: bool) -> StartMode {
+        let start =
+            if matches!(prepared.kind_to_run(), StatementKind::Sql(_)) { StartMode::Defer } else { StartMode::Ask };
         let (may_be_stale, is_spread) = (self.settings.derived().max_staleness > 0, self.gateway.client.is_spread());
         if !alone || !(may_be_stale || is_spread) {
             return start;
         }
         match prepared.plans.lock().last() {
-            Some(planned) if may_be_stale && planned.program.only_reads() => Start::Stale,
-            Some(planned) if planned.program.calls_writer() && planned.gates.is_empty() => Start::Call,
-            Some(planned) if matches!(planned.program.plan.body, PlanBody::Ddl(_)) => Start::Define,
+            Some(planned) if may_be_stale && planned.program.only_reads() => StartMode::Stale,
+            Some(planned) if planned.program.calls_writer() && planned.gates.is_empty() => StartMode::Call,
+            Some(planned) if matches!(planned.program.plan.body, PlanBody::Ddl(_)) => StartMode::Define,
             _ => start,
         }
     }

@@ -15,14 +15,14 @@ use crate::error::{Error, SqlState};
 use crate::session::cancel::unless_stopped;
 use crate::session::{Execution, Row, Session};
 use parking_lot::Mutex;
-use quorate_exec::{Outcome, Run};
+use quorate_exec::{PlanRun, RunOutcome};
 use quorate_storage::Feature;
 use quorate_txn::Isolation;
 use std::time::Duration;
 
 /// A running statement. Its transaction owns it, and ends it.
-pub(in crate::session) struct Stream {
-    pub(in crate::session) run: Box<Run>,
+pub(in crate::session) struct RowStream {
+    pub(in crate::session) run: Box<PlanRun>,
     /// The remaining `statement_timeout`; the time between an embedded program's fetches does not count.
     left: Option<Duration>,
     /// Rows that were read before they were asked for.
@@ -33,18 +33,18 @@ pub(in crate::session) struct Stream {
 
 impl Session {
     /// Keeps a run to be continued later, and returns its number.
-    pub(super) fn keep_stream(&mut self, run: Box<Run>, left: Option<Duration>) -> u64 {
+    pub(super) fn keep_stream(&mut self, run: Box<PlanRun>, left: Option<Duration>) -> u64 {
         self.streams += 1;
-        self.put_stream(self.streams, Stream { run, left, ahead: Vec::new(), end: None });
+        self.put_stream(self.streams, RowStream { run, left, ahead: Vec::new(), end: None });
         self.streams
     }
 
     /// As [`Session::keep_stream`], for a cursor that has not begun.
-    pub(in crate::session) async fn keep_cursor(&mut self, mut run: Box<Run>) -> Result<u64, Error> {
+    pub(in crate::session) async fn keep_cursor(&mut self, mut run: Box<PlanRun>) -> Result<u64, Error> {
         let mut ahead = Vec::new();
         let end = self.lock_ahead(&mut run, &mut ahead).await?.then_some(Ok(()));
         self.streams += 1;
-        self.put_stream(self.streams, Stream { run, left: None, ahead, end });
+        self.put_stream(self.streams, RowStream { run, left: None, ahead, end });
         Ok(self.streams)
     }
 
@@ -52,7 +52,7 @@ impl Session {
     /// its client has seen rows. So unless it can go on past such a row, it takes its locks first, as far as the rows fit
     /// in memory. Returns whether it reached its end. From here on, the statements of its routines restart alone.
     #[crate::boxed]
-    pub(super) async fn lock_ahead(&mut self, run: &mut Run, rows: &mut Vec<Row>) -> Result<bool, Error> {
+    pub(super) async fn lock_ahead(&mut self, run: &mut PlanRun, rows: &mut Vec<Row>) -> Result<bool, Error> {
         let begins_anew = self.block.as_ref().is_some_and(|block| block.isolation == Isolation::ReadCommitted);
         if begins_anew {
             run.retry_steps();
@@ -60,7 +60,7 @@ impl Session {
         if !begins_anew || run.program().lock().is_none() || self.locks_lazily(run) {
             return Ok(false);
         }
-        while let Outcome::Rows(more) = self.pull(run).await? {
+        while let RunOutcome::Rows(more) = self.pull(run).await? {
             // An idle cursor must leave memory for the statements of others.
             let memory = &mut run.env_mut().memory;
             let fits = memory.charge_rows(&more).is_ok() && !memory.fills_cache();
@@ -72,7 +72,7 @@ impl Session {
         Ok(true)
     }
 
-    fn locks_lazily(&self, run: &Run) -> bool {
+    fn locks_lazily(&self, run: &PlanRun) -> bool {
         self.gateway.client.version().has(Feature::LockRules) && run.program().locks_lazily()
     }
 
@@ -85,11 +85,11 @@ impl Session {
     }
 
     /// A stream, if its transaction is still open; [`Session::put_stream`] puts it back.
-    pub(super) fn take_stream(&mut self, number: u64) -> Option<Stream> {
+    pub(super) fn take_stream(&mut self, number: u64) -> Option<RowStream> {
         self.block.as_mut()?.streams.remove(&number).map(Mutex::into_inner)
     }
 
-    pub(super) fn put_stream(&mut self, number: u64, stream: Stream) {
+    pub(super) fn put_stream(&mut self, number: u64, stream: RowStream) {
         if let Some(block) = &mut self.block {
             block.streams.insert(number, Mutex::new(stream));
         }
@@ -105,12 +105,12 @@ impl Session {
     }
 
     /// The next rows of a stream.
-    pub(super) async fn next_rows(&mut self, stream: &mut Stream) -> Result<Outcome, Error> {
+    pub(super) async fn next_rows(&mut self, stream: &mut RowStream) -> Result<RunOutcome, Error> {
         if !stream.ahead.is_empty() {
-            return Ok(Outcome::Rows(std::mem::take(&mut stream.ahead)));
+            return Ok(RunOutcome::Rows(std::mem::take(&mut stream.ahead)));
         }
         match stream.end.take() {
-            Some(end) => end.map(|()| Outcome::Done),
+            Some(end) => end.map(|()| RunOutcome::Done),
             None => self.pull_stream(stream).await,
         }
     }
@@ -123,7 +123,7 @@ impl Session {
         }
     }
 
-    async fn pull_stream(&mut self, stream: &mut Stream) -> Result<Outcome, Error> {
+    async fn pull_stream(&mut self, stream: &mut RowStream) -> Result<RunOutcome, Error> {
         if let Some(view) = self.block.as_ref().and_then(|block| block.view.as_ref()) {
             stream.run.resume(&self.settings, view);
         }
@@ -150,11 +150,11 @@ impl Session {
             }
             while stream.end.is_none() {
                 match self.pull_stream(stream).await {
-                    Ok(Outcome::Rows(rows)) => match stream.run.env_mut().memory.charge_rows(&rows) {
+                    Ok(RunOutcome::Rows(rows)) => match stream.run.env_mut().memory.charge_rows(&rows) {
                         Ok(()) => stream.ahead.extend(rows),
                         Err(_) => stream.end = Some(Err(too_much_ahead())),
                     },
-                    Ok(Outcome::Done) => stream.end = Some(Ok(())),
+                    Ok(RunOutcome::Done) => stream.end = Some(Ok(())),
                     Err(error) => stream.end = Some(Err(error)),
                 }
             }

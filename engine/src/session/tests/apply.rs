@@ -2,30 +2,31 @@
 
 use super::{answer, connect, node, run_all};
 use crate::error::{Result, SqlState};
-use crate::session::{Applier, Session, Streamed};
-use quorate_pgclient::replication::{Change, Column, Datum, Identity, Lsn, OldRow, Relation, Tuple};
+use crate::session::{ChangeApplier, Session, StreamedChange};
+use quorate_pgclient::replication::{Change, Column, Datum, Lsn, OldRow, Relation, ReplicaIdentity, Tuple};
 use quorate_planner::catalog::TableId;
 use rand::rngs::StdRng;
 use rand::{RngExt, SeedableRng};
 
 /// An applier for the table `t (a, b, c)`, whose first `key` columns are the source's identity.
-async fn applier(session: &mut Session, key: usize) -> Applier {
+async fn applier(session: &mut Session, key: usize) -> ChangeApplier {
     let id = answer(session, "SELECT 't'::regclass::oid").await.lines().nth(1).unwrap().parse().unwrap();
     let column = |(at, name): (usize, &str)| Column { is_key: at < key, name: name.into(), type_id: 25, modifier: -1 };
     let columns = ["a", "b", "c"].into_iter().enumerate().map(column).collect();
-    let identity = if key == 3 { Identity::Full } else { Identity::Default };
+    let identity = if key == 3 { ReplicaIdentity::Full } else { ReplicaIdentity::Default };
     let relation = Relation { id: 1, schema: "s".into(), name: "t".into(), identity, columns };
-    let mut applier = Applier::default();
+    let mut applier = ChangeApplier::default();
     applier.describe(relation, Vec::new(), TableId(id));
     applier
 }
 
 /// Applies changes in one transaction; the position of each is its index.
-async fn apply(session: &mut Session, applier: &mut Applier, calls: Vec<Vec<Change>>) -> Result<()> {
+async fn apply(session: &mut Session, applier: &mut ChangeApplier, calls: Vec<Vec<Change>>) -> Result<()> {
     run_all(session, &["BEGIN", "SET LOCAL session_replication_role = replica"]).await;
     let mut applied = Ok(());
     for changes in calls {
-        let streamed = Vec::from_iter((0..).zip(changes).map(|(at, change)| Streamed { commit: Lsn(at), change }));
+        let streamed =
+            Vec::from_iter((0..).zip(changes).map(|(at, change)| StreamedChange { commit: Lsn(at), change }));
         if applied.is_ok() {
             applied = session.apply(applier, &streamed).await;
         }

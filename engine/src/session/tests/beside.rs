@@ -92,9 +92,9 @@ async fn a_change_that_fails_or_is_given_up_leaves_the_table_open() {
     // The session that runs it disappears halfway.
     let runtime = node.gateway().runtime.clone();
     let index = "CREATE INDEX thing_colour ON thing (colour)";
-    for patience in (5..60).step_by(5) {
+    for timeout in (5..60).step_by(5) {
         let mut leaving = connect(node.gateway(), "postgres").await.unwrap();
-        if runtime.timeout(Duration::from_millis(patience), run(&mut leaving, index)).await.is_some() {
+        if runtime.timeout(Duration::from_millis(timeout), run(&mut leaving, index)).await.is_some() {
             break;
         }
         drop(leaving);

@@ -192,7 +192,7 @@ fn deep_expressions_of_the_catalog_are_shown() {
 fn large_shapes_are_answered_or_refused() {
     on_bench(|mut bench| async move {
         let (shapes, more) = (shapes(), more_seeds());
-        let (sizes, most_requests, timeout_ms): (&[usize], _, _) = match more {
+        let (sizes, max_requests, timeout_ms): (&[usize], _, _) = match more {
             None => (&[30, 300, 900, 3_000], 30, 500),
             Some(_) => (&[30, 300, 900, 3_000, 9_000, 100_000], 900, 10_000),
         };
@@ -200,7 +200,7 @@ fn large_shapes_are_answered_or_refused() {
             let mut random = StdRng::seed_from_u64(seed);
             for _ in 0..DRAWN {
                 let (shape, size) = (*shapes.choose(&mut random).unwrap(), *sizes.choose(&mut random).unwrap());
-                let size = if shape.repeats_requests() { size.min(most_requests) } else { size };
+                let size = if shape.repeats_requests() { size.min(max_requests) } else { size };
                 if let Err(error) = bench.run(&shape.at_size(size), timeout_ms).await {
                     // Too many columns, arguments or dimensions have codes of their own.
                     let is_ours = error.is(SqlState::INTERNAL_ERROR) || error.sqlstate().is_none();

@@ -11,37 +11,37 @@
 
 use crate::error::{Error, SqlState};
 use crate::session::cancel::unless_stopped;
-use crate::session::statement::steps::{Attempt, Step};
+use crate::session::statement::steps::{AttemptStep, StatementAttempt};
 use crate::session::{ExecuteMode, Execution, Prepared, Session};
 use crate::sql::types::Value;
 use quorate_planner::catalog::FIRST_USER_OID;
 use quorate_planner::plan::PlanBody;
 use quorate_txn::Transaction;
-use quorate_txn::admission::Ticket;
+use quorate_txn::admission::AdmissionTicket;
 use std::pin::pin;
 use std::sync::Arc;
 use std::time::Duration;
 
 /// The ticket of a transaction, while its running statement has it.
-pub(in crate::session) struct Pass {
-    ticket: Ticket,
+pub(in crate::session) struct AdmissionPass {
+    ticket: AdmissionTicket,
     /// Whether the transaction waits for admission no more.
     pub is_admitted: bool,
 }
 
 impl Session {
     /// Takes the ticket of the open transaction, or a new one.
-    pub(in crate::session) fn take_pass(&mut self) -> Pass {
+    pub(in crate::session) fn take_pass(&mut self) -> AdmissionPass {
         if let Some(ticket) = self.block.as_mut().and_then(|block| block.ticket.take()) {
-            return Pass { ticket, is_admitted: true };
+            return AdmissionPass { ticket, is_admitted: true };
         }
         let admission = self.gateway.client.admission();
-        let ticket = Ticket::new(admission);
-        Pass { ticket, is_admitted: !admission.is_crowded() }
+        let ticket = AdmissionTicket::new(admission);
+        AdmissionPass { ticket, is_admitted: !admission.is_crowded() }
     }
 
     /// Leaves the ticket to the next statement, if the transaction is admitted and still open.
-    pub(in crate::session) fn return_pass(&mut self, pass: Pass) {
+    pub(in crate::session) fn return_pass(&mut self, pass: AdmissionPass) {
         if let Some(block) = self.block.as_mut().filter(|_| pass.is_admitted) {
             block.ticket = Some(pass.ticket);
         }
@@ -53,8 +53,8 @@ impl Session {
         prepared: &Arc<Prepared>,
         params: &[Value],
         mode: ExecuteMode,
-        mut pass: Pass,
-        begun: Option<(Attempt, Step)>,
+        mut pass: AdmissionPass,
+        begun: Option<(StatementAttempt, AttemptStep)>,
     ) -> Result<Execution, Error> {
         pass.is_admitted = pass.is_admitted || self.admit(&mut pass.ticket, prepared).await?;
         let result = {
@@ -67,7 +67,7 @@ impl Session {
 
     /// Lets a statement pass on a crowded node. Returns whether the rest of its transaction may pass too.
     #[crate::boxed]
-    async fn admit(&mut self, ticket: &mut Ticket, prepared: &Prepared) -> Result<bool, Error> {
+    async fn admit(&mut self, ticket: &mut AdmissionTicket, prepared: &Prepared) -> Result<bool, Error> {
         let is_failed = self.block.as_ref().is_some_and(|block| block.failed);
         if is_failed || uses_no_data(prepared) {
             ticket.exempt();
@@ -89,7 +89,7 @@ impl Session {
         Ok(true)
     }
 
-    async fn wait_for_slot(&self, ticket: &mut Ticket) -> Result<(), Error> {
+    async fn wait_for_slot(&self, ticket: &mut AdmissionTicket) -> Result<(), Error> {
         let limit = Some(self.settings.derived().admission_timeout).filter(|limit| *limit > 0);
         let slot = ticket.wait_for_slot(self.process_id, limit.map(Duration::from_millis));
         let admitted = pin!(async { if slot.await { Ok(()) } else { Err(overloaded()) } });

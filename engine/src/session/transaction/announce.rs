@@ -3,8 +3,8 @@
 //! A node answers Parse from its plan cache, without a request. It must have heard of a change before the client that made it goes on,
 //! or it would describe a new statement with the old types. A node that misses the post refuses that statement when it runs.
 
-use super::block::Block;
-use quorate_planner::catalog::{CatalogView, Shared};
+use super::block::TransactionBlock;
+use quorate_planner::catalog::{CatalogView, SharedDescriptor};
 use quorate_txn::{Client, TxnId};
 
 /// The need of other nodes to hear of a change.
@@ -17,7 +17,7 @@ enum Urgency {
     BeforeAnswer,
 }
 
-impl Block {
+impl TransactionBlock {
     /// Posts the commit that has made `view`.
     #[crate::boxed]
     pub(super) async fn announce(&self, client: &Client, view: &CatalogView, changed_at: TxnId) {
@@ -42,8 +42,8 @@ fn urgency(before: &CatalogView, after: &CatalogView) -> Urgency {
         (Some(old), _) if is_temporary(before, old) => Urgency::Never,
         (None, Some(new)) if is_temporary(after, new) => Urgency::Never,
         (None, _) => Urgency::Soon,
-        (Some(Shared::Sequence(_)), _) => Urgency::Never,
-        (Some(Shared::Table(old)), Some(Shared::Table(new)))
+        (Some(SharedDescriptor::Sequence(_)), _) => Urgency::Never,
+        (Some(SharedDescriptor::Table(old)), Some(SharedDescriptor::Table(new)))
             if (old.schema, &old.name, &old.columns) == (new.schema, &new.name, &new.columns) =>
         {
             Urgency::Never
@@ -53,7 +53,7 @@ fn urgency(before: &CatalogView, after: &CatalogView) -> Urgency {
     each.max().unwrap_or(Urgency::Never)
 }
 
-fn is_temporary(view: &CatalogView, object: &Shared) -> bool {
-    let schema = if let Shared::Schema(schema) = object { Some(schema.id) } else { object.schema() };
+fn is_temporary(view: &CatalogView, object: &SharedDescriptor) -> bool {
+    let schema = if let SharedDescriptor::Schema(schema) = object { Some(schema.id) } else { object.schema() };
     schema.is_some_and(|schema| view.is_temporary(schema))
 }

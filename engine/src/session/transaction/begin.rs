@@ -1,6 +1,6 @@
 //! The S of a statement: the first one begins the block's transaction, and each at READ COMMITTED moves it.
 
-use super::block::Block;
+use super::block::TransactionBlock;
 use crate::error::{Error, SqlState};
 use crate::session::statement::deadline::Deadline;
 use crate::session::{CancelHandle, Gateway, Session};
@@ -9,13 +9,13 @@ use quorate_net::runtime::Instant;
 use quorate_planner::catalog::CatalogView;
 use quorate_planner::parser::{AsOf, TransactionModes};
 use quorate_storage::keys::CATALOG_PREFIX;
-use quorate_txn::{First, Isolation, Transaction, TxnId, TxnOptions};
+use quorate_txn::{FirstOperation, Isolation, Transaction, TxnId, TxnOptions};
 use std::sync::Arc;
 use std::time::Duration;
 
 /// How a statement gets its S.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
-pub(in crate::session) enum Start {
+pub(in crate::session) enum StartMode {
     /// From the oracle, before the statement is planned.
     Ask,
     /// With its first request, where that may save a round trip.
@@ -32,22 +32,22 @@ pub(in crate::session) enum Start {
 
 /// For whom a transaction is begun, which decides what ends a wait for the catalog.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
-pub(in crate::session) enum Purpose {
+pub(in crate::session) enum BeginPurpose {
     /// A client's statement: its timeout and a cancel request do.
     Statement,
     /// The session's own work, which may be the cleanup after a cancelled statement: nothing does.
     Own,
 }
 
-impl Block {
+impl TransactionBlock {
     /// The options of its transaction, whose first operation is `first`.
-    fn options(&self, first: First) -> TxnOptions {
+    fn options(&self, first: FirstOperation) -> TxnOptions {
         TxnOptions {
             isolation: self.isolation,
             read_only: self.read_only,
-            first: if self.read_only { First::Read } else { first },
+            first: if self.read_only { FirstOperation::Read } else { first },
             // The result of a single statement reaches the client after its commit.
-            speculative: !self.read_only && (self.speculative || first == First::OnlyWrite),
+            speculative: !self.read_only && (self.speculative || first == FirstOperation::OnlyWrite),
             start: self.start,
         }
     }
@@ -55,8 +55,13 @@ impl Block {
 
 impl Session {
     /// [`Session::ensure_transaction_of`] as a plain call, for the first attempt at a statement; `false` if it may have to wait.
-    pub(in crate::session) fn ensure_transaction_now(&mut self, first: First, start: Start, now: Instant) -> bool {
-        if self.end_reason().is_some() || !matches!(start, Start::Ask | Start::Defer) {
+    pub(in crate::session) fn ensure_transaction_now(
+        &mut self,
+        first: FirstOperation,
+        start: StartMode,
+        now: Instant,
+    ) -> bool {
+        if self.end_reason().is_some() || !matches!(start, StartMode::Ask | StartMode::Defer) {
             return false;
         }
         match &self.block {
@@ -84,9 +89,10 @@ impl Session {
     }
 
     /// Begins the block's transaction, if this node has the oracle and the catalog.
-    fn begin_now(&mut self, first: First, now: Instant) -> bool {
+    fn begin_now(&mut self, first: FirstOperation, now: Instant) -> bool {
         let may_be_stale = self.settings.derived().max_staleness > 0;
-        let is_fresh = |block: &&mut Block| block.as_of.is_none() && block.streams.is_empty() && !may_be_stale;
+        let is_fresh =
+            |block: &&mut TransactionBlock| block.as_of.is_none() && block.streams.is_empty() && !may_be_stale;
         let Some(block) = self.block.as_mut().filter(is_fresh) else { return false };
         block.txn = self.gateway.client.begin_now(block.options(first));
         let Some(view) = block.txn.as_ref().and_then(|txn| self.gateway.catalog.cached(txn)) else {
@@ -101,7 +107,7 @@ impl Session {
     /// Ties the block's new transaction to the session.
     fn set_up_transaction(&mut self) {
         let lock_timeout = self.lock_timeout();
-        let Some(Block { txn: Some(txn), explicit, isolation, .. }) = &mut self.block else { return };
+        let Some(TransactionBlock { txn: Some(txn), explicit, isolation, .. }) = &mut self.block else { return };
         txn.belongs_to(&self.state.keeper);
         txn.set_lock_timeout(lock_timeout);
         if *explicit && *isolation != Isolation::ReadCommitted {
@@ -120,20 +126,27 @@ impl Session {
 
     /// Begins the transaction of the explicit or implicit block, unless it has begun.
     pub(in crate::session) async fn ensure_transaction(&mut self) -> Result<(), Error> {
-        self.ensure_transaction_of(First::Read, Start::Ask, Purpose::Own, self.gateway.runtime.now()).await
+        self.ensure_transaction_of(FirstOperation::Read, StartMode::Ask, BeginPurpose::Own, self.gateway.runtime.now())
+            .await
     }
 
     /// Like `ensure_transaction`, at the start of a client's statement.
     pub(in crate::session) async fn ensure_transaction_for_statement(&mut self) -> Result<(), Error> {
-        self.ensure_transaction_of(First::Read, Start::Ask, Purpose::Statement, self.gateway.runtime.now()).await
+        self.ensure_transaction_of(
+            FirstOperation::Read,
+            StartMode::Ask,
+            BeginPurpose::Statement,
+            self.gateway.runtime.now(),
+        )
+        .await
     }
 
     /// Like `ensure_transaction`; `first` is the new transaction's first operation. The caller has just read the clock.
     pub(in crate::session) async fn ensure_transaction_of(
         &mut self,
-        first: First,
-        start: Start,
-        purpose: Purpose,
+        first: FirstOperation,
+        start: StartMode,
+        purpose: BeginPurpose,
         now: Instant,
     ) -> Result<(), Error> {
         if let Some(reason) = self.end_reason() {
@@ -154,8 +167,8 @@ impl Session {
             }
             if txn.isolation() == Isolation::ReadCommitted || txn.is_deferred() {
                 match start {
-                    Start::Defer if !block.is_behind => txn.defer_statement().await?,
-                    Start::Keep => {}
+                    StartMode::Defer if !block.is_behind => txn.defer_statement().await?,
+                    StartMode::Keep => {}
                     _ => txn.restart_statement().await?,
                 }
             }
@@ -184,11 +197,11 @@ impl Session {
         (block.rights, block.rights_read) = (None, Some(now));
         let has_one_snapshot = block.isolation != Isolation::ReadCommitted;
         let may_be_stale = self.settings.derived().max_staleness > 0 && block.read_only && has_one_snapshot;
-        let start = if may_be_stale { Start::Stale } else { start };
+        let start = if may_be_stale { StartMode::Stale } else { start };
         let txn = match start {
-            Start::Defer if let Some(txn) = self.begin_deferred(options) => txn,
-            Start::Stale | Start::Call | Start::Define => self.begin_nearby(options, start).await?,
-            Start::Ask | Start::Defer | Start::Keep => self.gateway.client.begin(options).await?,
+            StartMode::Defer if let Some(txn) = self.begin_deferred(options) => txn,
+            StartMode::Stale | StartMode::Call | StartMode::Define => self.begin_nearby(options, start).await?,
+            StartMode::Ask | StartMode::Defer | StartMode::Keep => self.gateway.client.begin(options).await?,
         };
         let view = match self.gateway.catalog.cached(&txn) {
             Some(view) => view,
@@ -196,7 +209,7 @@ impl Session {
         };
         let Some(block) = &mut self.block else { return Ok(()) };
         // A stale transaction has relied on news of the catalog that may be almost a second old.
-        block.rights_read.take_if(|_| start == Start::Stale);
+        block.rights_read.take_if(|_| start == StartMode::Stale);
         block.view = Some(view);
         block.txn = Some(txn);
         self.set_up_transaction();
@@ -210,15 +223,15 @@ impl Session {
 
     /// Begins a transaction that reads from this node's replicas.
     #[crate::boxed]
-    async fn begin_nearby(&self, options: TxnOptions, start: Start) -> Result<Transaction, Error> {
+    async fn begin_nearby(&self, options: TxnOptions, start: StartMode) -> Result<Transaction, Error> {
         let (client, keeper) = (&self.gateway.client, &self.state.keeper);
         Ok(match start {
-            Start::Stale => {
+            StartMode::Stale => {
                 keeper.saw(self.inbox().newest());
                 let staleness = Duration::from_millis(self.settings.derived().max_staleness);
                 client.begin_stale(keeper, options, staleness).await?
             }
-            Start::Call => client.begin_call(keeper, options).await?,
+            StartMode::Call => client.begin_call(keeper, options).await?,
             _ => client.begin_near(options, Some(&[CATALOG_PREFIX])).await?,
         })
     }
@@ -226,7 +239,7 @@ impl Session {
     /// Reads the catalog after a change of this session, so that its prepared statements are checked against that.
     pub(super) async fn reread_catalog(&self) -> Result<(), Error> {
         let options = TxnOptions { read_only: true, ..TxnOptions::default() };
-        let mut txn = self.begin_nearby(options, Start::Define).await?;
+        let mut txn = self.begin_nearby(options, StartMode::Define).await?;
         let read = self.gateway.catalog.at(&txn).await;
         txn.rollback().await;
         read.map(drop)
@@ -259,13 +272,13 @@ impl Session {
 async fn read_catalog(
     gateway: &Arc<Gateway>,
     txn: &Transaction,
-    purpose: Purpose,
+    purpose: BeginPurpose,
     deadline: &Deadline,
     cancel: &CancelHandle,
 ) -> Result<Arc<CatalogView>, Error> {
     match purpose {
-        Purpose::Statement => deadline.await_catalog(cancel, gateway, gateway.catalog.at(txn)).await,
-        Purpose::Own => gateway.catalog.at(txn).await,
+        BeginPurpose::Statement => deadline.await_catalog(cancel, gateway, gateway.catalog.at(txn)).await,
+        BeginPurpose::Own => gateway.catalog.at(txn).await,
     }
 }
 

@@ -13,7 +13,7 @@ use super::retry_hint::with_retry_hint;
 use super::savepoint::Savepoint;
 use crate::error::{Error, SqlState};
 use crate::session::statement::execution::failed_transaction;
-use crate::session::statement::stream::Stream;
+use crate::session::statement::stream::RowStream;
 use crate::session::{CommandTag, Notice, Session};
 use parking_lot::Mutex;
 use quorate_exec::catalog::{await_turn_to_stamp, may_skip_turn};
@@ -23,13 +23,13 @@ use quorate_net::runtime::Instant;
 use quorate_planner::catalog::CatalogView;
 use quorate_planner::parser::{AsOf, IsolationLevel, TransactionModes};
 use quorate_storage::Span;
-use quorate_txn::admission::{Ticket, Wait, waiting};
-use quorate_txn::{Isolation, Mark, StartId, Transaction};
+use quorate_txn::admission::{AdmissionTicket, WaitReason, waiting};
+use quorate_txn::{Isolation, StartId, Transaction, WriteMark};
 use std::collections::BTreeMap;
 use std::sync::Arc;
 
 /// An open transaction.
-pub struct Block {
+pub struct TransactionBlock {
     /// BEGIN was given.
     pub explicit: bool,
     /// Implicit, and of one statement only: ends with it.
@@ -53,7 +53,7 @@ pub struct Block {
     /// The transaction, from the first statement on.
     pub txn: Option<Transaction>,
     /// Its admission, from the first statement that needs one. A running statement has it meanwhile.
-    pub(super) ticket: Option<Ticket>,
+    pub(super) ticket: Option<AdmissionTicket>,
     /// The catalog that it sees.
     pub view: Option<Arc<CatalogView>>,
     /// The newest catalog, whose rights count, if the transaction sees an older one.
@@ -82,7 +82,7 @@ pub struct Block {
     pub start: Option<StartId>,
     /// Statements whose rows are not all fetched, by number. The mutex is never locked; it makes the session `Sync`,
     /// which expressions are not.
-    pub(in crate::session) streams: BTreeMap<u64, Mutex<Stream>>,
+    pub(in crate::session) streams: BTreeMap<u64, Mutex<RowStream>>,
     pub(super) savepoints: Vec<Savepoint>,
     /// The settings before the running statement changed them, if it has: a retry begins with these.
     pub(in crate::session) found: Option<Arc<Settings>>,
@@ -97,7 +97,7 @@ pub fn isolation_of(level: IsolationLevel) -> Isolation {
     }
 }
 
-impl Block {
+impl TransactionBlock {
     /// The isolation level as the user named it, which SHOW reports.
     pub(in crate::session) fn level(&self) -> IsolationLevel {
         match self.isolation {
@@ -132,7 +132,7 @@ impl Session {
     pub(in crate::session) fn open_block(&mut self, explicit: bool, modes: TransactionModes) {
         self.serial += 1;
         let level = modes.isolation.unwrap_or(self.settings.derived().isolation);
-        self.block = Some(Block {
+        self.block = Some(TransactionBlock {
             explicit,
             alone: false,
             failed: false,
@@ -200,12 +200,12 @@ impl Session {
     }
 
     /// The mark to roll back to after an error that precedes any write.
-    pub(in crate::session) fn mark(&self) -> Option<Mark> {
+    pub(in crate::session) fn mark(&self) -> Option<WriteMark> {
         self.block.as_ref().and_then(|block| block.txn.as_ref()).map(Transaction::mark)
     }
 
     /// Handles the failure of a statement that began at `mark`. Without a mark the whole transaction is given up.
-    pub(in crate::session) async fn statement_failed(&mut self, mark: Option<Mark>, error: &Error) {
+    pub(in crate::session) async fn statement_failed(&mut self, mark: Option<WriteMark>, error: &Error) {
         self.fail();
         self.end_open(Err(error));
         let Some(block) = &mut self.block else { return };
@@ -301,7 +301,7 @@ impl Session {
         if let Some(schema) = self.path.temporary {
             self.end_temporary_tables(schema).await?;
         }
-        if let Some(Block { txn: Some(txn), alone, .. }) = &mut self.block
+        if let Some(TransactionBlock { txn: Some(txn), alone, .. }) = &mut self.block
             && txn.is_changing_catalog()
             && txn.has_writes()
             && !(*alone && may_skip_turn(&self.gateway.client, txn))
@@ -326,7 +326,7 @@ impl Session {
                 txn.set_commit_protocol(protocol);
                 let (read_id, view) = (txn.read_id(), block.view.take().unwrap_or_default());
                 let _committing = txn.has_writes().then(|| self.job.commit(txn.progress()));
-                let committed = waiting(txn.commit(), || Wait::Idle).await;
+                let committed = waiting(txn.commit(), || WaitReason::Idle).await;
                 match committed {
                     Ok(committed) => {
                         if let Some(changed_at) = committed.commit_id.filter(|_| txn.is_changing_catalog()) {
@@ -548,7 +548,7 @@ impl Session {
     }
 }
 
-fn chained_modes(block: &Block) -> TransactionModes {
+fn chained_modes(block: &TransactionBlock) -> TransactionModes {
     let read_only = Some(block.read_only && block.as_of.is_none());
     TransactionModes { isolation: Some(block.level()), read_only, deferrable: block.deferrable, as_of: None }
 }

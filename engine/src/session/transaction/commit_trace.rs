@@ -10,12 +10,12 @@
 //! ```
 
 use crate::session::{ColumnDesc, Row, Session};
-use quorate_exec::cluster::{Viewer, recorded_key_text};
+use quorate_exec::cluster::{KeyViewer, recorded_key_text};
 use quorate_exec::monitor::{CommitSample, CommitStep};
 use quorate_planner::catalog::CatalogView;
 use quorate_planner::plan::OutputColumn;
 use quorate_txn::api::RegisterState;
-use quorate_txn::trace::{Event, Phase, Said, Step};
+use quorate_txn::trace::{ParticipantAnswer, RequestPhase, TraceEvent, TraceStep};
 use quorate_txn::{CommitPath, Committed, TxnId};
 use quorate_types::{Type, Value};
 use std::sync::Arc;
@@ -38,7 +38,7 @@ impl LastCommit {
     pub(in crate::session) fn sample(&self, time: i64, pid: i32) -> CommitSample {
         const STEPS: usize = 48;
         let Committed { commit_id, path, trace } = &self.committed;
-        let step = |step: &Step| CommitStep {
+        let step = |step: &TraceStep| CommitStep {
             at: step.at,
             took: step.took,
             event: event(step),
@@ -69,7 +69,7 @@ impl LastCommit {
     fn lines(&self, key_text: KeyText<'_>) -> Vec<String> {
         let mut lines = vec![format!("Commit: {}", self.committed.path)];
         for step in &self.committed.trace.steps {
-            if let Event::Attempt { path, .. } = step.event
+            if let TraceEvent::Attempt { path, .. } = step.event
                 && path == self.committed.path
             {
                 continue;
@@ -114,12 +114,12 @@ impl Session {
     }
 
     /// Shows keys by the rights of the session's role: triggers and definers write keys that it may not read.
-    fn viewer<'a>(&'a self, last: &'a LastCommit) -> Viewer<'a> {
-        Viewer { actor: &self.identity.actor, catalog: &last.view, rights: &last.view }
+    fn viewer<'a>(&'a self, last: &'a LastCommit) -> KeyViewer<'a> {
+        KeyViewer { actor: &self.identity.actor, catalog: &last.view, rights: &last.view }
     }
 }
 
-fn row(step: &Step, key_text: KeyText<'_>) -> Row {
+fn row(step: &TraceStep, key_text: KeyText<'_>) -> Row {
     let (range, key, index) = match place(step, key_text) {
         Some((range, key, index)) => (number(range), text(key), if index > 0 { number(index) } else { Value::Null }),
         None => (Value::Null, Value::Null, Value::Null),
@@ -128,42 +128,42 @@ fn row(step: &Step, key_text: KeyText<'_>) -> Row {
 }
 
 /// Range, key and Raft index of a participant's answer.
-fn place(step: &Step, key_text: KeyText<'_>) -> Option<(u64, String, u64)> {
+fn place(step: &TraceStep, key_text: KeyText<'_>) -> Option<(u64, String, u64)> {
     match &step.event {
-        Event::Answered { range, part_key, index, .. } => Some((range.0, key_text(part_key), *index)),
+        TraceEvent::Answered { range, part_key, index, .. } => Some((range.0, key_text(part_key), *index)),
         _ => None,
     }
 }
 
-fn event(step: &Step) -> String {
+fn event(step: &TraceStep) -> String {
     match &step.event {
-        Event::Attempt { attempt, path } => format!("attempt {attempt}, {path}"),
-        Event::CommitId(id) => format!("commit ID {id}"),
-        Event::Refreshed { spans, valid: true } => format!("{spans} reads hold at it"),
-        Event::Refreshed { spans, valid: false } => format!("of {spans} reads one does not hold at it"),
-        Event::Answered { phase, said, .. } => format!("{}: {}", phase_name(*phase), said_text(*said)),
-        Event::Terminated { commit_id: Some(id) } => format!("asked every register: committed at {id}"),
-        Event::Terminated { commit_id: None } => "asked every register: aborted".to_owned(),
+        TraceEvent::Attempt { attempt, path } => format!("attempt {attempt}, {path}"),
+        TraceEvent::CommitId(id) => format!("commit ID {id}"),
+        TraceEvent::Refreshed { spans, valid: true } => format!("{spans} reads hold at it"),
+        TraceEvent::Refreshed { spans, valid: false } => format!("of {spans} reads one does not hold at it"),
+        TraceEvent::Answered { phase, said, .. } => format!("{}: {}", phase_name(*phase), said_text(*said)),
+        TraceEvent::Terminated { commit_id: Some(id) } => format!("asked every register: committed at {id}"),
+        TraceEvent::Terminated { commit_id: None } => "asked every register: aborted".to_owned(),
     }
 }
 
-fn phase_name(phase: Phase) -> &'static str {
+fn phase_name(phase: RequestPhase) -> &'static str {
     match phase {
-        Phase::CommitOne => "commit",
-        Phase::PrepareFast => "prepare",
-        Phase::Spill => "intents",
-        Phase::Reserve => "keys",
-        Phase::Fill => "rows",
-        Phase::CanCommit => "can commit",
-        Phase::PreCommit => "pre-commit",
-        Phase::PreAbort => "pre-abort",
+        RequestPhase::CommitOne => "commit",
+        RequestPhase::PrepareFast => "prepare",
+        RequestPhase::Spill => "intents",
+        RequestPhase::Reserve => "keys",
+        RequestPhase::Fill => "rows",
+        RequestPhase::CanCommit => "can commit",
+        RequestPhase::PreCommit => "pre-commit",
+        RequestPhase::PreAbort => "pre-abort",
     }
 }
 
-fn said_text(said: Said) -> &'static str {
+fn said_text(said: ParticipantAnswer) -> &'static str {
     match said {
-        Said::Register(state) => state_name(state),
-        Said::Refused(why) => why,
+        ParticipantAnswer::Register(state) => state_name(state),
+        ParticipantAnswer::Refused(why) => why,
     }
 }
 

@@ -3,7 +3,7 @@
 use crate::error::Error;
 use crate::session::cancel::unless_stopped;
 use crate::session::{CommandTag, ExecuteMode, Session};
-use quorate_exec::Deferred;
+use quorate_exec::DeferredWork;
 
 use quorate_types::error::wants_restart;
 
@@ -40,13 +40,13 @@ impl Session {
     async fn switch_constraints(&mut self, names: &[ConstraintName], deferred: bool) -> Result<(), Error> {
         self.ensure_transaction().await?;
         let env = self.env(Vec::new())?;
-        let constraints = Deferred::named(&env, names, deferred)?;
-        Deferred::set(&env, constraints.as_deref(), deferred)?;
+        let constraints = DeferredWork::named(&env, names, deferred)?;
+        DeferredWork::set(&env, constraints.as_deref(), deferred)?;
         if deferred || !self.deferred.has_checks() {
             return Ok(());
         }
         self.check_deferred(constraints.as_deref()).await?;
-        Deferred::settle(&env, constraints)
+        DeferredWork::settle(&env, constraints)
     }
 
     /// Runs the deferred checks of some constraints or of all. At READ COMMITTED they see what is committed by now.
@@ -60,7 +60,7 @@ impl Session {
             let txn = txn.ok_or_else(|| Error::internal("no transaction is open"))?;
             let (mark, mut no_limit) = (txn.mark(), None);
             let result = {
-                let work = std::pin::pin!(Deferred::verify(txn, &mut env, constraints));
+                let work = std::pin::pin!(DeferredWork::verify(txn, &mut env, constraints));
                 unless_stopped(&cancel, &runtime, &mut no_limit, work).await
             };
             match result {

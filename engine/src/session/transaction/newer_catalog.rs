@@ -9,11 +9,11 @@
 //! ```
 //! Invariant: a statement that succeeds makes no request for this.
 
-use super::block::Block;
+use super::block::TransactionBlock;
 use crate::error::{Error, SqlState};
 use crate::session::cancel::unless_stopped;
 use crate::session::{Gateway, Session};
-use quorate_planner::catalog::{CatalogView, Column, Shared, Table};
+use quorate_planner::catalog::{CatalogView, Column, SharedDescriptor, Table};
 use quorate_txn::{Isolation, Scan, Transaction, TxnOptions};
 use quorate_types::row::TableKey;
 use std::sync::Arc;
@@ -42,7 +42,7 @@ impl Session {
     /// Moves the open transaction to the newest catalog, if it can. No statement may be running.
     #[crate::boxed]
     pub(in crate::session) async fn seek_newer_catalog(&mut self) -> Result<NewerCatalog, Error> {
-        let keeps = |block: &&Block| block.isolation != Isolation::ReadCommitted && block.as_of.is_none();
+        let keeps = |block: &&TransactionBlock| block.isolation != Isolation::ReadCommitted && block.as_of.is_none();
         let txn = self.block.as_ref().filter(keeps).and_then(|block| block.txn.as_ref());
         let Some(known) = txn.filter(|txn| !txn.is_deferred()).map(Transaction::catalog_id) else {
             return Ok(NewerCatalog::Absent);
@@ -59,7 +59,7 @@ impl Session {
     }
 }
 
-impl Block {
+impl TransactionBlock {
     async fn move_to(&mut self, gateway: &Gateway, now: &Transaction) -> Result<NewerCatalog, Error> {
         let newest = gateway.catalog.at(now).await?;
         let committed = if self.overlay { &self.base } else { &self.view };
@@ -82,9 +82,9 @@ impl Block {
 async fn rows_fit(txn: &mut Transaction, known: &CatalogView, newest: &CatalogView) -> Result<bool, Error> {
     for difference in known.differences(newest) {
         let fits = match difference {
-            (Some(Shared::Table(old)), Some(Shared::Table(new))) => keeps_rows(old, new),
+            (Some(SharedDescriptor::Table(old)), Some(SharedDescriptor::Table(new))) => keeps_rows(old, new),
             // A large table is filled before it is committed, so S may show a part of it.
-            (None, Some(Shared::Table(new))) => {
+            (None, Some(SharedDescriptor::Table(new))) => {
                 let rows = TableKey::span(new.storage_id(), new.primary.id.0);
                 txn.scan(Scan { limit: Some(1), looks_only: true, ..Scan::all(rows) }).await?.pairs.is_empty()
             }

@@ -9,16 +9,16 @@
 //! rights.
 //! Changes of roles and rights need more: they commit only if the role that makes them is unchanged.
 
-use super::begin::Purpose;
-use super::block::Block;
+use super::begin::BeginPurpose;
+use super::block::TransactionBlock;
 use crate::error::Error;
 use crate::session::Session;
-use crate::session::statement::prepared::Planned;
+use crate::session::statement::prepared::CachedPlan;
 use quorate_exec::catalog::store::{descriptor_key, record_key};
 use quorate_exec::history::with_dropped;
 use quorate_net::runtime::Instant;
 use quorate_planner::catalog::CatalogView;
-use quorate_planner::plan::Needs;
+use quorate_planner::plan::RequiredPrivileges;
 use quorate_storage::Span;
 use quorate_txn::Isolation;
 use quorate_txn::transaction::CATALOG_TRUSTED;
@@ -32,7 +32,7 @@ pub struct NewerRights {
     merged: Arc<CatalogView>,
 }
 
-impl Block {
+impl TransactionBlock {
     /// Takes over the changes that the transaction has made to its catalog, or has rolled back.
     fn merge_rights(&mut self) {
         if let (Some(rights), Some(view)) = (&mut self.rights, &self.view)
@@ -78,7 +78,7 @@ impl Block {
 
 impl Session {
     /// Brings the rights of an open transaction up to date for its next statement.
-    pub(in crate::session) async fn follow_rights(&mut self, purpose: Purpose, now: Instant) -> Result<(), Error> {
+    pub(in crate::session) async fn follow_rights(&mut self, purpose: BeginPurpose, now: Instant) -> Result<(), Error> {
         if let Some(known) = self.outdated_rights(now) {
             self.read_rights(known, purpose, now).await?;
         }
@@ -124,10 +124,10 @@ impl Session {
 
     /// Takes the rights of the newest catalog, if that is newer than the version `known`.
     #[crate::boxed]
-    async fn read_rights(&mut self, known: u64, purpose: Purpose, now: Instant) -> Result<(), Error> {
+    async fn read_rights(&mut self, known: u64, purpose: BeginPurpose, now: Instant) -> Result<(), Error> {
         let newest = match purpose {
-            Purpose::Statement => self.catalog_for_statement().await?,
-            Purpose::Own => self.current_catalog().await?,
+            BeginPurpose::Statement => self.catalog_for_statement().await?,
+            BeginPurpose::Own => self.current_catalog().await?,
         };
         let Some(block) = &mut self.block else { return Ok(()) };
         let base = if block.overlay { &block.base } else { &block.view };
@@ -145,12 +145,12 @@ impl Session {
     }
 
     /// Fails if the session may not run a plan.
-    pub(in crate::session) fn permit(&self, planned: &Planned) -> Result<(), Error> {
+    pub(in crate::session) fn permit(&self, planned: &CachedPlan) -> Result<(), Error> {
         self.permit_needs(&planned.program.plan.needs)
     }
 
     /// As [`Session::permit`], for a plan that is not kept.
-    pub(in crate::session) fn permit_needs(&self, needs: &Needs) -> Result<(), Error> {
+    pub(in crate::session) fn permit_needs(&self, needs: &RequiredPrivileges) -> Result<(), Error> {
         let block = self.block.as_ref().ok_or_else(|| Error::internal("no transaction is open"))?;
         let view = block.view.as_deref().ok_or_else(|| Error::internal("the transaction has no catalog"))?;
         let actor = &self.identity.actor;

@@ -5,14 +5,14 @@ use crate::session::{CommandTag, Session};
 use quorate_exec::MemoryCharge;
 use quorate_exec::settings::Settings;
 use quorate_planner::catalog::CatalogView;
-use quorate_txn::Mark;
+use quorate_txn::WriteMark;
 use std::sync::Arc;
 
 pub(in crate::session) struct Savepoint {
     name: String,
     /// The number of streams begun before the savepoint.
     streams: u64,
-    pub(super) mark: Mark,
+    pub(super) mark: WriteMark,
     deferred: quorate_exec::DeferredMark,
     /// The position among the LISTENs and UNLISTENs of the transaction.
     listens: usize,

@@ -1,13 +1,13 @@
 //! Changes the state that a transaction sees: by SET TRANSACTION SNAPSHOT, or by moving to a fresh snapshot after a
 //! table or advisory lock has been granted.
 
-use super::block::Block;
+use super::block::TransactionBlock;
 use crate::error::{Error, SqlState};
 use crate::session::{CommandTag, Session};
 use quorate_exec::snapshot_id;
 use quorate_txn::{Isolation, TxnOptions};
 
-impl Block {
+impl TransactionBlock {
     /// Whether nothing has tied it to a state yet.
     pub(in crate::session) fn can_import_snapshot(&self) -> bool {
         self.statements == 0 && self.savepoints.is_empty() && self.as_of.is_none()

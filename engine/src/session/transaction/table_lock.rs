@@ -1,6 +1,6 @@
 //! LOCK TABLE, and the statements that it holds off. `quorate_exec::catalog::lock_tables` takes the locks.
 
-use super::block::Block;
+use super::block::TransactionBlock;
 use crate::error::{Error, SqlState};
 use crate::session::Session;
 use quorate_exec::catalog::lock_tables;
@@ -33,7 +33,7 @@ impl Session {
     }
 }
 
-impl Block {
+impl TransactionBlock {
     /// Whether a statement passes the gates of its tables without a request.
     pub(in crate::session) fn passes_at_once(&self, gates: &[Gate]) -> bool {
         gates.is_empty() || self.as_of.is_some() || self.txn.as_ref().is_none_or(|txn| txn.passes_at_once(gates))

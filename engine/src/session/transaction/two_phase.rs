@@ -13,10 +13,10 @@
 
 use crate::error::{Error, SqlState};
 use crate::session::{CommandTag, Session};
-use quorate_exec::catalog::detached::{About, check_gid, detached_key};
+use quorate_exec::catalog::detached::{PreparedAttributes, check_gid, detached_key};
 use quorate_exec::wall_to_pg;
-use quorate_txn::detached::Stage;
-use quorate_txn::{Detach, Error as TxnError, Finish, Scope};
+use quorate_txn::detached::DetachedStage;
+use quorate_txn::{DetachOutcome, Error as TxnError, FinishOutcome, LockScope};
 
 impl Session {
     /// Runs PREPARE TRANSACTION, which rolls a failed transaction back.
@@ -71,20 +71,20 @@ impl Session {
                 "COMMIT it instead, and prepare a transaction that changes rows only.",
             ));
         }
-        if self.state.keeper.has_claims(Scope::Transaction) {
+        if self.state.keeper.has_claims(LockScope::Transaction) {
             return Err(Error::unsupported(
                 "cannot PREPARE a transaction that holds advisory locks or has locked a table against others",
                 "COMMIT it instead, or lock rows.",
             ));
         }
-        let about = About {
+        let about = PreparedAttributes {
             prepared: wall_to_pg(self.gateway.runtime.wall()),
             owner: self.identity.actor.name.to_string(),
             database: self.database.to_string(),
         };
         match txn.detach(&detached_key(gid), about.encode()).await {
-            Ok(Detach::Prepared(_)) => Ok(()),
-            Ok(Detach::NameTaken) => {
+            Ok(DetachOutcome::Prepared(_)) => Ok(()),
+            Ok(DetachOutcome::NameTaken) => {
                 let message = format!("transaction identifier \"{gid}\" is already in use");
                 Err(Error::new(SqlState::DUPLICATE_OBJECT, message))
             }
@@ -113,9 +113,12 @@ impl Session {
             Error::new(SqlState::UNDEFINED_OBJECT, message)
         };
         let (client, key) = (&self.gateway.client, detached_key(gid));
-        let detached =
-            client.detached(&key).await?.filter(|detached| detached.stage != Stage::Preparing).ok_or_else(unknown)?;
-        let About { owner, database, prepared: _ } = About::of(&detached)?;
+        let detached = client
+            .detached(&key)
+            .await?
+            .filter(|detached| detached.stage != DetachedStage::Preparing)
+            .ok_or_else(unknown)?;
+        let PreparedAttributes { owner, database, prepared: _ } = PreparedAttributes::of(&detached)?;
         let actor = &self.identity.actor;
         if !actor.superuser && *owner != *actor.name {
             let message = "permission denied to finish prepared transaction";
@@ -130,9 +133,9 @@ impl Session {
             ));
         }
         match client.end_detached(&key, detached.attempt, commit).await {
-            Ok(Finish::Done) => Ok(()),
-            Ok(Finish::Unknown) => Err(unknown()),
-            Ok(Finish::Committing) => {
+            Ok(FinishOutcome::Done) => Ok(()),
+            Ok(FinishOutcome::Unknown) => Err(unknown()),
+            Ok(FinishOutcome::Committing) => {
                 let message = format!("prepared transaction with identifier \"{gid}\" is busy");
                 Err(Error::new(SqlState::OBJECT_NOT_IN_PREREQUISITE_STATE, message)
                     .with_detail("It is being committed."))

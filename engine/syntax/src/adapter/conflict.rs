@@ -4,7 +4,7 @@
 //! in quotes that no text can contain, and [`conflict_key`] parses it for the binder.
 
 use crate::error::is_significant;
-use crate::lex::place::{Places, bytes_of};
+use crate::lex::place::{SourceText, bytes_of};
 use crate::lex::token_cursor::is_word;
 use quorate_types::error::Result;
 use sqlparser::ast;
@@ -16,7 +16,7 @@ const KEY: char = '[';
 
 /// Replaces each key of ON CONFLICT that is more than a name by one name that carries its text. `None` if there is no
 /// such key.
-pub(super) fn pack_conflict_keys(places: Places<'_>, tokens: &[TokenWithSpan]) -> Option<Vec<TokenWithSpan>> {
+pub(super) fn pack_conflict_keys(places: SourceText<'_>, tokens: &[TokenWithSpan]) -> Option<Vec<TokenWithSpan>> {
     let starts = (0..tokens.len()).filter(|at| is_word(&tokens[*at].token, "conflict"));
     let keys: Vec<Range<usize>> = starts.filter_map(|at| target_keys(tokens, at)).flatten().collect();
     let (mut packed, mut copied) = (Vec::new(), 0);
@@ -56,7 +56,7 @@ fn target_keys(tokens: &[TokenWithSpan], conflict: usize) -> Option<Vec<Range<us
 }
 
 /// Parses the key that a name in the target of ON CONFLICT carries; `None` for a plain name.
-pub fn conflict_key(places: Places<'_>, name: &ast::Ident) -> Result<Option<ast::IndexColumn>> {
+pub fn conflict_key(places: SourceText<'_>, name: &ast::Ident) -> Result<Option<ast::IndexColumn>> {
     let part = (name.value.as_str(), bytes_of(name.span).map_or(0, |bytes| bytes.start));
     let parse = || crate::front::parse_part(places, part, |parser| parser.parse_create_index_expr());
     (name.quote_style == Some(KEY)).then(parse).transpose()

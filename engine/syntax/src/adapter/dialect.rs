@@ -19,7 +19,7 @@
 
 use crate::error::is_significant;
 use crate::lex::lexer::is_operator;
-use crate::lex::place::{Extents, bytes_of};
+use crate::lex::place::{ExprExtents, bytes_of};
 use crate::lex::token_cursor::is_word;
 use crate::statement::merge;
 use sqlparser::ast::{BinaryOperator, DateTimeField, Expr, Ident, Interval, Spanned, UnaryOperator};
@@ -37,18 +37,18 @@ const BASE: PostgreSqlDialect = PostgreSqlDialect {};
 
 /// The dialect for every use of sqlparser's parser.
 #[derive(Debug)]
-pub(crate) struct Postgres {
+pub(crate) struct QuorateDialect {
     /// The precedence at which the next outermost expression begins. Set only while extents are recorded, between
     /// expressions.
     outermost: Cell<Option<u8>>,
-    pub(crate) extents: RefCell<Extents>,
+    pub(crate) extents: RefCell<ExprExtents>,
     /// The names that began an operand of the form `name((`. Only these may be aggregates, unlike a function in FROM or VALUES.
     calls: RefCell<BTreeSet<Span>>,
 }
 
-impl Postgres {
-    pub(crate) fn new(outermost: Option<u8>) -> Postgres {
-        Postgres { outermost: Cell::new(outermost), extents: RefCell::default(), calls: RefCell::default() }
+impl QuorateDialect {
+    pub(crate) fn new(outermost: Option<u8>) -> QuorateDialect {
+        QuorateDialect { outermost: Cell::new(outermost), extents: RefCell::default(), calls: RefCell::default() }
     }
 
     /// Whether the parenthesis that was read last follows a name that may be an aggregate's.
@@ -78,7 +78,7 @@ macro_rules! as_in_base {
     };
 }
 
-impl Dialect for Postgres {
+impl Dialect for QuorateDialect {
     as_in_base! {
         supports_cte_materialization,
         supports_filter_during_aggregation,
@@ -333,7 +333,7 @@ fn begins_interval(token: &Token) -> bool {
 
 /// Whether a query that sqlparser would take for an expression begins `ahead` tokens from here. It recognizes only
 /// SELECT and WITH.
-fn begins_unusual_query(dialect: &Postgres, parser: &Parser<'_>, ahead: usize) -> bool {
+fn begins_unusual_query(dialect: &QuorateDialect, parser: &Parser<'_>, ahead: usize) -> bool {
     let begins_rows = |at: usize| match keyword(token(parser, at)) {
         // `values` may be the name of a column.
         K::VALUES => *token(parser, at + 1) == Token::LParen,

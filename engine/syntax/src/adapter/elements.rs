@@ -2,9 +2,9 @@
 //! statements after CREATE SCHEMA. Each element is read by itself; sqlparser gets the others.
 
 use crate::error::is_significant;
-use crate::lex::token_cursor::{Cursor, is_word};
+use crate::lex::token_cursor::{TokenCursor, is_word};
 use crate::statement::StatementKind;
-use crate::statement::definition::Definition;
+use crate::statement::definition::DdlStatement;
 use quorate_sort::IndirectSort;
 use quorate_types::error::Result;
 use sqlparser::ast;
@@ -12,13 +12,13 @@ use sqlparser::tokenizer::{Token, TokenWithSpan};
 
 /// `LIKE source INCLUDING ...`
 #[derive(Clone, Debug)]
-pub struct Like {
+pub struct LikeClause {
     pub source: ast::ObjectName,
-    /// The words of [`Like::PARTS`] that are included.
+    /// The words of [`LikeClause::PARTS`] that are included.
     including: Vec<&'static str>,
 }
 
-impl Like {
+impl LikeClause {
     const PARTS: [&str; 9] = [
         "comments",
         "compression",
@@ -32,8 +32,8 @@ impl Like {
     ];
 
     /// The LIKE that gives a new partition the columns of its parent.
-    pub(crate) fn of_parent(source: ast::ObjectName) -> Like {
-        Like { source, including: vec!["defaults", "generated"] }
+    pub(crate) fn of_parent(source: ast::ObjectName) -> LikeClause {
+        LikeClause { source, including: vec!["defaults", "generated"] }
     }
 
     /// Whether a part of the source is copied, such as `defaults`.
@@ -41,16 +41,18 @@ impl Like {
         self.including.contains(&part)
     }
 
-    fn read(cursor: &mut Cursor<'_>) -> Result<Like> {
+    fn read(cursor: &mut TokenCursor<'_>) -> Result<LikeClause> {
         cursor.expect("like")?;
-        let mut like = Like { source: cursor.object_name()?, including: Vec::new() };
+        let mut like = LikeClause { source: cursor.object_name()?, including: Vec::new() };
         while !cursor.at_end() {
             let includes = cursor.eat("including");
             if !includes {
                 cursor.expect("excluding")?;
             }
-            let parts: Vec<&str> =
-                Like::PARTS.into_iter().filter(|part| cursor.is_word(0, part) || cursor.is_word(0, "all")).collect();
+            let parts: Vec<&str> = LikeClause::PARTS
+                .into_iter()
+                .filter(|part| cursor.is_word(0, part) || cursor.is_word(0, "all"))
+                .collect();
             if parts.is_empty() {
                 return Err(cursor.unexpected());
             }
@@ -89,7 +91,7 @@ pub(crate) fn separators(tokens: &[TokenWithSpan]) -> Option<Vec<usize>> {
 
 /// Parses a CREATE TABLE with LIKE, or a CREATE SCHEMA with statements. For any other statement it consumes nothing and
 /// returns `None`.
-pub(crate) fn create(cursor: &mut Cursor<'_>) -> Result<Option<StatementKind>> {
+pub(crate) fn create(cursor: &mut TokenCursor<'_>) -> Result<Option<StatementKind>> {
     let definition = match cursor.is_word(1, "schema") {
         true => schema_with_elements(cursor)?,
         false if (1..4).any(|ahead| cursor.is_word(ahead, "table")) => table_with_like(cursor)?,
@@ -99,20 +101,20 @@ pub(crate) fn create(cursor: &mut Cursor<'_>) -> Result<Option<StatementKind>> {
     Ok(definition.map(|definition| StatementKind::Definition(Box::new(definition))))
 }
 
-pub(crate) fn statement(cursor: &Cursor<'_>, tokens: &[TokenWithSpan]) -> Result<ast::Statement> {
+pub(crate) fn statement(cursor: &TokenCursor<'_>, tokens: &[TokenWithSpan]) -> Result<ast::Statement> {
     let mut cursor = cursor.over(tokens);
     let statement = cursor.parse(|parser| parser.parse_statement())?;
     cursor.expect_end().map(|()| statement)
 }
 
-pub(crate) fn table_with_like(cursor: &Cursor<'_>) -> Result<Option<Definition>> {
+pub(crate) fn table_with_like(cursor: &TokenCursor<'_>) -> Result<Option<DdlStatement>> {
     let tokens = cursor.rest();
     let Some(separators) = separators(tokens) else { return Ok(None) };
     let (mut likes, mut others) = (Vec::new(), Vec::new());
     for pair in separators.windows(2) {
         let mut element = cursor.over(&tokens[pair[0] + 1..pair[1]]);
         match element.is_word(0, "like") {
-            true => likes.push(Like::read(&mut element)?),
+            true => likes.push(LikeClause::read(&mut element)?),
             // The first element has no comma before it.
             false => others.push(&tokens[pair[0] + usize::from(others.is_empty())..pair[1]]),
         }
@@ -120,10 +122,10 @@ pub(crate) fn table_with_like(cursor: &Cursor<'_>) -> Result<Option<Definition>>
     let ([open, .., close], false) = (separators.as_slice(), likes.is_empty()) else { return Ok(None) };
     let rest = [&tokens[..=*open], &others.concat(), &tokens[*close..]].concat();
     let ast::Statement::CreateTable(create) = statement(cursor, &rest)? else { return Ok(None) };
-    Ok(Some(Definition::CreateTable { create: Box::new(create), likes }))
+    Ok(Some(DdlStatement::CreateTable { create: Box::new(create), likes }))
 }
 
-fn schema_with_elements(cursor: &Cursor<'_>) -> Result<Option<Definition>> {
+fn schema_with_elements(cursor: &TokenCursor<'_>) -> Result<Option<DdlStatement>> {
     let tokens = cursor.rest();
     let words: Vec<usize> = with_depths(tokens).filter(|(_, depth)| *depth == 0).map(|(at, _)| at).collect();
     // CREATE and GRANT do not always begin an element: CREATE is also a privilege, and GRANT OPTION a clause.
@@ -153,5 +155,5 @@ fn schema_with_elements(cursor: &Cursor<'_>) -> Result<Option<Definition>> {
     }
     elements.indirect_sort_by_key(|(order, _)| *order);
     let schema = Box::new(statement(cursor, &tokens[..starts[0]])?);
-    Ok(Some(Definition::CreateSchema { schema, elements: elements.into_iter().map(|(_, sql)| sql).collect() }))
+    Ok(Some(DdlStatement::CreateSchema { schema, elements: elements.into_iter().map(|(_, sql)| sql).collect() }))
 }

@@ -3,7 +3,7 @@
 
 use crate::front::{parse_expr, parse_tokens};
 use crate::lex::outline::Outline;
-use crate::lex::place::{Extents, Places, bytes_of};
+use crate::lex::place::{ExprExtents, SourceText, bytes_of};
 use crate::lex::tokens::tokenize_at;
 use quorate_types::error::{Error, Result};
 use sqlparser::ast::{Expr, Spanned};
@@ -23,8 +23,8 @@ pub struct ExpressionTexts<'a> {
 impl<'a> ExpressionTexts<'a> {
     /// Reads the statement at `bytes` of a text.
     pub fn of(sql: &'a str, bytes: Range<usize>) -> Result<ExpressionTexts<'a>> {
-        let (extents, text) = (RefCell::<Extents>::default(), sql.get(bytes.clone()).unwrap_or_default());
-        parse_tokens(Places::recording(sql, &extents), &|| tokenize_at(text, bytes.start))?;
+        let (extents, text) = (RefCell::<ExprExtents>::default(), sql.get(bytes.clone()).unwrap_or_default());
+        parse_tokens(SourceText::recording(sql, &extents), &|| tokenize_at(text, bytes.start))?;
         let mut texts = ExpressionTexts { placed: BTreeMap::new(), others: Vec::new() };
         for (span, bytes) in extents.take() {
             let text = sql.get(bytes).unwrap_or_default();

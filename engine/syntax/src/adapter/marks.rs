@@ -17,7 +17,7 @@ use sqlparser::tokenizer::Token;
 
 /// A clause that is passed as a name.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
-pub enum Mark {
+pub enum ClauseMark {
     Ties,
     Next,
     Distinct,
@@ -31,36 +31,36 @@ pub enum Mark {
     NotNull,
 }
 
-impl Mark {
-    const NAMED: [(Mark, &str); 10] = [
-        (Mark::Ties, "TIES"),
-        (Mark::Next, "NEXT"),
-        (Mark::Distinct, "DISTINCT"),
-        (Mark::ExcludeRow, "EXCLUDE_ROW"),
-        (Mark::ExcludeGroup, "EXCLUDE_GROUP"),
-        (Mark::ExcludeTies, "EXCLUDE_TIES"),
-        (Mark::Sample, "SAMPLE"),
-        (Mark::Source, "SOURCE"),
-        (Mark::Virtual, "VIRTUAL"),
-        (Mark::NotNull, "NOT_NULL"),
+impl ClauseMark {
+    const NAMED: [(ClauseMark, &str); 10] = [
+        (ClauseMark::Ties, "TIES"),
+        (ClauseMark::Next, "NEXT"),
+        (ClauseMark::Distinct, "DISTINCT"),
+        (ClauseMark::ExcludeRow, "EXCLUDE_ROW"),
+        (ClauseMark::ExcludeGroup, "EXCLUDE_GROUP"),
+        (ClauseMark::ExcludeTies, "EXCLUDE_TIES"),
+        (ClauseMark::Sample, "SAMPLE"),
+        (ClauseMark::Source, "SOURCE"),
+        (ClauseMark::Virtual, "VIRTUAL"),
+        (ClauseMark::NotNull, "NOT_NULL"),
     ];
 
     /// The mark that an expression is.
-    pub fn of(expr: &Expr) -> Option<Mark> {
+    pub fn of(expr: &Expr) -> Option<ClauseMark> {
         let Expr::Identifier(name) = expr else { return None };
-        Mark::of_name(&name.value)
+        ClauseMark::of_name(&name.value)
     }
 
     /// The mark that a name, or a part of one, is.
-    pub fn of_name(name: &str) -> Option<Mark> {
+    pub fn of_name(name: &str) -> Option<ClauseMark> {
         let name = name.strip_prefix('\0')?;
-        Mark::NAMED.into_iter().find_map(|(mark, known)| (known == name).then_some(mark))
+        ClauseMark::NAMED.into_iter().find_map(|(mark, known)| (known == name).then_some(mark))
     }
 }
 
 /// An item of FROM with TABLESAMPLE.
 #[derive(Debug)]
-pub struct Sample<'t> {
+pub struct SampledTable<'t> {
     /// The item without the clause.
     pub plain: TableFactor,
     pub name: &'t ObjectName,
@@ -70,16 +70,16 @@ pub struct Sample<'t> {
     pub seed: Option<&'t Expr>,
 }
 
-impl Sample<'_> {
+impl SampledTable<'_> {
     /// The parts of an item, if it has TABLESAMPLE.
-    pub fn of(factor: &TableFactor) -> Option<Sample<'_>> {
+    pub fn of(factor: &TableFactor) -> Option<SampledTable<'_>> {
         let TableFactor::Table { name, args: None, with_hints, .. } = factor else { return None };
         let [mark, Expr::Function(method), seed @ ..] = with_hints.as_slice() else { return None };
-        let mut plain = (Mark::of(mark) == Some(Mark::Sample)).then(|| factor.clone())?;
+        let mut plain = (ClauseMark::of(mark) == Some(ClauseMark::Sample)).then(|| factor.clone())?;
         if let TableFactor::Table { with_hints, .. } = &mut plain {
             with_hints.clear();
         }
-        Some(Sample { plain, name, method, seed: seed.first() })
+        Some(SampledTable { plain, name, method, seed: seed.first() })
     }
 }
 

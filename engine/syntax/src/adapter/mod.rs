@@ -24,8 +24,8 @@ pub(crate) mod targets;
 
 pub(crate) use spellings::respell;
 
-use crate::lex::depth::Depth;
-use crate::lex::place::Places;
+use crate::lex::depth::NestingDepth;
+use crate::lex::place::SourceText;
 use quorate_types::error::Result;
 use sqlparser::tokenizer::TokenWithSpan;
 use std::borrow::Cow;
@@ -34,7 +34,11 @@ use table::{DeleteSets, KeyOptions};
 type Rewritten<'t> = (Cow<'t, [TokenWithSpan]>, Vec<DeleteSets>, Vec<KeyOptions>);
 
 /// Returns the tokens of one statement as sqlparser can parse them, and the clauses that were taken out of its keys.
-pub(crate) fn rewrite<'t>(places: Places<'_>, tokens: &'t [TokenWithSpan], depth: Depth) -> Result<Rewritten<'t>> {
+pub(crate) fn rewrite<'t>(
+    places: SourceText<'_>,
+    tokens: &'t [TokenWithSpan],
+    depth: NestingDepth,
+) -> Result<Rewritten<'t>> {
     let (delete_sets, mut tokens) = match table::take(places, tokens, depth)? {
         Some((sets, rest)) => (sets, Cow::Owned(rest)),
         None => (Vec::new(), Cow::Borrowed(tokens)),

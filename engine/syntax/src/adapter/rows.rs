@@ -12,8 +12,8 @@
 //! Invariant: [`BulkRows::trees`] gives the rows that sqlparser would have built, spans included.
 
 use crate::front::{parse_part, parse_tokens};
-use crate::lex::lexer::{Lexeme, Lexer, Rare, Token};
-use crate::lex::place::{Places, span_of};
+use crate::lex::lexer::{Lexeme, Lexer, RareToken, Token};
+use crate::lex::place::{SourceText, span_of};
 use crate::lex::tokens::tokenize_at;
 use crate::lex::{strings, weight};
 use crate::statement::{Statement, StatementKind};
@@ -54,7 +54,7 @@ pub struct BulkRows {
 
 /// One value, without its cast.
 #[derive(Debug, PartialEq, Eq)]
-pub enum Constant<'a> {
+pub enum RowConstant<'a> {
     Null,
     Bool(bool),
     /// The digits, perhaps behind a minus sign.
@@ -99,17 +99,17 @@ impl BulkRows {
     }
 
     /// The value at a position of a row, and the number of its cast for [`BulkRows::cast`].
-    pub fn get(&self, row: usize, at: usize) -> Result<(Constant<'_>, Option<usize>)> {
+    pub fn get(&self, row: usize, at: usize) -> Result<(RowConstant<'_>, Option<usize>)> {
         let cell = self.cells[row * self.width + at];
         let text = &self.text[cell.start as usize..cell.value_end as usize];
         let constant = match cell.kind {
-            Kind::Null => Constant::Null,
-            Kind::Bool(value) => Constant::Bool(value),
-            Kind::Number => Constant::Number(text),
-            Kind::String => Constant::String(unquoted(text)),
-            Kind::EscapedString => Constant::String(strings::escaped(text)?.into()),
-            Kind::Parameter => Constant::Parameter(text),
-            Kind::Expression(number) => Constant::Expression(number.into()),
+            Kind::Null => RowConstant::Null,
+            Kind::Bool(value) => RowConstant::Bool(value),
+            Kind::Number => RowConstant::Number(text),
+            Kind::String => RowConstant::String(unquoted(text)),
+            Kind::EscapedString => RowConstant::String(strings::escaped(text)?.into()),
+            Kind::Parameter => RowConstant::Parameter(text),
+            Kind::Expression(number) => RowConstant::Expression(number.into()),
         };
         Ok((constant, cell.cast.map(usize::from)))
     }
@@ -177,12 +177,12 @@ fn unquoted(string: &str) -> Cow<'_, str> {
 /// Parses one value of a text that begins at `base`.
 fn tree_of(text: &str, base: usize, bytes: Range<usize>) -> Result<Expr> {
     let start = base + bytes.start;
-    parse_part(Places::new(text), (&text[bytes], start), |parser| parser.parse_expr())
+    parse_part(SourceText::new(text), (&text[bytes], start), |parser| parser.parse_expr())
 }
 
 /// Parses `text`, the part of a request from the byte `base` on, if it is one long INSERT with rows of constants. The tree of the
 /// statement has only the first of them.
-pub(crate) fn parse_bulk(places: Places<'_>, text: &str, base: usize) -> Option<Statement> {
+pub(crate) fn parse_bulk(places: SourceText<'_>, text: &str, base: usize) -> Option<Statement> {
     if text.len() < MIN_BYTES {
         return None;
     }
@@ -299,7 +299,7 @@ impl<'a> Reader<'a> {
             Token::Integer | Token::Decimal => Kind::Number,
             Token::Text => Kind::String,
             Token::Placeholder => Kind::Parameter,
-            Token::Other(Rare::String) if self.first_byte(first).eq_ignore_ascii_case(&b'e') => {
+            Token::Other(RareToken::String) if self.first_byte(first).eq_ignore_ascii_case(&b'e') => {
                 strings::escaped(self.text_of(first)).ok().map(|_| Kind::EscapedString)?
             }
             Token::Symbol if self.text_of(first) == "-" && next.start == first.end => {
@@ -422,12 +422,12 @@ mod tests {
         let sql = padded("INSERT INTO t VALUES (-1, 'it''s'::text, E'\\t'), ($1::text, true, DEFAULT)");
         let rows = parse(&sql).unwrap()[0].rows.clone().unwrap();
         let expected = [
-            (Constant::Number("-1"), None),
-            (Constant::String("it's".into()), Some(0)),
-            (Constant::String("\t".into()), None),
-            (Constant::Parameter("$1"), Some(0)),
-            (Constant::Bool(true), None),
-            (Constant::Expression(0), None),
+            (RowConstant::Number("-1"), None),
+            (RowConstant::String("it's".into()), Some(0)),
+            (RowConstant::String("\t".into()), None),
+            (RowConstant::Parameter("$1"), Some(0)),
+            (RowConstant::Bool(true), None),
+            (RowConstant::Expression(0), None),
         ];
         assert_eq!(Vec::from_iter((0..6).map(|at| rows.get(at / 3, at % 3).unwrap())), expected);
     }

@@ -11,10 +11,10 @@
 use super::elements::with_depths;
 use super::spellings::{at_end_of, insert_all};
 use crate::error;
-use crate::lex::depth::Depth;
-use crate::lex::place::Places;
-use crate::lex::token_cursor::{Cursor, is_word};
-use crate::statement::view::{Options, options};
+use crate::lex::depth::NestingDepth;
+use crate::lex::place::SourceText;
+use crate::lex::token_cursor::{TokenCursor, is_word};
+use crate::statement::view::{ViewOptions, options};
 use quorate_types::error::{Error, Result};
 use sqlparser::ast;
 use sqlparser::tokenizer::{Location, Token, TokenWithSpan, Whitespace};
@@ -37,16 +37,16 @@ pub struct KeyOptions {
     pub place: Range<Location>,
     /// A column may have both a PRIMARY KEY and a UNIQUE.
     pub is_primary: bool,
-    pub options: Options,
+    pub options: ViewOptions,
 }
 
 /// Takes the storage options out of the keys of CREATE TABLE or ALTER TABLE.
 pub(super) fn take_key_options(
-    places: Places<'_>,
+    places: SourceText<'_>,
     tokens: &mut Cow<'_, [TokenWithSpan]>,
-    depth: Depth,
+    depth: NestingDepth,
 ) -> Result<Vec<KeyOptions>> {
-    let head = Cursor::new(places, tokens, depth);
+    let head = TokenCursor::new(places, tokens, depth);
     let level = match (1..4).any(|at| head.is_word(at, "table")) {
         true if head.is_word(0, "create") => 1,
         true if head.is_word(0, "alter") => 0,
@@ -55,7 +55,7 @@ pub(super) fn take_key_options(
     let (mut found, mut taken, mut start, mut is_primary) = (Vec::new(), Vec::new(), Location::empty(), None);
     for (at, own) in with_depths(tokens).filter(|(_, own)| *own <= level) {
         let TokenWithSpan { token, span } = &tokens[at];
-        let mut cursor = Cursor::new(places, &tokens[at + 1..], depth);
+        let mut cursor = TokenCursor::new(places, &tokens[at + 1..], depth);
         match (token, is_primary) {
             _ if own < level && is_word(token, "as") => break,
             _ if own < level || *token == Token::Comma => (start, is_primary) = (span.start, None),
@@ -79,9 +79,9 @@ pub(super) fn take_key_options(
 
 /// Returns the column lists that were removed and the remaining tokens; `None` if nothing needs to change.
 pub(super) fn take(
-    places: Places<'_>,
+    places: SourceText<'_>,
     tokens: &[TokenWithSpan],
-    depth: Depth,
+    depth: NestingDepth,
 ) -> Result<Option<(Vec<DeleteSets>, Vec<TokenWithSpan>)>> {
     let words: Vec<usize> = (0..tokens.len()).filter(|at| error::is_significant(&tokens[*at])).collect();
     let is = |at: usize, word: &str| words.get(at).is_some_and(|token| is_word(&tokens[*token].token, word));
@@ -115,7 +115,7 @@ pub(super) fn take(
             let message = format!("a column list with {action} is only supported for ON DELETE actions");
             return Err(Error::unsupported(message, hint));
         }
-        let mut cursor = Cursor::new(places, &tokens[words[at + 4]..], depth);
+        let mut cursor = TokenCursor::new(places, &tokens[words[at + 4]..], depth);
         let before = cursor.left();
         let columns = cursor.idents()?;
         let taken = words[at + 4]..words[at + 4] + (before - cursor.left());
@@ -130,7 +130,7 @@ pub(super) fn take(
 /// Column options of other dialects, which sqlparser consumes and then drops without an error.
 const SWALLOWED: [&str; 7] = ["autoincrement", "auto_increment", "asc", "desc", "as", "srid", "identity"];
 
-fn refuse_swallowed(places: &Places<'_>, tokens: &[TokenWithSpan], words: &[usize]) -> Result<()> {
+fn refuse_swallowed(places: &SourceText<'_>, tokens: &[TokenWithSpan], words: &[usize]) -> Result<()> {
     let token = |at: usize| words.get(at).map(|place| &tokens[*place].token);
     let is = |at: usize, word: &str| token(at).is_some_and(|token| is_word(token, word));
     let is_create = is(0, "create") && (1..4).any(|at| is(at, "table"));

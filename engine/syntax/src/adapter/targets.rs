@@ -1,7 +1,7 @@
 //! Subscripts in the targets of SET and in the column list of INSERT, where sqlparser reads only names. See [`TARGET`].
 
 use super::spellings::{TARGET, at_end_of, behind, insert_all, places};
-use crate::lex::place::{Places, bytes_of};
+use crate::lex::place::{SourceText, bytes_of};
 use crate::lex::token_cursor::is_word;
 use quorate_types::error::Result;
 use sqlparser::ast::{Expr, Ident};
@@ -9,7 +9,7 @@ use sqlparser::tokenizer::{Token, TokenWithSpan, Whitespace};
 use std::ops::Range;
 
 /// The most tokens that are packed into one name. The stack that is reserved for a statement does not account for them.
-const MOST_HIDDEN: usize = 48;
+const MAX_HIDDEN: usize = 48;
 
 pub(crate) fn respell(tokens: &mut Vec<TokenWithSpan>) {
     if !tokens.iter().any(|token| token.token == Token::LBracket) {
@@ -18,7 +18,7 @@ pub(crate) fn respell(tokens: &mut Vec<TokenWithSpan>) {
     let places = places(tokens);
     let token = |at: usize| places.get(at).map(|place| &tokens[*place].token);
     let (assigned, listed) = find(&token, places.len());
-    for steps in listed.into_iter().filter(|steps| (1..=MOST_HIDDEN).contains(&steps.len())) {
+    for steps in listed.into_iter().filter(|steps| (1..=MAX_HIDDEN).contains(&steps.len())) {
         let own = &places[steps];
         // Each token stays at its distance from the first, so that `parse_steps` gives it its own span again.
         let (span, mut text) = (tokens[own[0]].span.union(&tokens[own[own.len() - 1]].span), String::new());
@@ -42,7 +42,7 @@ pub(crate) fn respell(tokens: &mut Vec<TokenWithSpan>) {
 pub fn parse_steps(part: &Ident) -> Result<Option<Expr>> {
     let Some(steps) = part.value.strip_prefix(TARGET) else { return Ok(None) };
     let base = bytes_of(part.span).map_or(0, |bytes| bytes.start.saturating_sub(1));
-    crate::front::parse_part(Places::new(""), (&format!("a{steps}"), base), |parser| parser.parse_expr()).map(Some)
+    crate::front::parse_part(SourceText::new(""), (&format!("a{steps}"), base), |parser| parser.parse_expr()).map(Some)
 }
 
 /// Finds the targets with subscripts: the first bracket of each target before `=`, and the tokens from the first

@@ -6,19 +6,20 @@ pub(crate) mod script;
 use crate::adapter::rows::parse_bulk;
 use crate::adapter::{self, respell};
 use crate::error;
-use crate::grammar::{self, Valid};
-use crate::lex::depth::Depth;
-use crate::lex::place::Places;
-use crate::lex::token_cursor::{Cursor, is_word};
+use crate::grammar::{self, ValidStatement};
+use crate::lex::depth::NestingDepth;
+use crate::lex::place::SourceText;
+use crate::lex::token_cursor::{TokenCursor, is_word};
 use crate::lex::tokens::{tokenize, tokenize_at};
 use crate::statement::copy::copy;
 use crate::statement::transaction::transaction;
 use crate::statement::{
-    Discard, Statement, StatementKind, absent, access, as_of, cursor as cursor_statement, definition, routine, settings,
+    DiscardTarget, Statement, StatementKind, absent, access, as_of, cursor as cursor_statement, definition, routine,
+    settings,
 };
 use quorate_types::error::{Error, Result, SqlState};
 use quorate_types::meter;
-use quorate_types::stack::Room;
+use quorate_types::stack::StackAllowance;
 use sqlparser::ast;
 use sqlparser::ast::helpers::stmt_create_table::CreateTableBuilder;
 use sqlparser::parser::{Parser, ParserError};
@@ -27,7 +28,7 @@ use sqlparser::tokenizer::{Token, TokenWithSpan};
 /// Longest text of one request.
 const MAX_BYTES: usize = 64 << 20;
 /// Enough tokens to tell the kind of a statement.
-const HEAD: usize = 8;
+const HEAD_TOKENS: usize = 8;
 
 /// The statements of a text; empty ones are left out. Positions of errors are byte offsets of the text.
 pub fn parse(sql: &str) -> Result<Vec<Statement>> {
@@ -39,7 +40,7 @@ pub fn parse(sql: &str) -> Result<Vec<Statement>> {
 
 /// Parses whole statements at some bytes of a text, and charges them to the session.
 fn parse_piece(sql: &str, piece: std::ops::Range<usize>) -> Result<Vec<Statement>> {
-    let (places, base, text) = (Places::new(sql), piece.start, &sql[piece]);
+    let (places, base, text) = (SourceText::new(sql), piece.start, &sql[piece]);
     meter::run(|| {
         let mut statements = match parse_bulk(places, text, base) {
             Some(insert) => vec![insert],
@@ -56,13 +57,13 @@ fn parse_piece(sql: &str, piece: std::ops::Range<usize>) -> Result<Vec<Statement
 
 /// Parses a text without the fast path for bulk rows.
 pub(crate) fn parse_all(sql: &str) -> Result<Vec<Statement>> {
-    parse_tokens(Places::new(sql), &|| tokenize(sql))
+    parse_tokens(SourceText::new(sql), &|| tokenize(sql))
 }
 
 /// Parses the statements in the tokens that `as_written` returns. It is called again if a statement needs a second
 /// attempt.
 pub(crate) fn parse_tokens(
-    places: Places<'_>,
+    places: SourceText<'_>,
     as_written: &dyn Fn() -> Result<Vec<TokenWithSpan>>,
 ) -> Result<Vec<Statement>> {
     let mut tokens = as_written()?;
@@ -89,14 +90,16 @@ pub(crate) fn parse_tokens(
 
 /// Second attempt after a syntax error: checks the original tokens against PostgreSQL's grammar, and parses them as it
 /// classified them.
-fn read_again(places: Places<'_>, tokens: &[TokenWithSpan], error: Error) -> Result<Statement> {
+fn read_again(places: SourceText<'_>, tokens: &[TokenWithSpan], error: Error) -> Result<Statement> {
     match grammar::recognize(tokens).ok_or(error)? {
-        Valid::Absent(kind) => Err(absent_kind(&kind).or_span_of(&Cursor::new(places, tokens, Depth::default()))),
-        Valid::Newer(refusal, span) => Err(match places.span(span) {
+        ValidStatement::Absent(kind) => {
+            Err(absent_kind(&kind).or_span_of(&TokenCursor::new(places, tokens, NestingDepth::default())))
+        }
+        ValidStatement::Newer(refusal, span) => Err(match places.span(span) {
             Some((start, end)) => refusal.with_span(start, end),
             None => refusal,
         }),
-        Valid::Tokens(mut tokens) => {
+        ValidStatement::Tokens(mut tokens) => {
             respell(&mut tokens);
             statement(places, &tokens)
                 .map_err(|error| if error::is_unreadable(&error) { error::lacking(&error) } else { error })
@@ -111,13 +114,13 @@ fn absent_kind(kind: &str) -> Error {
 
 /// Parses an expression on its own, exactly as inside a statement.
 pub fn parse_expr(text: &str) -> Result<ast::Expr> {
-    parse_part(Places::new(text), (text, 0), |parser| parser.parse_expr())
+    parse_part(SourceText::new(text), (text, 0), |parser| parser.parse_expr())
 }
 
 /// Parses the part of a statement that begins at the byte `base` with one rule of sqlparser's grammar. Like a statement, it
 /// is respelled, and parsed again after a syntax error if PostgreSQL accepts it in a select list.
 pub(crate) fn parse_part<T>(
-    places: Places<'_>,
+    places: SourceText<'_>,
     (part, base): (&str, usize),
     rule: impl Fn(&mut Parser<'_>) -> Result<T, ParserError>,
 ) -> Result<T> {
@@ -128,41 +131,43 @@ pub(crate) fn parse_part<T>(
     read(tokenize_at(part, base)?).or_else(|error| {
         let select = TokenWithSpan::wrap(Token::make_keyword("SELECT"));
         match grammar::recognize(&[vec![select], tokenize_at(part, base)?].concat()) {
-            Some(Valid::Tokens(tokens)) if error::is_unreadable(&error) => read(tokens.into_iter().skip(1).collect()),
-            Some(Valid::Newer(refusal, _)) if error::is_unreadable(&error) => Err(refusal),
+            Some(ValidStatement::Tokens(tokens)) if error::is_unreadable(&error) => {
+                read(tokens.into_iter().skip(1).collect())
+            }
+            Some(ValidStatement::Newer(refusal, _)) if error::is_unreadable(&error) => Err(refusal),
             _ => Err(error),
         }
     })
 }
 
 /// Parses a whole text with one of our own rules.
-pub(crate) fn read_part<T>(text: &str, rule: impl FnOnce(&mut Cursor<'_>) -> Result<T>) -> Result<T> {
-    read_tokens(Places::new(text), &tokenize(text)?, rule)
+pub(crate) fn read_part<T>(text: &str, rule: impl FnOnce(&mut TokenCursor<'_>) -> Result<T>) -> Result<T> {
+    read_tokens(SourceText::new(text), &tokenize(text)?, rule)
 }
 
 fn read_tokens<T>(
-    places: Places<'_>,
+    places: SourceText<'_>,
     tokens: &[TokenWithSpan],
-    rule: impl FnOnce(&mut Cursor<'_>) -> Result<T>,
+    rule: impl FnOnce(&mut TokenCursor<'_>) -> Result<T>,
 ) -> Result<T> {
-    let depth = Depth::of(tokens)?;
+    let depth = NestingDepth::of(tokens)?;
     depth.room().provide(|| {
-        let mut cursor = Cursor::new(places, tokens, depth);
+        let mut cursor = TokenCursor::new(places, tokens, depth);
         let part = rule(&mut cursor)?;
         cursor.expect_end().map(|()| part)
     })
 }
 
 /// The stack that the tree of an expression may need; none if the text does not tokenize or is too deep.
-pub fn room_of(text: &str) -> Room {
+pub fn room_of(text: &str) -> StackAllowance {
     let tokens = tokenize(text).unwrap_or_default();
-    Depth::of(&tokens).map_or(Room::default(), Depth::room)
+    NestingDepth::of(&tokens).map_or(StackAllowance::default(), NestingDepth::room)
 }
 
 /// The error for a statement that has parameters but no values. It points at the first parameter in `[start, end)`.
 pub fn no_parameter(sql: &str, (start, end): (usize, usize)) -> Error {
     let error = |name: &str| Error::new(SqlState::UNDEFINED_PARAMETER, format!("there is no parameter {name}"));
-    let places = Places::new(sql.get(start..end).unwrap_or_default());
+    let places = SourceText::new(sql.get(start..end).unwrap_or_default());
     let tokens = tokenize(places.text(0, end - start)).unwrap_or_default();
     let first = tokens.iter().find_map(|token| match &token.token {
         Token::Placeholder(name) => Some((name, places.span(token.span)?)),
@@ -174,13 +179,13 @@ pub fn no_parameter(sql: &str, (start, end): (usize, usize)) -> Error {
     }
 }
 
-fn statement(places: Places<'_>, tokens: &[TokenWithSpan]) -> Result<Statement> {
+fn statement(places: SourceText<'_>, tokens: &[TokenWithSpan]) -> Result<Statement> {
     meter::spend(tokens.len())?;
-    let depth = Depth::of(tokens)?;
+    let depth = NestingDepth::of(tokens)?;
     depth.room().provide(|| statement_of(places, tokens, depth))
 }
 
-fn statement_of(places: Places<'_>, tokens: &[TokenWithSpan], depth: Depth) -> Result<Statement> {
+fn statement_of(places: SourceText<'_>, tokens: &[TokenWithSpan], depth: NestingDepth) -> Result<Statement> {
     let significant = || tokens.iter().filter(|token| error::is_significant(token));
     let first = significant().next().and_then(|token| places.span(token.span));
     let last = significant().rev().find_map(|token| places.span(token.span));
@@ -188,7 +193,7 @@ fn statement_of(places: Places<'_>, tokens: &[TokenWithSpan], depth: Depth) -> R
     let taken = as_of::take(places, tokens)?;
     let (as_of, tokens) = taken.as_ref().map_or((None, tokens), |(as_of, rest)| (Some(*as_of), rest.as_slice()));
     let (tokens, delete_sets, key_options) = adapter::rewrite(places, tokens, depth)?;
-    let mut cursor = Cursor::new(places, &tokens, depth);
+    let mut cursor = TokenCursor::new(places, &tokens, depth);
     let kind = read(&mut cursor)?;
     cursor.expect_end()?;
     Ok(Statement {
@@ -205,7 +210,7 @@ fn statement_of(places: Places<'_>, tokens: &[TokenWithSpan], depth: Depth) -> R
 }
 
 /// The rest of the cursor as a statement of its own (EXPLAIN, PREPARE).
-pub(crate) fn inner(cursor: &mut Cursor<'_>) -> Result<Box<Statement>> {
+pub(crate) fn inner(cursor: &mut TokenCursor<'_>) -> Result<Box<Statement>> {
     let span = |token: &TokenWithSpan| cursor.places.span(token.span).unwrap_or((0, 0));
     let Some(first) = cursor.peek() else { return Err(cursor.unexpected()) };
     let last = cursor.rest().iter().rfind(|token| error::is_significant(token)).unwrap_or(first);
@@ -225,7 +230,7 @@ pub(crate) fn inner(cursor: &mut Cursor<'_>) -> Result<Box<Statement>> {
     }))
 }
 
-fn read(cursor: &mut Cursor<'_>) -> Result<StatementKind> {
+fn read(cursor: &mut TokenCursor<'_>) -> Result<StatementKind> {
     let word = match cursor.peek().map(|token| &token.token) {
         Some(Token::Word(word)) if word.quote_style.is_none() => word.value.to_lowercase(),
         Some(Token::LParen) => return sql(cursor),
@@ -281,7 +286,9 @@ fn read(cursor: &mut Cursor<'_>) -> Result<StatementKind> {
             crate::statement::statistics::statement(cursor)
         }
         "cluster" => after(cursor, crate::statement::tuning::cluster),
-        "checkpoint" => after(cursor, |_| Ok(StatementKind::Definition(Box::new(definition::Definition::Checkpoint)))),
+        "checkpoint" => {
+            after(cursor, |_| Ok(StatementKind::Definition(Box::new(definition::DdlStatement::Checkpoint))))
+        }
         "reindex" => after(cursor, crate::statement::reindex::reindex),
         "alter" if is_split(cursor) => split(cursor),
         "create" | "alter" | "drop" if routine::is_about_routines(cursor) => routine::statement(cursor),
@@ -317,19 +324,19 @@ fn read(cursor: &mut Cursor<'_>) -> Result<StatementKind> {
 }
 
 fn after(
-    cursor: &mut Cursor<'_>,
-    rule: impl FnOnce(&mut Cursor<'_>) -> Result<StatementKind>,
+    cursor: &mut TokenCursor<'_>,
+    rule: impl FnOnce(&mut TokenCursor<'_>) -> Result<StatementKind>,
 ) -> Result<StatementKind> {
     cursor.take();
     rule(cursor)
 }
 
 trait OrSpanOf {
-    fn or_span_of(self, cursor: &Cursor<'_>) -> Self;
+    fn or_span_of(self, cursor: &TokenCursor<'_>) -> Self;
 }
 
 impl OrSpanOf for Error {
-    fn or_span_of(self, cursor: &Cursor<'_>) -> Error {
+    fn or_span_of(self, cursor: &TokenCursor<'_>) -> Error {
         match cursor.peek().and_then(|token| cursor.places.span(token.span)) {
             Some((start, end)) => self.or_span(start, end),
             None => self,
@@ -350,7 +357,7 @@ fn unsupported(word: &str) -> Option<Error> {
 }
 
 /// Queries, DML and DDL: the rest belongs to sqlparser.
-fn sql(cursor: &mut Cursor<'_>) -> Result<StatementKind> {
+fn sql(cursor: &mut TokenCursor<'_>) -> Result<StatementKind> {
     use ast::Statement as S;
     let start = cursor.over(cursor.rest());
     let statement = match cursor.parse_rest(|parser| parser.parse_statement())? {
@@ -359,8 +366,8 @@ fn sql(cursor: &mut Cursor<'_>) -> Result<StatementKind> {
         usual @ (S::CreateTable(_) | S::CreateIndex(_) | S::Drop { .. }) => usual,
         // sqlparser also reads some statements on the kinds of objects that Quorate lacks.
         other => {
-            let head = start.rest().iter().filter(|token| error::is_significant(token)).take(HEAD);
-            if let Some(Valid::Absent(kind)) = grammar::recognize(&head.cloned().collect::<Vec<_>>()) {
+            let head = start.rest().iter().filter(|token| error::is_significant(token)).take(HEAD_TOKENS);
+            if let Some(ValidStatement::Absent(kind)) = grammar::recognize(&head.cloned().collect::<Vec<_>>()) {
                 return Err(absent_kind(&kind).or_span_of(&start));
             }
             other
@@ -387,7 +394,7 @@ fn select_into(mut query: Box<ast::Query>) -> ast::Statement {
 }
 
 /// Parses what follows PREPARE.
-fn prepare(cursor: &mut Cursor<'_>) -> Result<StatementKind> {
+fn prepare(cursor: &mut TokenCursor<'_>) -> Result<StatementKind> {
     if cursor.is_word(0, "transaction") && !cursor.is_word(1, "as") {
         cursor.take();
         return Ok(StatementKind::PrepareTransaction(cursor.string()?));
@@ -403,7 +410,7 @@ fn prepare(cursor: &mut Cursor<'_>) -> Result<StatementKind> {
 }
 
 /// Parses what follows EXECUTE.
-fn execute(cursor: &mut Cursor<'_>) -> Result<StatementKind> {
+fn execute(cursor: &mut TokenCursor<'_>) -> Result<StatementKind> {
     let name = cursor.name()?;
     let has_args = cursor.peek().is_some_and(|token| token.token == Token::LParen);
     let args = if has_args { cursor.exprs()? } else { Vec::new() };
@@ -411,14 +418,14 @@ fn execute(cursor: &mut Cursor<'_>) -> Result<StatementKind> {
 }
 
 /// The index of the EXECUTE in `CREATE TABLE ... AS EXECUTE`.
-fn executed_at(cursor: &Cursor<'_>) -> Option<usize> {
+fn executed_at(cursor: &TokenCursor<'_>) -> Option<usize> {
     let tokens = (1..4).any(|ahead| cursor.is_word(ahead, "table")).then(|| cursor.rest())?;
     let outer = adapter::elements::with_depths(tokens).filter(|(_, depth)| *depth == 0).map(|(at, _)| at);
     outer.skip_while(|at| !is_word(&tokens[*at].token, "as")).nth(1).filter(|at| is_word(&tokens[*at].token, "execute"))
 }
 
 /// Parses `CREATE TABLE ... AS EXECUTE`. The clauses of the table are read when the session has put the query in their midst.
-fn execute_into(cursor: &mut Cursor<'_>, at: usize) -> Result<StatementKind> {
+fn execute_into(cursor: &mut TokenCursor<'_>, at: usize) -> Result<StatementKind> {
     let left = cursor.left() - at;
     let ((), head) = cursor.with_text(|cursor| {
         while cursor.left() > left && cursor.take().is_some() {}
@@ -433,7 +440,7 @@ fn execute_into(cursor: &mut Cursor<'_>, at: usize) -> Result<StatementKind> {
 }
 
 /// Parses what follows DEALLOCATE.
-fn deallocate(cursor: &mut Cursor<'_>) -> Result<StatementKind> {
+fn deallocate(cursor: &mut TokenCursor<'_>) -> Result<StatementKind> {
     cursor.eat("prepare");
     if cursor.eat("all") {
         return Ok(StatementKind::Deallocate(None));
@@ -442,19 +449,19 @@ fn deallocate(cursor: &mut Cursor<'_>) -> Result<StatementKind> {
 }
 
 /// Parses what follows DISCARD.
-fn discard(cursor: &mut Cursor<'_>) -> Result<StatementKind> {
+fn discard(cursor: &mut TokenCursor<'_>) -> Result<StatementKind> {
     let what = match cursor.name()?.as_str() {
-        "all" => Discard::All,
-        "plans" => Discard::Plans,
-        "sequences" => Discard::Sequences,
-        "temp" | "temporary" => Discard::Temp,
+        "all" => DiscardTarget::All,
+        "plans" => DiscardTarget::Plans,
+        "sequences" => DiscardTarget::Sequences,
+        "temp" | "temporary" => DiscardTarget::Temp,
         _ => return Err(cursor.unexpected()),
     };
     Ok(StatementKind::Discard(what))
 }
 
 /// Parses what follows LOCK.
-fn lock_table(cursor: &mut Cursor<'_>) -> Result<StatementKind> {
+fn lock_table(cursor: &mut TokenCursor<'_>) -> Result<StatementKind> {
     cursor.eat("table");
     let mut tables = Vec::new();
     loop {
@@ -469,7 +476,7 @@ fn lock_table(cursor: &mut Cursor<'_>) -> Result<StatementKind> {
     Ok(StatementKind::LockTables { mode, tables, no_wait: cursor.eat("nowait") })
 }
 
-fn lock_mode(cursor: &mut Cursor<'_>) -> Result<super::TableLock> {
+fn lock_mode(cursor: &mut TokenCursor<'_>) -> Result<super::TableLock> {
     use super::TableLock as M;
     let modes = [
         ("access share mode", M::AccessShare),
@@ -485,7 +492,7 @@ fn lock_mode(cursor: &mut Cursor<'_>) -> Result<super::TableLock> {
 }
 
 /// `ALTER TABLE name SPLIT AT VALUES`: three tokens, then a name of one to five tokens, then SPLIT AT; the same for INDEX and UNSPLIT.
-fn is_split(cursor: &Cursor<'_>) -> bool {
+fn is_split(cursor: &TokenCursor<'_>) -> bool {
     let is_at = |ahead: usize| {
         let mut forms = [("split", "at"), ("unsplit", "at"), ("unsplit", "all")].into_iter();
         forms.any(|(first, second)| cursor.is_word(ahead, first) && cursor.is_word(ahead + 1, second))
@@ -493,7 +500,7 @@ fn is_split(cursor: &Cursor<'_>) -> bool {
     (cursor.is_word(1, "table") || cursor.is_word(1, "index")) && (3..=7).any(is_at)
 }
 
-fn split(cursor: &mut Cursor<'_>) -> Result<StatementKind> {
+fn split(cursor: &mut TokenCursor<'_>) -> Result<StatementKind> {
     let is_index = cursor.is_word(1, "index");
     cursor.expect(if is_index { "alter index" } else { "alter table" })?;
     let relation: ast::ObjectName = cursor.object_name()?;

@@ -6,7 +6,7 @@
 use super::{MAX_BYTES, parse, parse_piece};
 use crate::lex::lexer::Lexer;
 use crate::statement::Statement;
-use crate::statement::routine::Splitter;
+use crate::statement::routine::StatementSplitter;
 use quorate_types::error::Result;
 use quorate_types::interrupt;
 use std::ops::Range;
@@ -68,7 +68,7 @@ impl Script {
 }
 
 fn pieces_of(sql: &str) -> Result<Vec<Range<usize>>> {
-    let (mut pieces, mut start, mut splitter, mut has_ended) = (Vec::new(), 0, Splitter::default(), false);
+    let (mut pieces, mut start, mut splitter, mut has_ended) = (Vec::new(), 0, StatementSplitter::default(), false);
     // The first byte of the current statement, if it is an INSERT that follows others of its piece.
     let mut insert = None;
     for lexeme in Lexer::new(sql) {

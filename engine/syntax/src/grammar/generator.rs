@@ -3,25 +3,25 @@
 //! Each statement aims at one node of the grammar. It gets there by a random chain of rules, so that the node appears in many
 //! surroundings, and beside that chain it mostly takes the shortest way.
 
-use super::rules::{Node, RULES};
+use super::rules::{RULES, RuleNode};
 use std::collections::{BTreeMap, BTreeSet};
 
-type Rules = BTreeMap<&'static str, Node>;
+type Rules = BTreeMap<&'static str, RuleNode>;
 
 /// The number of words after which a statement takes only the shortest ways.
-const LONG: usize = 40;
+const LONG_STATEMENT_WORDS: usize = 40;
 
 /// One statement for each node of the grammar. `names` are the words that stand for `<name>`.
 pub(super) fn statements(seed: u64, names: &[&str]) -> Vec<String> {
     let rules = claimed();
     let (mut depths, mut places) = (BTreeMap::from([("statement", 0)]), Vec::new());
-    let mut uses: BTreeMap<&str, Vec<(&str, &Node)>> = BTreeMap::new();
+    let mut uses: BTreeMap<&str, Vec<(&str, &RuleNode)>> = BTreeMap::new();
     let mut open = std::collections::VecDeque::from(["statement"]);
     while let Some(rule) = open.pop_front() {
         let depth = depths[rule] + 1;
         walk(&rules[rule], &mut |node| {
             places.push((rule, node));
-            let Node::Rule(used) = node else { return };
+            let RuleNode::Rule(used) = node else { return };
             uses.entry(*used).or_default().push((rule, node));
             if !depths.contains_key(used) {
                 depths.insert(*used, depth);
@@ -49,7 +49,7 @@ pub(super) fn statements(seed: u64, names: &[&str]) -> Vec<String> {
         generator.derive(&rules["statement"], &chain);
         std::mem::take(&mut generator.words).join(" ")
     };
-    places.iter().copied().filter(|(_, node)| !matches!(node, Node::Choice(_))).map(derive).collect()
+    places.iter().copied().filter(|(_, node)| !matches!(node, RuleNode::Choice(_))).map(derive).collect()
 }
 
 /// The grammar without the forms that are left out.
@@ -59,7 +59,7 @@ fn claimed() -> Rules {
     let left_out: BTreeSet<_> =
         lines.flat_map(|(rule, words)| words.split_whitespace().map(move |it| (rule, it))).collect();
     let mut unused = left_out.clone();
-    let mut pruned = |(rule, node): (&&'static str, &Node)| {
+    let mut pruned = |(rule, node): (&&'static str, &RuleNode)| {
         let mut is_left_out = |word| {
             unused.remove(&(*rule, word));
             left_out.contains(&(*rule, word))
@@ -72,39 +72,39 @@ fn claimed() -> Rules {
 }
 
 /// A node without the ways that lead through some words; `None` if it has no other.
-fn without(node: &Node, is_left_out: &mut dyn FnMut(&'static str) -> bool) -> Option<Node> {
-    let mut each = |nodes: &[Node]| nodes.iter().map(|node| without(node, is_left_out)).collect::<Vec<_>>();
+fn without(node: &RuleNode, is_left_out: &mut dyn FnMut(&'static str) -> bool) -> Option<RuleNode> {
+    let mut each = |nodes: &[RuleNode]| nodes.iter().map(|node| without(node, is_left_out)).collect::<Vec<_>>();
     match node {
-        Node::Keyword(word) | Node::Symbol(word) | Node::Class(word) | Node::Rule(word) => {
+        RuleNode::Keyword(word) | RuleNode::Symbol(word) | RuleNode::Class(word) | RuleNode::Rule(word) => {
             (!is_left_out(word)).then(|| node.clone())
         }
-        Node::Sequence(nodes) => each(nodes).into_iter().collect::<Option<_>>().map(Node::Sequence),
-        Node::Choice(nodes) => {
-            Some(each(nodes).into_iter().flatten().collect::<Vec<_>>()).filter(|it| !it.is_empty()).map(Node::Choice)
-        }
-        Node::Repeated(item) => {
-            Some(without(item, is_left_out).map_or(Node::Sequence(Vec::new()), |it| Node::Repeated(Box::new(it))))
-        }
-        Node::Noise(item) => without(item, is_left_out),
-        Node::Added(_) => Some(Node::Sequence(Vec::new())),
-        Node::Newer(_) => None,
+        RuleNode::Sequence(nodes) => each(nodes).into_iter().collect::<Option<_>>().map(RuleNode::Sequence),
+        RuleNode::Choice(nodes) => Some(each(nodes).into_iter().flatten().collect::<Vec<_>>())
+            .filter(|it| !it.is_empty())
+            .map(RuleNode::Choice),
+        RuleNode::Repeated(item) => Some(
+            without(item, is_left_out).map_or(RuleNode::Sequence(Vec::new()), |it| RuleNode::Repeated(Box::new(it))),
+        ),
+        RuleNode::Noise(item) => without(item, is_left_out),
+        RuleNode::Added(_) => Some(RuleNode::Sequence(Vec::new())),
+        RuleNode::Newer(_) => None,
     }
 }
 
-fn parts(node: &Node) -> &[Node] {
+fn parts(node: &RuleNode) -> &[RuleNode] {
     match node {
-        Node::Sequence(nodes) | Node::Choice(nodes) => nodes,
-        Node::Repeated(item) => std::slice::from_ref(item),
+        RuleNode::Sequence(nodes) | RuleNode::Choice(nodes) => nodes,
+        RuleNode::Repeated(item) => std::slice::from_ref(item),
         _ => &[],
     }
 }
 
-fn walk<'n>(node: &'n Node, visit: &mut dyn FnMut(&'n Node)) {
+fn walk<'n>(node: &'n RuleNode, visit: &mut dyn FnMut(&'n RuleNode)) {
     visit(node);
     parts(node).iter().for_each(|part| walk(part, visit));
 }
 
-fn holds(node: &Node, wanted: &Node) -> bool {
+fn holds(node: &RuleNode, wanted: &RuleNode) -> bool {
     std::ptr::eq(node, wanted) || parts(node).iter().any(|part| holds(part, wanted))
 }
 
@@ -124,43 +124,43 @@ impl<'g> Generator<'g> {
         (self.state >> 33) as usize % bound
     }
 
-    fn length(&self, node: &Node) -> usize {
+    fn length(&self, node: &RuleNode) -> usize {
         match node {
-            Node::Rule(name) => self.lengths.get(name).copied().unwrap_or(LONG),
-            Node::Sequence(nodes) => nodes.iter().map(|node| self.length(node)).sum(),
-            Node::Choice(nodes) => nodes.iter().map(|node| self.length(node)).min().unwrap_or_default(),
-            Node::Repeated(_) => 0,
+            RuleNode::Rule(name) => self.lengths.get(name).copied().unwrap_or(LONG_STATEMENT_WORDS),
+            RuleNode::Sequence(nodes) => nodes.iter().map(|node| self.length(node)).sum(),
+            RuleNode::Choice(nodes) => nodes.iter().map(|node| self.length(node)).min().unwrap_or_default(),
+            RuleNode::Repeated(_) => 0,
             _ => 1,
         }
     }
 
     fn strays(&mut self) -> bool {
-        self.words.len() < LONG && self.below(8) == 0
+        self.words.len() < LONG_STATEMENT_WORDS && self.below(8) == 0
     }
 
     /// Appends the words of a node, passing through those of `chain`, the last one first.
-    fn derive(&mut self, node: &'g Node, chain: &[&Node]) {
+    fn derive(&mut self, node: &'g RuleNode, chain: &[&RuleNode]) {
         let chain = match chain {
             [rest @ .., next] if std::ptr::eq(*next, node) => rest,
             [.., next] if holds(node, next) => chain,
             _ => &[],
         };
-        let leads_on = |part: &&Node| chain.last().is_some_and(|next| holds(part, next));
+        let leads_on = |part: &&RuleNode| chain.last().is_some_and(|next| holds(part, next));
         match node {
-            Node::Keyword(word) | Node::Symbol(word) => self.words.push(word),
-            Node::Class(class) => {
+            RuleNode::Keyword(word) | RuleNode::Symbol(word) => self.words.push(word),
+            RuleNode::Class(class) => {
                 let word = self.word(class);
                 self.words.push(word);
             }
-            Node::Rule(name) => self.derive(&self.rules[name], chain),
-            Node::Sequence(nodes) => nodes.iter().for_each(|node| self.derive(node, chain)),
-            Node::Choice(nodes) => {
+            RuleNode::Rule(name) => self.derive(&self.rules[name], chain),
+            RuleNode::Sequence(nodes) => nodes.iter().for_each(|node| self.derive(node, chain)),
+            RuleNode::Choice(nodes) => {
                 let least = if self.strays() { usize::MAX } else { self.length(node) };
-                let short: Vec<&Node> = nodes.iter().filter(|node| self.length(node) <= least).collect();
+                let short: Vec<&RuleNode> = nodes.iter().filter(|node| self.length(node) <= least).collect();
                 let other = short[self.below(short.len())];
                 self.derive(nodes.iter().find(leads_on).unwrap_or(other), chain);
             }
-            Node::Repeated(item) => {
+            RuleNode::Repeated(item) => {
                 if leads_on(&&**item) {
                     self.derive(item, chain);
                 }
@@ -168,7 +168,7 @@ impl<'g> Generator<'g> {
                     self.derive(item, &[]);
                 }
             }
-            Node::Noise(_) | Node::Added(_) | Node::Newer(_) => {}
+            RuleNode::Noise(_) | RuleNode::Added(_) | RuleNode::Newer(_) => {}
         }
     }
 

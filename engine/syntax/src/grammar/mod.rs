@@ -23,7 +23,7 @@ use crate::lex::tokens::tokenize;
 use quorate_types::error::Error;
 use quorate_types::identifier::is_reserved_word;
 use quorate_types::stack::deeper;
-use rules::{Node, RULES};
+use rules::{RULES, RuleNode};
 use sqlparser::keywords::Keyword;
 use sqlparser::tokenizer::{self, Span, Token, TokenWithSpan};
 use std::collections::{BTreeMap, BTreeSet};
@@ -47,7 +47,7 @@ const NEED_AS: &str = "array as char character create day except fetch filter fo
 const NAMED_OPERATORS: [&str; 13] = ["+", "-", "*", "/", "%", "^", "<", ">", "=", "<=", ">=", "<>", "=>"];
 
 /// A statement that PostgreSQL reads.
-pub(crate) enum Valid {
+pub(crate) enum ValidStatement {
     /// The statement's tokens, with keywords that serve as names unmarked, and with the grammar's rewritings applied.
     Tokens(Vec<TokenWithSpan>),
     /// Quorate lacks this kind of statement; the words that name the kind.
@@ -57,7 +57,7 @@ pub(crate) enum Valid {
 }
 
 /// Recognizes the tokens of one statement; `None` if PostgreSQL would answer with a syntax error too.
-pub(crate) fn recognize(tokens: &[TokenWithSpan]) -> Option<Valid> {
+pub(crate) fn recognize(tokens: &[TokenWithSpan]) -> Option<ValidStatement> {
     let mut words: Vec<Word<'_>> = tokens
         .iter()
         .filter(|token| is_significant(token))
@@ -70,7 +70,7 @@ pub(crate) fn recognize(tokens: &[TokenWithSpan]) -> Option<Valid> {
             words[at - 1].classes.retain(|class| *class != "function");
         }
     }
-    let (statement, end) = (Node::Rule("statement"), tokens.iter().filter(|token| is_significant(token)).count());
+    let (statement, end) = (RuleNode::Rule("statement"), tokens.iter().filter(|token| is_significant(token)).count());
     let mut recognizer = Recognizer { words, ..Recognizer::default() };
     if end > recognizer.words.len() || !recognizer.spans(&statement, 0, end) {
         return None;
@@ -80,11 +80,11 @@ pub(crate) fn recognize(tokens: &[TokenWithSpan]) -> Option<Valid> {
     if let Some((at, key)) = newer {
         let (first, (name, hint)) = (tokens.iter().filter(|token| is_significant(token)).nth(at)?, newer_form(key)?);
         let name = name.replace("{}", &first.token.to_string().to_uppercase());
-        return Some(Valid::Newer(Error::unsupported(format!("{name} is not supported"), hint), first.span));
+        return Some(ValidStatement::Newer(Error::unsupported(format!("{name} is not supported"), hint), first.span));
     }
     if let Some((at, _)) = roles.iter().find(|(_, role)| **role == Role::Rest) {
         let head: Vec<String> = words[..*at].iter().map(|word| word.token.to_string().to_uppercase()).collect();
-        return Some(Valid::Absent(head.join(" ").replace(" OR REPLACE", "")));
+        return Some(ValidStatement::Absent(head.join(" ").replace(" OR REPLACE", "")));
     }
     let mut plain = Vec::with_capacity(end);
     for (at, TokenWithSpan { token, span }) in tokens.iter().filter(|token| is_significant(token)).enumerate() {
@@ -104,7 +104,7 @@ pub(crate) fn recognize(tokens: &[TokenWithSpan]) -> Option<Valid> {
             plain.extend(words.into_iter().filter_map(added_token).map(|token| TokenWithSpan::new(token, span)));
         }
     }
-    Some(Valid::Tokens(plain))
+    Some(ValidStatement::Tokens(plain))
 }
 
 /// The name and the hint that `newer.txt` has for a key.
@@ -191,12 +191,12 @@ struct Recognizer<'a> {
 }
 
 impl Recognizer<'_> {
-    fn spans(&mut self, node: &Node, start: usize, end: usize) -> bool {
+    fn spans(&mut self, node: &RuleNode, start: usize, end: usize) -> bool {
         self.advance(node, &[start]).binary_search(&end).is_ok()
     }
 
     /// All positions, in order, at which `node` can end when it begins at one of `starts`.
-    fn advance(&mut self, node: &Node, starts: &[usize]) -> Vec<usize> {
+    fn advance(&mut self, node: &RuleNode, starts: &[usize]) -> Vec<usize> {
         self.steps += starts.len();
         if starts.is_empty() || self.steps > MAX_STEPS {
             return Vec::new();
@@ -205,16 +205,16 @@ impl Recognizer<'_> {
             starts.iter().filter(|at| self.words.get(**at).is_some_and(fits)).map(|at| at + 1).collect()
         };
         let mut ends: Vec<usize> = match node {
-            Node::Keyword(keyword) => behind(&|word| is_word(word.token, keyword)),
-            Node::Symbol(symbol) => behind(&|word| word.symbol == *symbol),
-            Node::Class("rest") => behind(&|_| true).iter().map(|_| self.words.len()).collect(),
-            Node::Class(class) => behind(&|word| word.classes.contains(class)),
-            Node::Rule(name) => starts.iter().flat_map(|start| self.rule(name, *start)).collect(),
-            Node::Sequence(nodes) => nodes.iter().fold(starts.to_vec(), |starts, node| self.advance(node, &starts)),
-            Node::Choice(nodes) => nodes.iter().flat_map(|node| self.advance(node, starts)).collect(),
-            Node::Noise(node) => self.advance(node, starts),
-            Node::Added(_) | Node::Newer(_) => starts.to_vec(),
-            Node::Repeated(node) => {
+            RuleNode::Keyword(keyword) => behind(&|word| is_word(word.token, keyword)),
+            RuleNode::Symbol(symbol) => behind(&|word| word.symbol == *symbol),
+            RuleNode::Class("rest") => behind(&|_| true).iter().map(|_| self.words.len()).collect(),
+            RuleNode::Class(class) => behind(&|word| word.classes.contains(class)),
+            RuleNode::Rule(name) => starts.iter().flat_map(|start| self.rule(name, *start)).collect(),
+            RuleNode::Sequence(nodes) => nodes.iter().fold(starts.to_vec(), |starts, node| self.advance(node, &starts)),
+            RuleNode::Choice(nodes) => nodes.iter().flat_map(|node| self.advance(node, starts)).collect(),
+            RuleNode::Noise(node) => self.advance(node, starts),
+            RuleNode::Added(_) | RuleNode::Newer(_) => starts.to_vec(),
+            RuleNode::Repeated(node) => {
                 let (mut all, mut new) = (starts.iter().copied().collect::<BTreeSet<_>>(), starts.to_vec());
                 while !new.is_empty() {
                     new = self.advance(node, &new);
@@ -240,21 +240,21 @@ impl Recognizer<'_> {
     }
 
     /// Notes the roles of the tokens on one way in which `node` spans them. Earlier alternatives win.
-    fn trace(&mut self, node: &Node, start: usize, mut end: usize) -> Option<()> {
+    fn trace(&mut self, node: &RuleNode, start: usize, mut end: usize) -> Option<()> {
         match node {
-            Node::Class("name" | "label" | "bare") => self.roles.extend([(start, Role::Name)]),
-            Node::Class("table") => self.roles.extend([(start, Role::Table)]),
-            Node::Class("rest") => self.roles.extend([(start, Role::Rest)]),
-            Node::Noise(_) => self.roles.extend((start..end).map(|at| (at, Role::Noise))),
-            Node::Added(words) => self.added.push((start, words.clone())),
-            Node::Newer(key) => self.newer = Some((start, *key)),
-            Node::Keyword(_) | Node::Symbol(_) | Node::Class(_) => {}
-            Node::Rule(name) => deeper(|| self.trace(RULES.get(name)?, start, end))?,
-            Node::Choice(nodes) => {
+            RuleNode::Class("name" | "label" | "bare") => self.roles.extend([(start, Role::Name)]),
+            RuleNode::Class("table") => self.roles.extend([(start, Role::Table)]),
+            RuleNode::Class("rest") => self.roles.extend([(start, Role::Rest)]),
+            RuleNode::Noise(_) => self.roles.extend((start..end).map(|at| (at, Role::Noise))),
+            RuleNode::Added(words) => self.added.push((start, words.clone())),
+            RuleNode::Newer(key) => self.newer = Some((start, *key)),
+            RuleNode::Keyword(_) | RuleNode::Symbol(_) | RuleNode::Class(_) => {}
+            RuleNode::Rule(name) => deeper(|| self.trace(RULES.get(name)?, start, end))?,
+            RuleNode::Choice(nodes) => {
                 let taken = nodes.iter().find(|node| self.spans(node, start, end))?;
                 self.trace(taken, start, end)?;
             }
-            Node::Sequence(nodes) => {
+            RuleNode::Sequence(nodes) => {
                 let mut starts = vec![vec![start]];
                 for node in nodes {
                     starts.push(self.advance(node, starts.last()?));
@@ -263,7 +263,7 @@ impl Recognizer<'_> {
                     end = self.trace_last(node, &starts[..starts.partition_point(|at| *at <= end)], end)?;
                 }
             }
-            Node::Repeated(item) => {
+            RuleNode::Repeated(item) => {
                 let starts = self.advance(node, &[start]);
                 while end > start {
                     end = self.trace_last(item, &starts[..starts.partition_point(|at| *at < end)], end)?;
@@ -274,7 +274,7 @@ impl Recognizer<'_> {
     }
 
     /// Traces `node` from the last of `starts` that leads to `end`, and returns that start.
-    fn trace_last(&mut self, node: &Node, starts: &[usize], end: usize) -> Option<usize> {
+    fn trace_last(&mut self, node: &RuleNode, starts: &[usize], end: usize) -> Option<usize> {
         let start = *starts.iter().rfind(|start| self.spans(node, **start, end))?;
         self.trace(node, start, end).map(|()| start)
     }

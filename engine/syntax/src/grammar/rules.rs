@@ -6,18 +6,18 @@ use std::sync::LazyLock;
 
 /// A part of a rule.
 #[derive(Clone, Debug)]
-pub(super) enum Node {
+pub(super) enum RuleNode {
     Keyword(&'static str),
     Symbol(&'static str),
     /// `<name>` and its like, without the brackets.
     Class(&'static str),
     Rule(&'static str),
-    Sequence(Vec<Node>),
-    Choice(Vec<Node>),
+    Sequence(Vec<RuleNode>),
+    Choice(Vec<RuleNode>),
     /// Any number of times, or never.
-    Repeated(Box<Node>),
+    Repeated(Box<RuleNode>),
     /// Tokens that have no effect in Quorate, and are dropped before the second attempt.
-    Noise(Box<Node>),
+    Noise(Box<RuleNode>),
     /// Matches no token; these words are put in its place before the second attempt.
     Added(Vec<&'static str>),
     /// Matches no token; it marks a form that is refused, by its key in `newer.txt`.
@@ -25,7 +25,7 @@ pub(super) enum Node {
 }
 
 /// All rules by name.
-pub(super) static RULES: LazyLock<BTreeMap<&'static str, Node>> = LazyLock::new(|| {
+pub(super) static RULES: LazyLock<BTreeMap<&'static str, RuleNode>> = LazyLock::new(|| {
     let lines = include_str!("postgres.ebnf").lines().filter(|line| !line.starts_with('#'));
     let mut words = lines.flat_map(words).peekable();
     let mut rules = BTreeMap::new();
@@ -51,42 +51,44 @@ fn words(mut line: &'static str) -> impl Iterator<Item = &'static str> {
     })
 }
 
-fn choice(words: &mut Peekable<impl Iterator<Item = &'static str>>) -> Node {
+fn choice(words: &mut Peekable<impl Iterator<Item = &'static str>>) -> RuleNode {
     let mut alternatives = Vec::new();
     loop {
         let mut items = Vec::new();
         while let Some(word) = words.next_if(|word| !["|", ")", ";"].contains(word)) {
             items.push(item(word, words));
         }
-        alternatives.push(if items.len() == 1 { items.remove(0) } else { Node::Sequence(items) });
+        alternatives.push(if items.len() == 1 { items.remove(0) } else { RuleNode::Sequence(items) });
         if words.next_if_eq(&"|").is_none() {
-            return if alternatives.len() == 1 { alternatives.remove(0) } else { Node::Choice(alternatives) };
+            return if alternatives.len() == 1 { alternatives.remove(0) } else { RuleNode::Choice(alternatives) };
         }
     }
 }
 
-fn item(word: &'static str, words: &mut Peekable<impl Iterator<Item = &'static str>>) -> Node {
+fn item(word: &'static str, words: &mut Peekable<impl Iterator<Item = &'static str>>) -> RuleNode {
     let mut node = match word.as_bytes()[0] {
-        b'~' => return Node::Noise(Box::new(item(words.next().unwrap_or(word), words))),
-        b'!' => return Node::Newer(words.next().unwrap_or(word)),
-        b'{' => Node::Added(words.by_ref().take_while(|word| *word != "}").collect()),
+        b'~' => return RuleNode::Noise(Box::new(item(words.next().unwrap_or(word), words))),
+        b'!' => return RuleNode::Newer(words.next().unwrap_or(word)),
+        b'{' => RuleNode::Added(words.by_ref().take_while(|word| *word != "}").collect()),
         b'(' => {
             let inner = choice(words);
             words.next();
             inner
         }
-        b'\'' => Node::Symbol(&word[1..word.len() - 1]),
-        b'<' => Node::Class(&word[1..word.len() - 1]),
-        b'A'..=b'Z' => Node::Keyword(word),
-        _ => Node::Rule(word),
+        b'\'' => RuleNode::Symbol(&word[1..word.len() - 1]),
+        b'<' => RuleNode::Class(&word[1..word.len() - 1]),
+        b'A'..=b'Z' => RuleNode::Keyword(word),
+        _ => RuleNode::Rule(word),
     };
-    let repeated = |node| Node::Repeated(Box::new(node));
+    let repeated = |node| RuleNode::Repeated(Box::new(node));
     while let Some(suffix) = words.next_if(|word| ["?", "*", "+", "%"].contains(word)) {
         node = match suffix {
-            "?" => Node::Choice(vec![node, Node::Sequence(Vec::new())]),
+            "?" => RuleNode::Choice(vec![node, RuleNode::Sequence(Vec::new())]),
             "*" => repeated(node),
-            "+" => Node::Sequence(vec![node.clone(), repeated(node)]),
-            _ => Node::Sequence(vec![node.clone(), repeated(Node::Sequence(vec![Node::Symbol(","), node]))]),
+            "+" => RuleNode::Sequence(vec![node.clone(), repeated(node)]),
+            _ => {
+                RuleNode::Sequence(vec![node.clone(), repeated(RuleNode::Sequence(vec![RuleNode::Symbol(","), node]))])
+            }
         };
     }
     node
@@ -97,13 +99,13 @@ mod tests {
     use super::*;
     use std::collections::BTreeSet;
 
-    fn add_named(node: &Node, named: &mut BTreeSet<&'static str>) {
+    fn add_named(node: &RuleNode, named: &mut BTreeSet<&'static str>) {
         match node {
-            Node::Rule(name) => drop(named.insert(name)),
-            Node::Sequence(nodes) | Node::Choice(nodes) => nodes.iter().for_each(|node| add_named(node, named)),
-            Node::Repeated(node) | Node::Noise(node) => add_named(node, named),
-            Node::Keyword(_) | Node::Symbol(_) | Node::Class(_) | Node::Added(_) => {}
-            Node::Newer(key) => assert!(super::super::newer_form(key).is_some(), "{key}"),
+            RuleNode::Rule(name) => drop(named.insert(name)),
+            RuleNode::Sequence(nodes) | RuleNode::Choice(nodes) => nodes.iter().for_each(|node| add_named(node, named)),
+            RuleNode::Repeated(node) | RuleNode::Noise(node) => add_named(node, named),
+            RuleNode::Keyword(_) | RuleNode::Symbol(_) | RuleNode::Class(_) | RuleNode::Added(_) => {}
+            RuleNode::Newer(key) => assert!(super::super::newer_form(key).is_some(), "{key}"),
         }
     }
 

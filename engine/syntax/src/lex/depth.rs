@@ -12,7 +12,7 @@ use super::token_cursor::is_word;
 use crate::adapter::spellings::{MAX_ROWS_FROM, ROWS_FROM};
 use crate::error::too_deep;
 use quorate_types::error::Result;
-use quorate_types::stack::Room;
+use quorate_types::stack::StackAllowance;
 use sqlparser::keywords::Keyword;
 use sqlparser::tokenizer::{Token, TokenWithSpan};
 
@@ -23,23 +23,23 @@ const MAX_LINKED: usize = 10_000;
 /// A statement inside another counts as this many links, for the stack that it needs.
 const STATEMENT_LINKS: usize = 8;
 /// Calls that sqlparser counts for one level: a query, an item of FROM, an expression and its operand, and one to spare.
-const CALLS: usize = 5;
+const CALLS_PER_LEVEL: usize = 5;
 
 /// The stack of the deepest statement that is allowed.
-pub fn most_room() -> Room {
-    Room::new(MAX_NESTED, MAX_LINKED)
+pub fn max_room() -> StackAllowance {
+    StackAllowance::new(MAX_NESTED, MAX_LINKED)
 }
 
 /// The depth of a statement, or of a part of one.
 #[derive(Clone, Copy, Debug, Default, PartialEq, Eq)]
-pub(crate) struct Depth {
+pub(crate) struct NestingDepth {
     nested: usize,
     linked: usize,
 }
 
-impl Depth {
+impl NestingDepth {
     /// Measures a statement; one that is too deep is refused.
-    pub(crate) fn of(tokens: &[TokenWithSpan]) -> Result<Depth> {
+    pub(crate) fn of(tokens: &[TokenWithSpan]) -> Result<NestingDepth> {
         let mut levels = vec![Level::default()];
         let mut relations = 0;
         for token in tokens {
@@ -82,18 +82,18 @@ impl Depth {
     }
 
     /// The greater of both counts.
-    fn max(self, other: Depth) -> Depth {
-        Depth { nested: self.nested.max(other.nested), linked: self.linked.max(other.linked) }
+    fn max(self, other: NestingDepth) -> NestingDepth {
+        NestingDepth { nested: self.nested.max(other.nested), linked: self.linked.max(other.linked) }
     }
 
     /// The stack for the statement's trees.
-    pub(crate) fn room(self) -> Room {
-        Room::new(self.nested, self.linked)
+    pub(crate) fn room(self) -> StackAllowance {
+        StackAllowance::new(self.nested, self.linked)
     }
 
     /// The recursion limit for sqlparser.
     pub(super) fn calls(self) -> usize {
-        CALLS * (self.nested + 1) + self.linked
+        CALLS_PER_LEVEL * (self.nested + 1) + self.linked
     }
 }
 
@@ -104,12 +104,12 @@ struct Level {
     /// Operators since the last AND, OR, comma or clause.
     links: usize,
     /// The depth of the deepest parentheses in the current operand.
-    inner: Depth,
+    inner: NestingDepth,
     /// AND and OR since the last comma or clause, and the deepest operand of them.
     conditions: usize,
-    operand: Depth,
+    operand: NestingDepth,
     /// The depth of the deepest part that has ended.
-    before: Depth,
+    before: NestingDepth,
     in_from: bool,
     /// The last word was DISTINCT: the FROM of `IS DISTINCT FROM` begins no clause.
     is_distinct: bool,
@@ -140,8 +140,8 @@ impl Level {
         match word {
             K::FROM if was_distinct => self.links += 1,
             K::AND | K::OR => {
-                self.operand = self.operand.max(Depth { linked: self.inner.linked + self.links, ..self.inner });
-                (self.links, self.inner) = (0, Depth::default());
+                self.operand = self.operand.max(NestingDepth { linked: self.inner.linked + self.links, ..self.inner });
+                (self.links, self.inner) = (0, NestingDepth::default());
                 self.conditions += 1;
             }
             K::NOT | K::IS | K::IN | K::LIKE | K::ILIKE | K::SIMILAR | K::BETWEEN | K::OVERLAPS => self.links += 1,
@@ -166,9 +166,9 @@ impl Level {
         (self.links, self.inner, self.conditions, self.operand) = Default::default();
     }
 
-    fn depth(self) -> Depth {
-        let operand = self.operand.max(Depth { linked: self.inner.linked + self.links, ..self.inner });
-        self.before.max(Depth { linked: operand.linked + self.conditions, ..operand })
+    fn depth(self) -> NestingDepth {
+        let operand = self.operand.max(NestingDepth { linked: self.inner.linked + self.links, ..self.inner });
+        self.before.max(NestingDepth { linked: operand.linked + self.conditions, ..operand })
     }
 }
 
@@ -204,7 +204,7 @@ mod tests {
     #[track_caller]
     fn check(sql: &str, nested: usize, linked: usize) {
         let tokens = tokenize(sql).unwrap();
-        assert_eq!(Depth::of(&tokens).unwrap(), Depth { nested, linked }, "{sql}");
+        assert_eq!(NestingDepth::of(&tokens).unwrap(), NestingDepth { nested, linked }, "{sql}");
     }
 
     #[test]

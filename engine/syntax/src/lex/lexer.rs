@@ -27,11 +27,11 @@ pub enum Token {
     /// An operator or a punctuation mark.
     Symbol,
     /// A token that the fast paths leave to the parser.
-    Other(Rare),
+    Other(RareToken),
 }
 
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
-pub enum Rare {
+pub enum RareToken {
     /// A string with a letter in front, such as `E'a'` and `U&'a'`, or one that goes on in another line.
     String,
     /// `$tag$text$tag$`.
@@ -53,7 +53,7 @@ const RARE_IN_OPERATORS: &[u8] = b"~!@#%^&|`?";
 const MAX_OPERATOR: usize = 63;
 
 /// An iterator over the tokens of a text, without white space and comments. It never fails: a string, name or comment
-/// that does not end is the token [`Rare::Unterminated`].
+/// that does not end is the token [`RareToken::Unterminated`].
 pub struct Lexer<'a> {
     bytes: &'a [u8],
     at: usize,
@@ -118,7 +118,7 @@ impl<'a> Lexer<'a> {
 
     fn unterminated(&mut self, what: &'static str) -> Token {
         self.at = self.bytes.len();
-        Token::Other(Rare::Unterminated(what))
+        Token::Other(RareToken::Unterminated(what))
     }
 
     fn scan(&mut self) -> Token {
@@ -131,7 +131,7 @@ impl<'a> Lexer<'a> {
             }
             (b'u', b'&', b'"') => {
                 self.at += 2;
-                self.name(Token::Other(Rare::UnicodeName))
+                self.name(Token::Other(RareToken::UnicodeName))
             }
             (b'0'..=b'9', ..) | (b'.', b'0'..=b'9', _) => self.number(),
             (b'$', b'0'..=b'9', _) => {
@@ -179,7 +179,7 @@ impl<'a> Lexer<'a> {
     /// one string if a line break separates them.
     pub(crate) fn string(&mut self, mut piece: impl FnMut(&'a [u8])) -> Token {
         let has_escapes = self.byte(0).eq_ignore_ascii_case(&b'e');
-        let mut token = if self.byte(0) == b'\'' { Token::Text } else { Token::Other(Rare::String) };
+        let mut token = if self.byte(0) == b'\'' { Token::Text } else { Token::Other(RareToken::String) };
         self.skip_while(|byte| byte != b'\'');
         loop {
             let start = self.at;
@@ -193,7 +193,7 @@ impl<'a> Lexer<'a> {
                 self.at = end;
                 return token;
             }
-            token = Token::Other(Rare::String);
+            token = Token::Other(RareToken::String);
         }
     }
 
@@ -202,7 +202,7 @@ impl<'a> Lexer<'a> {
         self.at += 1;
         self.skip_while(|byte| begins_word(byte) || byte.is_ascii_digit());
         if self.byte(0) != b'$' {
-            return Token::Other(Rare::NamedPlaceholder);
+            return Token::Other(RareToken::NamedPlaceholder);
         }
         self.at += 1;
         let tag = &self.bytes[start..self.at];
@@ -210,7 +210,7 @@ impl<'a> Lexer<'a> {
             Some(length) => self.at += length + tag.len(),
             None => return self.unterminated("dollar-quoted string"),
         }
-        Token::Other(Rare::Dollars)
+        Token::Other(RareToken::Dollars)
     }
 
     fn digits(&mut self) {
@@ -237,7 +237,7 @@ impl<'a> Lexer<'a> {
     }
 
     fn unless_glued(&self, token: Token) -> Token {
-        if begins_word(self.byte(0)) { Token::Other(Rare::Glued) } else { token }
+        if begins_word(self.byte(0)) { Token::Other(RareToken::Glued) } else { token }
     }
 }
 

@@ -3,7 +3,7 @@
 //! They are cut in the text, before it is parsed, and only in texts of clients and in the bodies of routines. The parser cuts
 //! nothing, because the SQL that earlier releases stored may hold longer names.
 
-use super::lexer::{Lexer, Rare, Token, begins_word};
+use super::lexer::{Lexer, RareToken, Token, begins_word};
 use super::tokens::tokenize;
 use quorate_types::identifier::{MAX_NAME, cut_name};
 use sqlparser::tokenizer::{Token as Decoded, Word};
@@ -19,7 +19,7 @@ pub fn cut_long_names(sql: &str, is_kept: impl Fn(&str) -> bool) -> (Cow<'_, str
         return (text, names);
     }
     for lexeme in Lexer::new(sql).filter(|lexeme| lexeme.end - lexeme.start > MAX_NAME) {
-        let is_name = matches!(lexeme.token, Token::Word | Token::Quoted | Token::Other(Rare::UnicodeName));
+        let is_name = matches!(lexeme.token, Token::Word | Token::Quoted | Token::Other(RareToken::UnicodeName));
         let decoded = is_name.then(|| tokenize(&sql[lexeme.start..lexeme.end]).ok()?.pop()).flatten();
         let Some(Decoded::Word(Word { value, quote_style, .. })) = decoded.map(|it| it.token) else { continue };
         let name = if quote_style.is_some() { value } else { value.to_lowercase() };

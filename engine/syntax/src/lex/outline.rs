@@ -2,12 +2,12 @@
 //!
 //! sqlparser's tree tells where a name stands, but not where an expression ends.
 
-use super::lexer::{Lexeme, Lexer, Rare, Token};
+use super::lexer::{Lexeme, Lexer, RareToken, Token};
 use std::ops::Range;
 
 /// A word, string or symbol.
 #[derive(Clone, Debug)]
-pub struct Piece {
+pub struct OutlinePiece {
     pub bytes: Range<usize>,
     pub kind: PieceKind,
     /// The number of parentheses and brackets that enclose the piece.
@@ -31,7 +31,7 @@ pub enum PieceKind {
 #[derive(Clone, Debug)]
 pub struct Outline<'t> {
     pub text: &'t str,
-    pub pieces: Vec<Piece>,
+    pub pieces: Vec<OutlinePiece>,
 }
 
 /// The words that end a select list.
@@ -64,14 +64,14 @@ impl<'t> Outline<'t> {
                 Token::Text => (PieceKind::String, at + end),
                 Token::Symbol => (PieceKind::Other, start + 1),
                 // The name or string after `U&` is a piece of its own.
-                Token::Other(Rare::UnicodeName | Rare::String) if first.eq_ignore_ascii_case(&b'u') => {
+                Token::Other(RareToken::UnicodeName | RareToken::String) if first.eq_ignore_ascii_case(&b'u') => {
                     (PieceKind::Word, start + 1)
                 }
-                Token::Other(Rare::Glued) if first != b'$' => (PieceKind::Word, at + end),
+                Token::Other(RareToken::Glued) if first != b'$' => (PieceKind::Word, at + end),
                 Token::Placeholder | Token::Other(_) => (PieceKind::Other, at + end),
             };
             depth = depth.saturating_sub(usize::from(matches!(first, b')' | b']')));
-            pieces.push(Piece { bytes: start..end, kind, depth });
+            pieces.push(OutlinePiece { bytes: start..end, kind, depth });
             depth += usize::from(matches!(first, b'(' | b'['));
             at = end;
         }

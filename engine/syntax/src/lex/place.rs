@@ -17,23 +17,23 @@ pub fn bytes_of(span: Span) -> Option<Range<usize>> {
 }
 
 /// Outermost expressions, each with the span of its tree and with its bytes.
-pub(crate) type Extents = Vec<(Span, Range<usize>)>;
+pub(crate) type ExprExtents = Vec<(Span, Range<usize>)>;
 
 /// The text that is being parsed or bound.
 #[derive(Clone, Copy, Debug)]
-pub struct Places<'a> {
+pub struct SourceText<'a> {
     sql: &'a str,
     /// Collects the byte ranges of the outermost expressions, if the caller wants them.
-    pub(crate) extents: Option<&'a RefCell<Extents>>,
+    pub(crate) extents: Option<&'a RefCell<ExprExtents>>,
 }
 
-impl<'a> Places<'a> {
-    pub fn new(sql: &'a str) -> Places<'a> {
-        Places { sql, extents: None }
+impl<'a> SourceText<'a> {
+    pub fn new(sql: &'a str) -> SourceText<'a> {
+        SourceText { sql, extents: None }
     }
 
-    pub(crate) fn recording(sql: &'a str, extents: &'a RefCell<Extents>) -> Places<'a> {
-        Places { sql, extents: Some(extents) }
+    pub(crate) fn recording(sql: &'a str, extents: &'a RefCell<ExprExtents>) -> SourceText<'a> {
+        SourceText { sql, extents: Some(extents) }
     }
 
     /// The length of the text.

@@ -7,7 +7,7 @@
 //!
 //! Invariant: a shape holds no string, and no number but a limit or the ordinal of a column.
 
-use super::lexer::{Lexer, Rare, Token};
+use super::lexer::{Lexer, RareToken, Token};
 use std::fmt::Write as _;
 
 /// Only this many bytes of a text count for its shape, so that a bulk INSERT stays cheap.
@@ -35,7 +35,7 @@ pub fn shape(sql: &str) -> String {
         match lexeme.token {
             Token::Word => shape.extend(text.chars().map(|letter| letter.to_ascii_lowercase())),
             Token::Quoted | Token::Placeholder | Token::Symbol => shape.push_str(text),
-            Token::Other(Rare::UnicodeName | Rare::NamedPlaceholder) => shape.push_str(text),
+            Token::Other(RareToken::UnicodeName | RareToken::NamedPlaceholder) => shape.push_str(text),
             _ if is_kept => shape.push_str(text),
             _ => {
                 parameters += 1;

@@ -1,30 +1,30 @@
 //! A cursor over the tokens of one statement, for the parts of the grammar that we read ourselves.
 
-use super::depth::Depth;
-use super::place::Places;
-use crate::adapter::dialect::Postgres;
+use super::depth::NestingDepth;
+use super::place::SourceText;
+use crate::adapter::dialect::QuorateDialect;
 use crate::error;
 use quorate_types::error::Result;
-use quorate_types::stack::Room;
+use quorate_types::stack::StackAllowance;
 use sqlparser::ast;
 use sqlparser::parser::{Parser, ParserError};
 use sqlparser::tokenizer::{Token, TokenWithSpan};
 
 /// The number of tokens that are copied without looking for the end of an item.
-const SHORT: usize = 256;
+const SHORT_TOKEN_COUNT: usize = 256;
 
 /// A position in the tokens of a statement. White space and comments are skipped.
-pub(crate) struct Cursor<'a> {
-    pub(crate) places: Places<'a>,
+pub(crate) struct TokenCursor<'a> {
+    pub(crate) places: SourceText<'a>,
     tokens: &'a [TokenWithSpan],
     next: usize,
-    depth: Depth,
+    depth: NestingDepth,
 }
 
-impl<'a> Cursor<'a> {
+impl<'a> TokenCursor<'a> {
     /// A cursor at the first token. `depth` is that of the whole statement.
-    pub(crate) fn new(places: Places<'a>, tokens: &'a [TokenWithSpan], depth: Depth) -> Cursor<'a> {
-        let mut cursor = Cursor { places, tokens, next: 0, depth };
+    pub(crate) fn new(places: SourceText<'a>, tokens: &'a [TokenWithSpan], depth: NestingDepth) -> TokenCursor<'a> {
+        let mut cursor = TokenCursor { places, tokens, next: 0, depth };
         cursor.skip();
         cursor
     }
@@ -128,7 +128,7 @@ impl<'a> Cursor<'a> {
     /// first tried on the tokens of the next item alone.
     pub(crate) fn parse<T>(&mut self, rule: impl Fn(&mut Parser<'_>) -> Result<T, ParserError>) -> Result<T> {
         let rest = self.rest();
-        if rest.len() > SHORT
+        if rest.len() > SHORT_TOKEN_COUNT
             && let Some(end) = end_of_item(rest)
         {
             let mut item = self.over(&rest[..=end]);
@@ -142,19 +142,19 @@ impl<'a> Cursor<'a> {
         self.parse_rest(rule)
     }
 
-    /// As [`Cursor::parse`], for a rule that may well take all tokens.
+    /// As [`TokenCursor::parse`], for a rule that may well take all tokens.
     pub(crate) fn parse_rest<T>(&mut self, rule: impl FnOnce(&mut Parser<'_>) -> Result<T, ParserError>) -> Result<T> {
         self.parse_above(0, rule)
     }
 
-    /// Like [`Cursor::parse_rest`], but an outermost expression ends before any operator of this precedence or a lower
+    /// Like [`TokenCursor::parse_rest`], but an outermost expression ends before any operator of this precedence or a lower
     /// one.
     pub(crate) fn parse_above<T>(
         &mut self,
         precedence: u8,
         rule: impl FnOnce(&mut Parser<'_>) -> Result<T, ParserError>,
     ) -> Result<T> {
-        let (rest, dialect) = (self.rest(), Postgres::new(self.places.extents.map(|_| precedence)));
+        let (rest, dialect) = (self.rest(), QuorateDialect::new(self.places.extents.map(|_| precedence)));
         quorate_types::meter::spend(rest.len())?;
         let parser = Parser::new(&dialect).with_recursion_limit(self.depth.calls());
         let mut parser = parser.with_tokens_with_locations(rest.to_vec());
@@ -180,11 +180,11 @@ impl<'a> Cursor<'a> {
     }
 
     /// A cursor over some tokens of the same statement.
-    pub(crate) fn over<'b>(&self, tokens: &'b [TokenWithSpan]) -> Cursor<'b>
+    pub(crate) fn over<'b>(&self, tokens: &'b [TokenWithSpan]) -> TokenCursor<'b>
     where
         'a: 'b,
     {
-        Cursor::new(self.places, tokens, self.depth)
+        TokenCursor::new(self.places, tokens, self.depth)
     }
 
     /// Runs `read`, and also returns the source text that it consumed.
@@ -198,7 +198,7 @@ impl<'a> Cursor<'a> {
     }
 
     /// The stack for trees of these tokens.
-    pub(crate) fn room(&self) -> Room {
+    pub(crate) fn room(&self) -> StackAllowance {
         self.depth.room()
     }
 

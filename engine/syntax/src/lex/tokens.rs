@@ -2,7 +2,7 @@
 //!
 //! sqlparser's own tokenizer ends operators, numbers and strings elsewhere than PostgreSQL does, so it is not used.
 
-use super::lexer::{self, Lexeme, Lexer, Rare};
+use super::lexer::{self, Lexeme, Lexer, RareToken};
 use super::place::span_of;
 use super::strings;
 use quorate_types::error::{Error, Result, SqlState};
@@ -39,9 +39,11 @@ fn token(sql: &str, lexeme: &mut Lexeme, lexer: &mut Lexer<'_>) -> Result<Token>
         lexer::Token::Quoted => Token::make_word(&unquoted_name(text), Some('"')),
         lexer::Token::Integer | lexer::Token::Decimal => Token::Number(text.to_owned(), false),
         lexer::Token::Text => Token::SingleQuotedString(text[1..text.len() - 1].replace("''", "'")),
-        lexer::Token::Placeholder | lexer::Token::Other(Rare::NamedPlaceholder) => Token::Placeholder(text.to_owned()),
+        lexer::Token::Placeholder | lexer::Token::Other(RareToken::NamedPlaceholder) => {
+            Token::Placeholder(text.to_owned())
+        }
         lexer::Token::Symbol => symbol(text),
-        lexer::Token::Other(Rare::String) => match text.as_bytes()[0].to_ascii_lowercase() {
+        lexer::Token::Other(RareToken::String) => match text.as_bytes()[0].to_ascii_lowercase() {
             b'e' => Token::EscapedStringLiteral(strings::escaped(text)?),
             b'b' => Token::SingleQuotedByteStringLiteral(strings::plain(text)),
             b'x' => Token::HexStringLiteral(strings::plain(text)),
@@ -49,16 +51,16 @@ fn token(sql: &str, lexeme: &mut Lexeme, lexer: &mut Lexer<'_>) -> Result<Token>
             b'u' => Token::SingleQuotedString(strings::unicode(&strings::plain(text), uescape(sql, lexeme, lexer)?)?),
             _ => Token::SingleQuotedString(strings::plain(text)),
         },
-        lexer::Token::Other(Rare::UnicodeName) => {
+        lexer::Token::Other(RareToken::UnicodeName) => {
             Token::make_word(&strings::unicode(&unquoted_name(&text[2..]), uescape(sql, lexeme, lexer)?)?, Some('"'))
         }
-        lexer::Token::Other(Rare::Dollars) => {
+        lexer::Token::Other(RareToken::Dollars) => {
             let tag = text[1..].split('$').next().unwrap_or_default();
             let value = text[tag.len() + 2..text.len() - tag.len() - 2].to_owned();
             Token::DollarQuotedString(DollarQuotedString { value, tag: (!tag.is_empty()).then(|| tag.to_owned()) })
         }
-        lexer::Token::Other(Rare::Glued) => glued(text, &sql[lexeme.end..])?,
-        lexer::Token::Other(Rare::Unterminated(what)) => {
+        lexer::Token::Other(RareToken::Glued) => glued(text, &sql[lexeme.end..])?,
+        lexer::Token::Other(RareToken::Unterminated(what)) => {
             let mut near: String = text.chars().take(64).collect();
             // The text may be a connection string, whose password follows one of these.
             let secrets =

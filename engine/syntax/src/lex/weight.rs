@@ -9,25 +9,25 @@ const WORD_BYTES: usize = 256;
 /// Bytes charged for a comma or parenthesis.
 const MARK_BYTES: usize = 16;
 /// Shorter texts are charged by their length, without being scanned.
-const SHORT: usize = 16 << 10;
+const SHORT_TEXT_BYTES: usize = 16 << 10;
 /// The capacity of a `Vec` after its first push.
-const LEAST_ITEMS: usize = 4;
+const MIN_ITEMS: usize = 4;
 const QUERY_BYTES: usize = size_of::<Query>() + size_of::<SetExpr>();
 /// Keywords that begin large nodes of the tree, with the bytes charged for each.
 const CLAUSES: [(&str, usize); 9] = [
-    ("select", QUERY_BYTES + size_of::<Select>() + LEAST_ITEMS * size_of::<SelectItem>()),
-    ("table", QUERY_BYTES + size_of::<Select>() + LEAST_ITEMS * size_of::<TableWithJoins>()),
+    ("select", QUERY_BYTES + size_of::<Select>() + MIN_ITEMS * size_of::<SelectItem>()),
+    ("table", QUERY_BYTES + size_of::<Select>() + MIN_ITEMS * size_of::<TableWithJoins>()),
     ("values", QUERY_BYTES),
-    ("from", LEAST_ITEMS * size_of::<TableWithJoins>()),
+    ("from", MIN_ITEMS * size_of::<TableWithJoins>()),
     ("join", 2 * size_of::<Join>()),
-    ("order", LEAST_ITEMS * size_of::<OrderByExpr>()),
+    ("order", MIN_ITEMS * size_of::<OrderByExpr>()),
     ("insert", size_of::<Statement>()),
     ("update", size_of::<Statement>()),
     ("delete", size_of::<Statement>()),
 ];
 
 pub(crate) fn charge(sql: &str) {
-    if sql.len() <= SHORT {
+    if sql.len() <= SHORT_TEXT_BYTES {
         return meter::keep(sql.len() * WORD_BYTES / 8);
     }
     for lexeme in Lexer::new(sql) {

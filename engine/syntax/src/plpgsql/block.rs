@@ -1,7 +1,9 @@
 //! Blocks: their declarations, statements and handlers.
 
-use super::code::{Code, Conflict, Handler, Heading, Op, Purpose, Target, VariableType};
-use super::reader::{Construct, Reader, pieces, syntax};
+use super::code::{
+    AssignmentTarget, ExceptionHandler, Op, RoutineCode, RoutineSignature, SqlPurpose, VariableConflict, VariableType,
+};
+use super::reader::{BodyReader, OpenConstruct, pieces, syntax};
 use crate::TypeClause;
 use crate::front::read_part;
 use crate::statement::routine;
@@ -12,17 +14,17 @@ use quorate_types::{Type, interrupt, stack};
 const MAX_DEPTH: usize = 1_000;
 
 /// Reads a body in PL/pgSQL.
-pub fn parse(body: &str, heading: &Heading<'_>) -> Result<Code> {
+pub fn parse(body: &str, heading: &RoutineSignature<'_>) -> Result<RoutineCode> {
     quorate_types::meter::run(|| {
         crate::lex::weight::charge(body);
         read(body, heading)
     })
 }
 
-fn read(body: &str, heading: &Heading<'_>) -> Result<Code> {
-    let (code, scope) = Code::begin(heading);
+fn read(body: &str, heading: &RoutineSignature<'_>) -> Result<RoutineCode> {
+    let (code, scope) = RoutineCode::begin(heading);
     let (open, cursors, pieces) = (Vec::new(), Default::default(), pieces(body)?);
-    let mut reader = Reader { heading, body, pieces, at: 0, code, scope, open, cursors, depth: 0, place: (1, "") };
+    let mut reader = BodyReader { heading, body, pieces, at: 0, code, scope, open, cursors, depth: 0, place: (1, "") };
     match reader.whole() {
         Ok(()) => Ok(reader.code),
         Err(error) => Err(error.without_span().with_context(format!(
@@ -33,7 +35,7 @@ fn read(body: &str, heading: &Heading<'_>) -> Result<Code> {
     }
 }
 
-impl Reader<'_> {
+impl BodyReader<'_> {
     fn whole(&mut self) -> Result<()> {
         self.code.add_variable(&mut self.scope, "$0", VariableType::Result);
         self.code.found = Some(self.code.add_variable(&mut self.scope, "found", VariableType::Fixed(Type::Bool)));
@@ -54,8 +56,11 @@ impl Reader<'_> {
     }
 
     fn option(&mut self) -> Result<()> {
-        let choices =
-            [("error", Conflict::Error), ("use_variable", Conflict::UseVariable), ("use_column", Conflict::UseColumn)];
+        let choices = [
+            ("error", VariableConflict::Error),
+            ("use_variable", VariableConflict::UseVariable),
+            ("use_column", VariableConflict::UseColumn),
+        ];
         if self.eat("variable_conflict") {
             let found = choices.into_iter().find(|(word, _)| self.eat(word));
             self.code.conflict = found.ok_or_else(|| self.unexpected())?.1;
@@ -77,12 +82,12 @@ impl Reader<'_> {
     /// Begins a block or loop, with a scope of its own.
     pub(super) fn enter(&mut self, label: String) {
         self.code.add_name(&mut self.scope, &label, None);
-        self.open.push(Construct { label, again: None, exits: Vec::new() });
+        self.open.push(OpenConstruct { label, again: None, exits: Vec::new() });
     }
 
     /// Ends a block or loop after its END, where its label may be repeated.
     pub(super) fn leave(&mut self) -> Result<()> {
-        let Some(Construct { label, exits, .. }) = self.open.pop() else { return Ok(()) };
+        let Some(OpenConstruct { label, exits, .. }) = self.open.pop() else { return Ok(()) };
         exits.into_iter().for_each(|exit| self.land(exit));
         match self.name_at(0) {
             None => Ok(()),
@@ -126,7 +131,7 @@ impl Reader<'_> {
                 conditions.push(if self.eat("others") { None } else { Some(self.condition()?.1) });
             }
             self.expect("then")?;
-            handlers.push(Handler { conditions, start: self.code.steps.len() });
+            handlers.push(ExceptionHandler { conditions, start: self.code.steps.len() });
             self.statements(&["when", "end"])?;
             jumps.push(self.emit(Op::Jump(0)));
         }
@@ -142,7 +147,7 @@ impl Reader<'_> {
         }
         let name = self.name()?;
         if self.eat("alias for") {
-            let Some(Target { slot, field: None }) = self.variable() else {
+            let Some(AssignmentTarget { slot, field: None }) = self.variable() else {
                 let message = format!("variable \"{}\" does not exist", self.dotted().join("."));
                 return Err(Error::new(SqlState::UNDEFINED_OBJECT, message));
             };
@@ -181,7 +186,7 @@ impl Reader<'_> {
 
     fn variable_type(&mut self, ends: &[&str]) -> Result<VariableType> {
         let first = self.at;
-        if let Some(Target { slot, field }) = self.variable()
+        if let Some(AssignmentTarget { slot, field }) = self.variable()
             && self.eat("% type")
         {
             return Ok(VariableType::Like(slot, field));
@@ -210,7 +215,7 @@ impl Reader<'_> {
         }
         let query = self.statement_until(&[";"])?;
         self.scope = outer;
-        let value = self.add_sql(format!("SELECT '{}'", name.replace('\'', "''")), Purpose::Expression);
+        let value = self.add_sql(format!("SELECT '{}'", name.replace('\'', "''")), SqlPurpose::Expression);
         let slot = self.code.add_variable(&mut self.scope, name, VariableType::Fixed(Type::Text));
         self.cursors.insert(slot, (query, arguments));
         self.emit(Op::Declare(slot, Some(value)));
@@ -279,8 +284,8 @@ impl Reader<'_> {
         let part = self.until(&[":=", "="])?;
         self.at += 1;
         let value = self.until(&[";"])?;
-        let whole = self.add_sql(format!("SELECT {part}, ({value})"), Purpose::Part);
-        self.emit(Op::Assign(Target { slot, field: None }, whole));
+        let whole = self.add_sql(format!("SELECT {part}, ({value})"), SqlPurpose::Part);
+        self.emit(Op::Assign(AssignmentTarget { slot, field: None }, whole));
         Ok(())
     }
 }

@@ -1,14 +1,14 @@
-//! `Code`: the variables of a body, its embedded SQL, and the steps that run it.
+//! `RoutineCode`: the variables of a body, its embedded SQL, and the steps that run it.
 
-use crate::{Direction, TypeClause};
+use crate::{FetchDirection, TypeClause};
 use quorate_types::Type;
 use quorate_types::error::SqlState;
 
-/// An index into [`Code::sql`].
+/// An index into [`RoutineCode::sql`].
 pub type SqlId = usize;
 
-/// The names that are visible at one point of a body, as the index of the newest of them in `Code::names`.
-pub type Scope = Option<usize>;
+/// The names that are visible at one point of a body, as the index of the newest of them in `RoutineCode::names`.
+pub type VariableScope = Option<usize>;
 
 /// The variables that a trigger function begins with, in the order of their slots.
 pub const TRIGGER_VARIABLES: [&str; 12] = [
@@ -28,7 +28,7 @@ pub const TRIGGER_VARIABLES: [&str; 12] = [
 
 /// The parts of a routine's signature that are needed to parse its body.
 #[derive(Clone, Debug, Default)]
-pub struct Heading<'a> {
+pub struct RoutineSignature<'a> {
     pub name: &'a str,
     /// The names of the variables that the call fills; empty for a parameter without one.
     pub given: Vec<&'a str>,
@@ -42,12 +42,12 @@ pub struct Heading<'a> {
 
 /// The compiled body of a routine.
 #[derive(Debug, Default)]
-pub struct Code {
+pub struct RoutineCode {
     /// The variables, by slot. Those that the call fills come first.
     pub variables: Vec<Variable>,
-    pub sql: Vec<Sql>,
-    pub steps: Vec<Step>,
-    pub conflict: Conflict,
+    pub sql: Vec<EmbeddedSql>,
+    pub steps: Vec<Instruction>,
+    pub conflict: VariableConflict,
     /// The number of parameters.
     pub positional: usize,
     /// The slot of FOUND.
@@ -59,7 +59,7 @@ pub struct Code {
 
 /// The meaning of a name that is both a variable and a column.
 #[derive(Clone, Copy, Debug, Default, PartialEq, Eq)]
-pub enum Conflict {
+pub enum VariableConflict {
     #[default]
     Error,
     UseVariable,
@@ -71,7 +71,7 @@ pub enum Conflict {
 struct Name {
     text: String,
     slot: Option<usize>,
-    before: Scope,
+    before: VariableScope,
 }
 
 #[derive(Clone, Debug)]
@@ -102,15 +102,15 @@ pub enum VariableType {
 
 /// An embedded statement or expression.
 #[derive(Debug)]
-pub struct Sql {
+pub struct EmbeddedSql {
     /// A whole statement; an expression has SELECT before it.
     pub text: String,
-    pub scope: Scope,
-    pub purpose: Purpose,
+    pub scope: VariableScope,
+    pub purpose: SqlPurpose,
 }
 
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
-pub enum Purpose {
+pub enum SqlPurpose {
     Statement,
     /// The query of a cursor or of a FOR loop.
     Cursor,
@@ -120,7 +120,7 @@ pub enum Purpose {
 }
 
 #[derive(Debug)]
-pub struct Step {
+pub struct Instruction {
     pub op: Op,
     /// Its line in the body; in SQL, the number of its statement.
     pub line: u32,
@@ -130,14 +130,14 @@ pub struct Step {
 
 /// A variable that is assigned to, or one of its fields.
 #[derive(Clone, Debug)]
-pub struct Target {
+pub struct AssignmentTarget {
     pub slot: usize,
     pub field: Option<String>,
 }
 
 /// A statement whose rows are wanted.
 #[derive(Clone, Debug)]
-pub enum Source {
+pub enum RowSource {
     Static(SqlId),
     /// EXECUTE: the expressions of the text and of its parameters.
     Dynamic(SqlId, Vec<SqlId>),
@@ -145,17 +145,17 @@ pub enum Source {
 
 /// The use that is made of a statement's rows.
 #[derive(Debug)]
-pub enum Usage {
+pub enum RowUsage {
     /// The statement must return no rows.
     Nothing,
     Discard,
     /// The first row is assigned to variables; with `strict` it must be the only one.
     Into {
-        targets: Vec<Target>,
+        targets: Vec<AssignmentTarget>,
         strict: bool,
     },
     /// A CALL: for each argument, the variable that receives its output.
-    Outputs(Vec<Option<Target>>),
+    Outputs(Vec<Option<AssignmentTarget>>),
     /// RETURN QUERY.
     Append,
     /// The rows are the result of a body in SQL.
@@ -170,9 +170,9 @@ pub enum Iteration {
         by: Option<SqlId>,
         reverse: bool,
     },
-    Rows(Source),
+    Rows(RowSource),
     /// The query of a bound cursor.
-    Cursor(Source),
+    Cursor(RowSource),
     /// FOREACH, with the dimensions of each slice.
     Elements(SqlId, usize),
 }
@@ -182,22 +182,22 @@ pub enum Op {
     Nothing,
     /// Gives a variable its first value, or NULL.
     Declare(usize, Option<SqlId>),
-    Assign(Target, SqlId),
+    Assign(AssignmentTarget, SqlId),
     Jump(usize),
     JumpUnless(SqlId, usize),
-    Run(Source, Usage),
+    Run(RowSource, RowUsage),
     /// Starts the loop of this number.
     BeginLoop(usize, Iteration),
     /// Assigns the next item of a loop, or jumps.
     Next {
         number: usize,
-        targets: Vec<Target>,
+        targets: Vec<AssignmentTarget>,
         exit: usize,
     },
     EndLoop(usize),
     /// The steps up to the first handler are undone if they fail. `variables` is the slot of SQLSTATE; SQLERRM follows.
     Try {
-        handlers: Vec<Handler>,
+        handlers: Vec<ExceptionHandler>,
         variables: usize,
         end: usize,
     },
@@ -208,15 +208,15 @@ pub enum Op {
     RaiseAgain,
     Assert(SqlId, Option<SqlId>),
     CaseNotFound,
-    Diagnostics(Vec<(Target, Diagnostic)>),
+    Diagnostics(Vec<(AssignmentTarget, Diagnostic)>),
     /// Opens the cursor whose name is in a slot.
-    Open(usize, Source),
+    Open(usize, RowSource),
     /// FETCH; MOVE if there are no targets. A count replaces the number in the direction, and takes its sign.
     Fetch {
         cursor: usize,
-        direction: Direction,
+        direction: FetchDirection,
         count: Option<SqlId>,
-        targets: Vec<Target>,
+        targets: Vec<AssignmentTarget>,
     },
     Close(usize),
     /// COMMIT, or else ROLLBACK.
@@ -225,7 +225,7 @@ pub enum Op {
 
 /// One WHEN of an EXCEPTION clause.
 #[derive(Debug)]
-pub struct Handler {
+pub struct ExceptionHandler {
     /// `None` is OTHERS.
     pub conditions: Vec<Option<SqlState>>,
     /// Its first step.
@@ -234,7 +234,7 @@ pub struct Handler {
 
 #[derive(Debug)]
 pub struct Raise {
-    pub level: Level,
+    pub level: RaiseLevel,
     /// A condition as it was written, and its code.
     pub condition: Option<(String, SqlState)>,
     pub format: Option<String>,
@@ -243,7 +243,7 @@ pub struct Raise {
 }
 
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
-pub enum Level {
+pub enum RaiseLevel {
     /// DEBUG and LOG.
     Log,
     Info,
@@ -269,10 +269,10 @@ pub enum Diagnostic {
     Schema,
 }
 
-impl Code {
+impl RoutineCode {
     /// Returns empty code, and the scope of the variables that the call fills.
-    pub(super) fn begin(heading: &Heading<'_>) -> (Code, Scope) {
-        let mut code = Code { positional: heading.positional, ..Code::default() };
+    pub(super) fn begin(heading: &RoutineSignature<'_>) -> (RoutineCode, VariableScope) {
+        let mut code = RoutineCode { positional: heading.positional, ..RoutineCode::default() };
         let mut scope = None;
         code.add_name(&mut scope, heading.name, None);
         for (at, name) in heading.given.iter().enumerate() {
@@ -285,16 +285,16 @@ impl Code {
     }
 
     /// Code for a statement that EXECUTE runs: it sees `positional` parameters, and no names.
-    pub fn of_parameters(positional: usize) -> Code {
-        Code { positional, ..Code::default() }
+    pub fn of_parameters(positional: usize) -> RoutineCode {
+        RoutineCode { positional, ..RoutineCode::default() }
     }
 
-    pub(super) fn add_name(&mut self, scope: &mut Scope, text: &str, slot: Option<usize>) {
+    pub(super) fn add_name(&mut self, scope: &mut VariableScope, text: &str, slot: Option<usize>) {
         self.names.push(Name { text: text.to_owned(), slot, before: *scope });
         *scope = Some(self.names.len() - 1);
     }
 
-    pub(super) fn add_variable(&mut self, scope: &mut Scope, name: &str, ty: VariableType) -> usize {
+    pub(super) fn add_variable(&mut self, scope: &mut VariableScope, name: &str, ty: VariableType) -> usize {
         self.variables.push(Variable {
             name: name.to_owned(),
             ty,
@@ -306,18 +306,18 @@ impl Code {
         self.variables.len() - 1
     }
 
-    fn in_sight(&self, scope: Scope) -> impl Iterator<Item = &Name> {
-        let name = |scope: Scope| scope.map(|at| &self.names[at]);
+    fn in_sight(&self, scope: VariableScope) -> impl Iterator<Item = &Name> {
+        let name = |scope: VariableScope| scope.map(|at| &self.names[at]);
         std::iter::successors(name(scope), move |last| name(last.before)).inspect(|_| quorate_types::meter::step(1))
     }
 
     /// Whether the innermost block has a variable of this name.
-    pub(super) fn is_in_block(&self, scope: Scope, text: &str) -> bool {
+    pub(super) fn is_in_block(&self, scope: VariableScope, text: &str) -> bool {
         self.in_sight(scope).take_while(|name| name.slot.is_some()).any(|name| name.text == text)
     }
 
     /// The slot of the variable that a dotted name begins with, and how many of its parts that takes: two with a label.
-    pub fn find(&self, scope: Scope, parts: &[String]) -> Option<(usize, usize)> {
+    pub fn find(&self, scope: VariableScope, parts: &[String]) -> Option<(usize, usize)> {
         let (first, mut in_block) = (parts.first()?, None);
         for name in self.in_sight(scope).filter(|_| parts.len() > 1) {
             match (name.slot, in_block) {

@@ -1,11 +1,11 @@
 //! IF, CASE, the loops, EXIT and RETURN.
 
-use super::code::{Iteration, Op, Purpose, Source, Target, Usage, VariableType};
-use super::reader::{Reader, syntax};
+use super::code::{AssignmentTarget, Iteration, Op, RowSource, RowUsage, SqlPurpose, VariableType};
+use super::reader::{BodyReader, syntax};
 use quorate_types::Type;
 use quorate_types::error::{Error, Result, SqlState};
 
-impl Reader<'_> {
+impl BodyReader<'_> {
     pub(super) fn if_statement(&mut self) -> Result<()> {
         self.place.1 = "at IF";
         let mut jumps = Vec::new();
@@ -39,7 +39,7 @@ impl Reader<'_> {
             let value = self.expression(&["when"])?;
             let name = format!("case {}", self.code.variables.len());
             let slot = self.code.add_variable(&mut self.scope, &name, VariableType::Any);
-            self.emit(Op::Assign(Target { slot, field: None }, value));
+            self.emit(Op::Assign(AssignmentTarget { slot, field: None }, value));
             operand = Some(name);
         }
         let mut jumps = Vec::new();
@@ -48,7 +48,7 @@ impl Reader<'_> {
                 None => self.expression(&["then"])?,
                 Some(name) => {
                     let values = self.until(&["then"])?;
-                    self.add_sql(format!("SELECT \"{name}\" IN ({values})"), Purpose::Expression)
+                    self.add_sql(format!("SELECT \"{name}\" IN ({values})"), SqlPurpose::Expression)
                 }
             };
             jumps.push(self.branch(condition, &["when", "else", "end"])?);
@@ -97,7 +97,7 @@ impl Reader<'_> {
         Ok(())
     }
 
-    fn foreach(&mut self) -> Result<(Vec<Target>, Iteration)> {
+    fn foreach(&mut self) -> Result<(Vec<AssignmentTarget>, Iteration)> {
         self.place.1 = "at FOREACH over array";
         let (targets, mut slice) = (self.targets()?, 0);
         if self.eat("slice") {
@@ -109,7 +109,7 @@ impl Reader<'_> {
     }
 
     /// The head of a FOR. A loop over integers or over a cursor declares its variable.
-    fn for_loop(&mut self) -> Result<(Vec<Target>, Iteration)> {
+    fn for_loop(&mut self) -> Result<(Vec<AssignmentTarget>, Iteration)> {
         self.expect("for")?;
         let (first, name) = (self.at, self.name_at(0).unwrap_or_default());
         self.until(&["in"])?;
@@ -121,7 +121,7 @@ impl Reader<'_> {
                 return Err(syntax("this FOR loop must have only one target variable"));
             }
             return Ok((
-                vec![Target { slot: self.code.add_variable(&mut self.scope, &name, ty), field: None }],
+                vec![AssignmentTarget { slot: self.code.add_variable(&mut self.scope, &name, ty), field: None }],
                 iteration,
             ));
         }
@@ -147,7 +147,7 @@ impl Reader<'_> {
         if let Some((slot, _)) = cursor {
             self.place.1 = "at FOR over cursor";
             self.variable();
-            return Ok((Iteration::Cursor(Source::Static(self.bound_query(slot)?)), Some(VariableType::Record)));
+            return Ok((Iteration::Cursor(RowSource::Static(self.bound_query(slot)?)), Some(VariableType::Record)));
         }
         let (reverse, first) = (self.eat("reverse"), self.at);
         self.until(&["loop", ".."])?;
@@ -208,7 +208,7 @@ impl Reader<'_> {
             if !heading.returns_set {
                 return Err(mismatch("cannot use RETURN QUERY in a non-SETOF function"));
             }
-            Op::Run(self.source(&[";"])?, Usage::Append)
+            Op::Run(self.source(&[";"])?, RowUsage::Append)
         } else if !is_variable && self.eat("next") {
             self.place.1 = "at RETURN NEXT";
             match (heading.returns_set, heading.has_outputs) {

@@ -20,8 +20,9 @@ mod sql_body;
 
 pub use block::parse;
 pub use code::{
-    Code, Conflict, Diagnostic, Handler, Heading, Iteration, Level, Op, Purpose, Raise, Scope, Source, Sql, SqlId,
-    Step, TRIGGER_VARIABLES, Target, Usage, Variable, VariableType,
+    AssignmentTarget, Diagnostic, EmbeddedSql, ExceptionHandler, Instruction, Iteration, Op, Raise, RaiseLevel,
+    RoutineCode, RoutineSignature, RowSource, RowUsage, SqlId, SqlPurpose, TRIGGER_VARIABLES, Variable,
+    VariableConflict, VariableScope, VariableType,
 };
 pub use report::condition_named;
 pub use sql_body::parse_sql;

@@ -1,11 +1,11 @@
 //! The statements that run SQL: embedded ones with their INTO, PERFORM, EXECUTE, CALL, and those of cursors.
 
-use super::code::{Op, Purpose, Source, SqlId, Target, Usage};
-use super::reader::{Reader, syntax};
-use crate::Direction;
+use super::code::{AssignmentTarget, Op, RowSource, RowUsage, SqlId, SqlPurpose};
+use super::reader::{BodyReader, syntax};
+use crate::FetchDirection;
 use quorate_types::error::{Error, Result};
 
-impl Reader<'_> {
+impl BodyReader<'_> {
     pub(super) fn query_statement(&mut self) -> Result<()> {
         let word = self.text(0).to_ascii_lowercase();
         self.place.1 = match word.as_str() {
@@ -24,7 +24,10 @@ impl Reader<'_> {
         let op = match word.as_str() {
             "perform" => {
                 let text = &self.until(&[";"])?[word.len()..];
-                Op::Run(Source::Static(self.add_sql(format!("SELECT{text}"), Purpose::Statement)), Usage::Discard)
+                Op::Run(
+                    RowSource::Static(self.add_sql(format!("SELECT{text}"), SqlPurpose::Statement)),
+                    RowUsage::Discard,
+                )
             }
             "execute" => self.execute()?,
             "call" => self.call()?,
@@ -47,7 +50,7 @@ impl Reader<'_> {
 
     /// A statement of SQL. Its INTO may stand anywhere outside of parentheses, but for that of INSERT and MERGE.
     fn embedded(&mut self) -> Result<Op> {
-        let (mut text, mut usage) = (String::new(), Usage::Nothing);
+        let (mut text, mut usage) = (String::new(), RowUsage::Nothing);
         loop {
             let first = self.at;
             self.until(&[";", "into"])?;
@@ -61,9 +64,12 @@ impl Reader<'_> {
             }
             text = format!("{text} {}", self.since(first));
             if !self.is(0, "into") {
-                return Ok(Op::Run(Source::Static(self.add_sql(text.trim().to_owned(), Purpose::Statement)), usage));
+                return Ok(Op::Run(
+                    RowSource::Static(self.add_sql(text.trim().to_owned(), SqlPurpose::Statement)),
+                    usage,
+                ));
             }
-            if matches!(usage, Usage::Into { .. }) {
+            if matches!(usage, RowUsage::Into { .. }) {
                 return Err(self.complaint("INTO specified more than once"));
             }
             usage = self.destination()?;
@@ -71,40 +77,40 @@ impl Reader<'_> {
     }
 
     /// `INTO [STRICT] target, ...`
-    fn destination(&mut self) -> Result<Usage> {
+    fn destination(&mut self) -> Result<RowUsage> {
         self.expect("into")?;
-        Ok(Usage::Into { strict: self.eat("strict"), targets: self.targets()? })
+        Ok(RowUsage::Into { strict: self.eat("strict"), targets: self.targets()? })
     }
 
     fn execute(&mut self) -> Result<Op> {
         const ENDS: [&str; 3] = [";", "into", "using"];
         self.expect("execute")?;
-        let (text, mut usage, mut parameters) = (self.expression(&ENDS)?, Usage::Discard, Vec::new());
+        let (text, mut usage, mut parameters) = (self.expression(&ENDS)?, RowUsage::Discard, Vec::new());
         loop {
-            if self.is(0, "into") && matches!(usage, Usage::Discard) {
+            if self.is(0, "into") && matches!(usage, RowUsage::Discard) {
                 usage = self.destination()?;
             } else if parameters.is_empty() && self.eat("using") {
                 parameters = self.expressions(&ENDS)?;
             } else {
-                return Ok(Op::Run(Source::Dynamic(text, parameters), usage));
+                return Ok(Op::Run(RowSource::Dynamic(text, parameters), usage));
             }
         }
     }
 
     /// A query or an EXECUTE, before one of `ends`.
-    pub(super) fn source(&mut self, ends: &[&str]) -> Result<Source> {
+    pub(super) fn source(&mut self, ends: &[&str]) -> Result<RowSource> {
         if !self.eat("execute") {
-            return self.statement_until(ends).map(Source::Static);
+            return self.statement_until(ends).map(RowSource::Static);
         }
         let text = self.expression(&[ends, &["using"]].concat())?;
-        Ok(Source::Dynamic(text, if self.eat("using") { self.expressions(ends)? } else { Vec::new() }))
+        Ok(RowSource::Dynamic(text, if self.eat("using") { self.expressions(ends)? } else { Vec::new() }))
     }
 
-    /// Like [`Reader::source`], for rows that are fetched later.
-    pub(super) fn cursor_source(&mut self, ends: &[&str]) -> Result<Source> {
+    /// Like [`BodyReader::source`], for rows that are fetched later.
+    pub(super) fn cursor_source(&mut self, ends: &[&str]) -> Result<RowSource> {
         let source = self.source(ends)?;
-        if let Source::Static(query) = source {
-            self.code.sql[query].purpose = Purpose::Cursor;
+        if let RowSource::Static(query) = source {
+            self.code.sql[query].purpose = SqlPurpose::Cursor;
         }
         Ok(source)
     }
@@ -120,14 +126,14 @@ impl Reader<'_> {
             self.until(&[")", ","])?;
             self.eat(",");
         }
-        let statement = self.add_sql(self.since(first).to_owned(), Purpose::Statement);
-        Ok(Op::Run(Source::Static(statement), Usage::Outputs(arguments)))
+        let statement = self.add_sql(self.since(first).to_owned(), SqlPurpose::Statement);
+        Ok(Op::Run(RowSource::Static(statement), RowUsage::Outputs(arguments)))
     }
 
     /// The slot of a cursor variable.
     fn cursor(&mut self) -> Result<usize> {
         match self.variable() {
-            Some(Target { slot, field: None }) => Ok(slot),
+            Some(AssignmentTarget { slot, field: None }) => Ok(slot),
             Some(_) => Err(syntax("cursor variable must be a simple variable")),
             None => Err(self.unknown_variable()),
         }
@@ -137,7 +143,7 @@ impl Reader<'_> {
         self.expect("open")?;
         let slot = self.cursor()?;
         if self.cursors.contains_key(&slot) {
-            return Ok(Op::Open(slot, Source::Static(self.bound_query(slot)?)));
+            return Ok(Op::Open(slot, RowSource::Static(self.bound_query(slot)?)));
         }
         // Every cursor can go backward.
         if !self.eat("scroll") {
@@ -150,7 +156,7 @@ impl Reader<'_> {
     /// The query that a cursor was declared with, after the steps that assign its arguments.
     pub(super) fn bound_query(&mut self, cursor: usize) -> Result<SqlId> {
         let (query, slots) = self.cursors.get(&cursor).cloned().unwrap_or_default();
-        self.code.sql[query].purpose = Purpose::Cursor;
+        self.code.sql[query].purpose = SqlPurpose::Cursor;
         let name = self.code.variables[cursor].name.clone();
         match (slots.is_empty(), self.eat("(")) {
             (true, false) => return Ok(query),
@@ -178,7 +184,7 @@ impl Reader<'_> {
             }
             given.push(slot);
             let value = self.expression(&[")", ","])?;
-            self.emit(Op::Assign(Target { slot, field: None }, value));
+            self.emit(Op::Assign(AssignmentTarget { slot, field: None }, value));
         }
         if given.len() < slots.len() {
             return Err(syntax(format!("not enough arguments for cursor \"{name}\"")));
@@ -197,15 +203,15 @@ impl Reader<'_> {
         if moves {
             return Ok(Op::Fetch { cursor, direction, count, targets: Vec::new() });
         }
-        if matches!(direction, Direction::Rows(rows) if rows.unsigned_abs() > 1 || count.is_some()) {
+        if matches!(direction, FetchDirection::Rows(rows) if rows.unsigned_abs() > 1 || count.is_some()) {
             return Err(Error::unsupported("FETCH statement cannot return multiple rows", "Use a FOR loop."));
         }
         self.expect("into")?;
         Ok(Op::Fetch { cursor, direction, count, targets: self.targets()? })
     }
 
-    fn direction(&mut self) -> Result<(Direction, Option<SqlId>)> {
-        use Direction::{Absolute, Relative, Rows};
+    fn direction(&mut self) -> Result<(FetchDirection, Option<SqlId>)> {
+        use FetchDirection::{Absolute, Relative, Rows};
         const ENDS: [&str; 2] = ["from", "in"];
         let plain = [
             ("next", Rows(1)),
@@ -216,7 +222,7 @@ impl Reader<'_> {
             ("forward all", Rows(i64::MAX)),
             ("backward all", Rows(-i64::MAX)),
         ];
-        let is_cursor = |reader: &Reader<'_>| reader.is(1, "into") || reader.is(1, ";") || reader.is(1, ".");
+        let is_cursor = |reader: &BodyReader<'_>| reader.is(1, "into") || reader.is(1, ";") || reader.is(1, ".");
         if !is_cursor(self)
             && let Some((_, direction)) = plain.into_iter().find(|(words, _)| self.eat(words))
         {

@@ -1,12 +1,14 @@
 //! The tokens of a body, and the code that has been made of them so far.
 
-use super::code::{Code, Heading, Op, Purpose, Scope, Sql, SqlId, Step, Target};
-use crate::lex::lexer::{Lexer, Rare, Token};
+use super::code::{
+    AssignmentTarget, EmbeddedSql, Instruction, Op, RoutineCode, RoutineSignature, SqlId, SqlPurpose, VariableScope,
+};
+use crate::lex::lexer::{Lexer, RareToken, Token};
 use quorate_types::error::{Error, Result, SqlState};
 use std::collections::BTreeMap;
 
 #[derive(Clone, Copy)]
-pub(super) struct Piece {
+pub(super) struct BodyPiece {
     pub token: Token,
     pub start: usize,
     pub end: usize,
@@ -14,12 +16,12 @@ pub(super) struct Piece {
 }
 
 /// The tokens of a text. Unlike in SQL, `..` is one.
-pub(super) fn pieces(text: &str) -> Result<Vec<Piece>> {
+pub(super) fn pieces(text: &str) -> Result<Vec<BodyPiece>> {
     let (mut pieces, mut base, mut lexer) = (Vec::new(), 0, Lexer::new(text));
     let (mut counted, mut line) = (0, 1);
     while let Some(lexeme) = lexer.next() {
         let (start, mut end) = (base + lexeme.start, base + lexeme.end);
-        if let Token::Other(Rare::Unterminated(what)) = lexeme.token {
+        if let Token::Other(RareToken::Unterminated(what)) = lexeme.token {
             return Err(syntax(format!("unterminated {what}")));
         }
         if text[start..].starts_with("..") {
@@ -28,7 +30,7 @@ pub(super) fn pieces(text: &str) -> Result<Vec<Piece>> {
         }
         line += text[counted..start].matches('\n').count() as u32;
         counted = start;
-        pieces.push(Piece { token: lexeme.token, start, end, line });
+        pieces.push(BodyPiece { token: lexeme.token, start, end, line });
     }
     Ok(pieces)
 }
@@ -38,7 +40,7 @@ pub(super) fn syntax(message: impl Into<String>) -> Error {
 }
 
 /// A block or loop that is being read.
-pub(super) struct Construct {
+pub(super) struct OpenConstruct {
     pub label: String,
     /// For a loop, the step that CONTINUE jumps to.
     pub again: Option<usize>,
@@ -46,14 +48,14 @@ pub(super) struct Construct {
     pub exits: Vec<usize>,
 }
 
-pub(super) struct Reader<'a> {
-    pub heading: &'a Heading<'a>,
+pub(super) struct BodyReader<'a> {
+    pub heading: &'a RoutineSignature<'a>,
     pub body: &'a str,
-    pub pieces: Vec<Piece>,
+    pub pieces: Vec<BodyPiece>,
     pub at: usize,
-    pub code: Code,
-    pub scope: Scope,
-    pub open: Vec<Construct>,
+    pub code: RoutineCode,
+    pub scope: VariableScope,
+    pub open: Vec<OpenConstruct>,
     /// The cursors that were declared with a query, by slot: the query, and the slots of its arguments.
     pub cursors: BTreeMap<usize, (SqlId, Vec<usize>)>,
     /// The current nesting of statements.
@@ -62,7 +64,7 @@ pub(super) struct Reader<'a> {
     pub place: (u32, &'static str),
 }
 
-impl<'a> Reader<'a> {
+impl<'a> BodyReader<'a> {
     /// The text of the token `ahead` tokens after the next one; empty at the end.
     pub fn text(&self, ahead: usize) -> &'a str {
         self.pieces.get(self.at + ahead).map_or("", |piece| &self.body[piece.start..piece.end])
@@ -135,7 +137,7 @@ impl<'a> Reader<'a> {
     /// Takes a string literal, if one comes next.
     pub fn string(&mut self) -> Result<Option<String>> {
         let token = self.pieces.get(self.at).map(|piece| piece.token);
-        if !matches!(token, Some(Token::Text | Token::Other(Rare::String | Rare::Dollars))) {
+        if !matches!(token, Some(Token::Text | Token::Other(RareToken::String | RareToken::Dollars))) {
             return Ok(None);
         }
         let text = crate::front::read_part(self.text(0), |cursor| cursor.string())?;
@@ -176,8 +178,8 @@ impl<'a> Reader<'a> {
         }
     }
 
-    pub fn add_sql(&mut self, text: String, purpose: Purpose) -> SqlId {
-        self.code.sql.push(Sql { text, scope: self.scope, purpose });
+    pub fn add_sql(&mut self, text: String, purpose: SqlPurpose) -> SqlId {
+        self.code.sql.push(EmbeddedSql { text, scope: self.scope, purpose });
         self.code.sql.len() - 1
     }
 
@@ -185,7 +187,7 @@ impl<'a> Reader<'a> {
     pub fn expression(&mut self, ends: &[&str]) -> Result<SqlId> {
         match self.until(ends)? {
             "" => Err(self.complaint("missing expression")),
-            text => Ok(self.add_sql(format!("SELECT {text}"), Purpose::Expression)),
+            text => Ok(self.add_sql(format!("SELECT {text}"), SqlPurpose::Expression)),
         }
     }
 
@@ -203,20 +205,20 @@ impl<'a> Reader<'a> {
     pub fn statement_until(&mut self, ends: &[&str]) -> Result<SqlId> {
         match self.until(ends)? {
             "" => Err(self.complaint("missing SQL statement")),
-            text => Ok(self.add_sql(text.to_owned(), Purpose::Statement)),
+            text => Ok(self.add_sql(text.to_owned(), SqlPurpose::Statement)),
         }
     }
 
     /// Takes the variable or field that comes next, if it is one.
-    pub fn variable(&mut self) -> Option<Target> {
+    pub fn variable(&mut self) -> Option<AssignmentTarget> {
         let parts = self.dotted();
         let (slot, taken) = self.code.find(self.scope, &parts).filter(|(_, taken)| parts.len() <= taken + 1)?;
         self.at += 2 * parts.len() - 1;
-        Some(Target { slot, field: parts.get(taken).cloned() })
+        Some(AssignmentTarget { slot, field: parts.get(taken).cloned() })
     }
 
     /// A variable or field that may be assigned to.
-    pub fn target(&mut self) -> Result<Target> {
+    pub fn target(&mut self) -> Result<AssignmentTarget> {
         let target = self.variable().ok_or_else(|| self.unknown_variable())?;
         self.assignable(target.slot).map(|()| target)
     }
@@ -237,7 +239,7 @@ impl<'a> Reader<'a> {
         Ok(())
     }
 
-    pub fn targets(&mut self) -> Result<Vec<Target>> {
+    pub fn targets(&mut self) -> Result<Vec<AssignmentTarget>> {
         let mut targets = vec![self.target()?];
         while self.eat(",") {
             targets.push(self.target()?);
@@ -247,7 +249,7 @@ impl<'a> Reader<'a> {
 
     /// Appends a step and returns its index.
     pub fn emit(&mut self, op: Op) -> usize {
-        self.code.steps.push(Step { op, line: self.place.0, place: self.place.1 });
+        self.code.steps.push(Instruction { op, line: self.place.0, place: self.place.1 });
         self.code.steps.len() - 1
     }
 

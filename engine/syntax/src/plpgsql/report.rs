@@ -1,16 +1,16 @@
 //! RAISE, ASSERT and GET DIAGNOSTICS, and the names of conditions.
 
-use super::code::{Diagnostic as D, Level, Op, Raise, SqlId};
-use super::reader::{Reader, syntax};
+use super::code::{Diagnostic as D, Op, Raise, RaiseLevel, SqlId};
+use super::reader::{BodyReader, syntax};
 use quorate_types::error::{Error, Result, SqlState};
 
-const LEVELS: [(&str, Level); 6] = [
-    ("debug", Level::Log),
-    ("log", Level::Log),
-    ("info", Level::Info),
-    ("notice", Level::Notice),
-    ("warning", Level::Warning),
-    ("exception", Level::Exception),
+const LEVELS: [(&str, RaiseLevel); 6] = [
+    ("debug", RaiseLevel::Log),
+    ("log", RaiseLevel::Log),
+    ("info", RaiseLevel::Info),
+    ("notice", RaiseLevel::Notice),
+    ("warning", RaiseLevel::Warning),
+    ("exception", RaiseLevel::Exception),
 ];
 
 /// The fields of an error: the option of RAISE, and the item of GET STACKED DIAGNOSTICS.
@@ -54,7 +54,7 @@ fn code(text: &str) -> Option<SqlState> {
     SqlState::from_code(text).filter(|_| !text.contains(|letter: char| letter.is_ascii_lowercase()))
 }
 
-impl Reader<'_> {
+impl BodyReader<'_> {
     /// The name of a condition or `SQLSTATE 'code'`: as written, and its code.
     pub(super) fn condition(&mut self) -> Result<(String, SqlState)> {
         if !self.eat("sqlstate") {
@@ -73,7 +73,8 @@ impl Reader<'_> {
             self.emit(Op::RaiseAgain);
             return Ok(());
         }
-        let level = LEVELS.into_iter().find(|(word, _)| self.eat(word)).map_or(Level::Exception, |(_, level)| level);
+        let level =
+            LEVELS.into_iter().find(|(word, _)| self.eat(word)).map_or(RaiseLevel::Exception, |(_, level)| level);
         let format = self.string()?;
         let condition = (format.is_none() && !self.is(0, "using")).then(|| self.condition()).transpose()?;
         let arguments = if format.is_some() && self.eat(",") { self.expressions(&[";", "using"])? } else { Vec::new() };

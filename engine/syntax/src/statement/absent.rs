@@ -1,8 +1,8 @@
 //! DROP ... IF EXISTS of the kinds of objects that cannot be created. Migrations clean up with it whether or not they made one.
 
 use super::StatementKind;
-use super::definition::Definition;
-use crate::lex::token_cursor::Cursor;
+use super::definition::DdlStatement;
+use crate::lex::token_cursor::TokenCursor;
 use quorate_types::error::Result;
 use sqlparser::ast::{DataType, ObjectName};
 use sqlparser::tokenizer::Token;
@@ -52,12 +52,12 @@ pub struct AbsentObject {
 }
 
 /// The tag of the statement at the cursor, if it is one of these.
-pub(crate) fn dropped_kind(cursor: &Cursor<'_>) -> Option<&'static str> {
+pub(crate) fn dropped_kind(cursor: &TokenCursor<'_>) -> Option<&'static str> {
     let begins = |words: &str| cursor.over(cursor.rest()).eat(&format!("{words} if exists"));
     TAGS.into_iter().find(|tag| begins(tag)).or_else(|| begins("drop procedural language").then_some("DROP LANGUAGE"))
 }
 
-pub(crate) fn drop(cursor: &mut Cursor<'_>, tag: &'static str) -> Result<StatementKind> {
+pub(crate) fn drop(cursor: &mut TokenCursor<'_>, tag: &'static str) -> Result<StatementKind> {
     while !cursor.eat("if exists") && cursor.take().is_some() {}
     let mut objects = Vec::new();
     loop {
@@ -68,11 +68,11 @@ pub(crate) fn drop(cursor: &mut Cursor<'_>, tag: &'static str) -> Result<Stateme
         }
     }
     let _ = cursor.eat("cascade") || cursor.eat("restrict");
-    Ok(StatementKind::Definition(Box::new(Definition::DropAbsent(DropAbsent { tag, objects }))))
+    Ok(StatementKind::Definition(Box::new(DdlStatement::DropAbsent(DropAbsent { tag, objects }))))
 }
 
-fn object(cursor: &mut Cursor<'_>, tag: &str) -> Result<AbsentObject> {
-    let data_type = |cursor: &mut Cursor<'_>| cursor.parse(|parser| parser.parse_data_type());
+fn object(cursor: &mut TokenCursor<'_>, tag: &str) -> Result<AbsentObject> {
+    let data_type = |cursor: &mut TokenCursor<'_>| cursor.parse(|parser| parser.parse_data_type());
     let mut object = AbsentObject::default();
     match tag {
         "DROP CAST" | "DROP OPERATOR" => {

@@ -2,9 +2,9 @@
 //!
 //! `USER` and `GROUP` are roles by other names; `CREATE USER` makes one that can log in.
 
-use super::definition::Definition;
+use super::definition::DdlStatement;
 use super::{StatementKind, settings};
-use crate::lex::token_cursor::Cursor;
+use crate::lex::token_cursor::TokenCursor;
 use quorate_types::error::{Error, Result, SqlState};
 use sqlparser::ast::{self, ObjectName};
 use sqlparser::tokenizer::Token;
@@ -58,7 +58,7 @@ pub enum SettingChange {
 
 /// Rights and roles as GRANT and REVOKE list them.
 #[derive(Clone, Debug, PartialEq, Eq)]
-pub struct Granted {
+pub struct GrantedItems {
     /// `select`, `all` or the name of a role.
     pub name: String,
     /// The columns, for a privilege on columns.
@@ -75,11 +75,11 @@ pub struct MembershipOptions {
 
 /// The clauses that GRANT and REVOKE share.
 #[derive(Clone, Debug, PartialEq, Eq)]
-pub struct Grant {
+pub struct GrantClauses {
     /// GRANT rather than REVOKE.
     pub grant: bool,
     /// The privileges or roles that are granted.
-    pub granted: Vec<Granted>,
+    pub granted: Vec<GrantedItems>,
     /// The roles after TO or FROM.
     pub grantees: Vec<RoleSpec>,
     /// WITH GRANT or ADMIN OPTION; of REVOKE, that option alone.
@@ -112,7 +112,7 @@ pub enum GrantedOn {
 
 /// A statement about roles or their default rights. Plans hold it, so it contains no tree of sqlparser.
 #[derive(Clone, Debug)]
-pub enum Access {
+pub enum AccessStatement {
     /// CREATE ROLE, USER, GROUP.
     CreateRole {
         /// The name.
@@ -149,14 +149,14 @@ pub enum Access {
         change: SettingChange,
     },
     /// GRANT and REVOKE of roles.
-    Membership(Grant),
+    Membership(GrantClauses),
     /// ALTER DEFAULT PRIVILEGES.
     Defaults {
         /// FOR ROLE; empty for the current role.
         roles: Vec<RoleSpec>,
         /// IN SCHEMA; empty for all schemas.
         schemas: Vec<String>,
-        grant: Grant,
+        grant: GrantClauses,
         /// `tables`, `sequences`, `functions`, `types` or `schemas`.
         kind: &'static str,
     },
@@ -175,12 +175,12 @@ pub enum Access {
     },
 }
 
-fn access(access: Access) -> Result<StatementKind> {
-    Ok(StatementKind::Definition(Box::new(Definition::Access(access))))
+fn access(access: AccessStatement) -> Result<StatementKind> {
+    Ok(StatementKind::Definition(Box::new(DdlStatement::Access(access))))
 }
 
 /// Whether the second word is ROLE, USER or GROUP. USER MAPPING does not count.
-pub(crate) fn is_about_roles(cursor: &Cursor<'_>) -> bool {
+pub(crate) fn is_about_roles(cursor: &TokenCursor<'_>) -> bool {
     let is_role = ["role", "user", "group"].iter().any(|word| cursor.is_word(1, word));
     is_role && !cursor.is_word(2, "mapping")
 }
@@ -189,7 +189,7 @@ fn reserved(name: &str) -> Error {
     Error::new(SqlState::RESERVED_NAME, format!("role name \"{name}\" is reserved"))
 }
 
-pub(super) fn role_spec(cursor: &mut Cursor<'_>) -> Result<RoleSpec> {
+pub(super) fn role_spec(cursor: &mut TokenCursor<'_>) -> Result<RoleSpec> {
     if cursor.eat("current_user") || cursor.eat("current_role") {
         return Ok(RoleSpec::CurrentUser);
     }
@@ -204,7 +204,7 @@ pub(super) fn role_spec(cursor: &mut Cursor<'_>) -> Result<RoleSpec> {
 }
 
 /// The name of a role to be made.
-fn role_name(cursor: &mut Cursor<'_>) -> Result<String> {
+fn role_name(cursor: &mut TokenCursor<'_>) -> Result<String> {
     match role_spec(cursor)? {
         RoleSpec::Named(name) => Ok(name),
         RoleSpec::Public => Err(reserved("public")),
@@ -217,7 +217,7 @@ fn role_name(cursor: &mut Cursor<'_>) -> Result<String> {
 }
 
 /// Parses a comma-separated list.
-fn list<T>(cursor: &mut Cursor<'_>, mut item: impl FnMut(&mut Cursor<'_>) -> Result<T>) -> Result<Vec<T>> {
+fn list<T>(cursor: &mut TokenCursor<'_>, mut item: impl FnMut(&mut TokenCursor<'_>) -> Result<T>) -> Result<Vec<T>> {
     let mut items = vec![item(cursor)?];
     while cursor.eat_token(&Token::Comma) {
         items.push(item(cursor)?);
@@ -225,16 +225,16 @@ fn list<T>(cursor: &mut Cursor<'_>, mut item: impl FnMut(&mut Cursor<'_>) -> Res
     Ok(items)
 }
 
-pub(super) fn role_specs(cursor: &mut Cursor<'_>) -> Result<Vec<RoleSpec>> {
+pub(super) fn role_specs(cursor: &mut TokenCursor<'_>) -> Result<Vec<RoleSpec>> {
     list(cursor, role_spec)
 }
 
-fn names(cursor: &mut Cursor<'_>) -> Result<Vec<String>> {
+fn names(cursor: &mut TokenCursor<'_>) -> Result<Vec<String>> {
     list(cursor, |cursor| cursor.name())
 }
 
 /// The options of CREATE or ALTER ROLE, up to the end.
-fn role_options(cursor: &mut Cursor<'_>) -> Result<Vec<RoleOption>> {
+fn role_options(cursor: &mut TokenCursor<'_>) -> Result<Vec<RoleOption>> {
     cursor.eat("with");
     let mut options: Vec<RoleOption> = Vec::new();
     while !cursor.at_end() {
@@ -248,7 +248,7 @@ fn role_options(cursor: &mut Cursor<'_>) -> Result<Vec<RoleOption>> {
     Ok(options)
 }
 
-fn role_option(cursor: &mut Cursor<'_>) -> Result<RoleOption> {
+fn role_option(cursor: &mut TokenCursor<'_>) -> Result<RoleOption> {
     use RoleOption as O;
     if cursor.eat("connection limit") {
         return integer(cursor).map(O::ConnectionLimit);
@@ -290,7 +290,7 @@ fn role_option(cursor: &mut Cursor<'_>) -> Result<RoleOption> {
     })
 }
 
-fn integer(cursor: &mut Cursor<'_>) -> Result<i64> {
+fn integer(cursor: &mut TokenCursor<'_>) -> Result<i64> {
     let sign = if cursor.eat_token(&Token::Minus) { -1 } else { 1 };
     let digits = match cursor.peek().map(|token| &token.token) {
         Some(Token::Number(digits, _)) => digits.parse::<i64>().ok(),
@@ -302,7 +302,7 @@ fn integer(cursor: &mut Cursor<'_>) -> Result<i64> {
 }
 
 /// CREATE ROLE, USER or GROUP.
-pub(crate) fn create_role(cursor: &mut Cursor<'_>) -> Result<StatementKind> {
+pub(crate) fn create_role(cursor: &mut TokenCursor<'_>) -> Result<StatementKind> {
     cursor.take();
     let can_log_in = cursor.is_word(0, "user");
     cursor.take();
@@ -312,11 +312,11 @@ pub(crate) fn create_role(cursor: &mut Cursor<'_>) -> Result<StatementKind> {
     if can_log_in && !options.iter().any(|option| matches!(option, RoleOption::Login(_))) {
         options.push(RoleOption::Login(true));
     }
-    access(Access::CreateRole { name, if_not_exists, options })
+    access(AccessStatement::CreateRole { name, if_not_exists, options })
 }
 
 /// ALTER ROLE, USER or GROUP.
-pub(crate) fn alter_role(cursor: &mut Cursor<'_>) -> Result<StatementKind> {
+pub(crate) fn alter_role(cursor: &mut TokenCursor<'_>) -> Result<StatementKind> {
     cursor.take();
     let is_group = cursor.eat("group");
     if !is_group {
@@ -325,7 +325,7 @@ pub(crate) fn alter_role(cursor: &mut Cursor<'_>) -> Result<StatementKind> {
     let all = cursor.eat("all");
     let role = if all { RoleSpec::Public } else { role_spec(cursor)? };
     if !all && cursor.eat("rename to") {
-        return access(Access::RenameRole { role, name: role_name(cursor)? });
+        return access(AccessStatement::RenameRole { role, name: role_name(cursor)? });
     }
     if is_group {
         let is_added = cursor.eat("add user");
@@ -334,8 +334,8 @@ pub(crate) fn alter_role(cursor: &mut Cursor<'_>) -> Result<StatementKind> {
         }
         let grantees = role_specs(cursor)?;
         let RoleSpec::Named(name) = role else { return Err(cursor.unexpected()) };
-        let granted = vec![Granted { name, columns: Vec::new() }];
-        return access(Access::Membership(Grant {
+        let granted = vec![GrantedItems { name, columns: Vec::new() }];
+        return access(AccessStatement::Membership(GrantClauses {
             grant: is_added,
             granted,
             grantees,
@@ -349,23 +349,23 @@ pub(crate) fn alter_role(cursor: &mut Cursor<'_>) -> Result<StatementKind> {
     match setting_change(cursor)? {
         Some(change) => {
             let role = Some(role).filter(|_| !all);
-            access(Access::Settings { role, database, change })
+            access(AccessStatement::Settings { role, database, change })
         }
         None if all || database.is_some() => Err(cursor.unexpected()),
-        None => access(Access::AlterRole { role, options: role_options(cursor)? }),
+        None => access(AccessStatement::AlterRole { role, options: role_options(cursor)? }),
     }
 }
 
 /// ALTER DATABASE name SET or RESET, if that comes next.
-pub(super) fn database_setting(cursor: &mut Cursor<'_>, database: &ast::Ident) -> Result<Option<StatementKind>> {
+pub(super) fn database_setting(cursor: &mut TokenCursor<'_>, database: &ast::Ident) -> Result<Option<StatementKind>> {
     let Some(change) = setting_change(cursor)? else { return Ok(None) };
     let quoted = database.quote_style.is_some();
     let database = Some(if quoted { database.value.clone() } else { database.value.to_lowercase() });
-    access(Access::Settings { role: None, database, change }).map(Some)
+    access(AccessStatement::Settings { role: None, database, change }).map(Some)
 }
 
 /// Parses the SET or RESET clause of ALTER ROLE and ALTER DATABASE, if one comes next.
-fn setting_change(cursor: &mut Cursor<'_>) -> Result<Option<SettingChange>> {
+fn setting_change(cursor: &mut TokenCursor<'_>) -> Result<Option<SettingChange>> {
     if cursor.eat("reset") {
         return match settings::reset(cursor)? {
             StatementKind::Reset(name) => Ok(Some(SettingChange::Reset(name))),
@@ -387,29 +387,29 @@ fn setting_change(cursor: &mut Cursor<'_>) -> Result<Option<SettingChange>> {
 }
 
 /// DROP ROLE, USER or GROUP.
-pub(crate) fn drop_roles(cursor: &mut Cursor<'_>) -> Result<StatementKind> {
+pub(crate) fn drop_roles(cursor: &mut TokenCursor<'_>) -> Result<StatementKind> {
     cursor.take();
     cursor.take();
     let if_exists = cursor.eat("if exists");
-    access(Access::DropRoles { roles: role_specs(cursor)?, if_exists })
+    access(AccessStatement::DropRoles { roles: role_specs(cursor)?, if_exists })
 }
 
 /// Parses what follows DROP OWNED.
-pub(crate) fn drop_owned(cursor: &mut Cursor<'_>) -> Result<StatementKind> {
+pub(crate) fn drop_owned(cursor: &mut TokenCursor<'_>) -> Result<StatementKind> {
     cursor.expect("drop owned by")?;
     let roles = role_specs(cursor)?;
-    access(Access::DropOwned { roles, cascade: cascade(cursor) })
+    access(AccessStatement::DropOwned { roles, cascade: cascade(cursor) })
 }
 
 /// REASSIGN OWNED.
-pub(crate) fn reassign(cursor: &mut Cursor<'_>) -> Result<StatementKind> {
+pub(crate) fn reassign(cursor: &mut TokenCursor<'_>) -> Result<StatementKind> {
     cursor.expect("reassign owned by")?;
     let from = role_specs(cursor)?;
     cursor.expect("to")?;
-    access(Access::ReassignOwned { from, to: role_spec(cursor)? })
+    access(AccessStatement::ReassignOwned { from, to: role_spec(cursor)? })
 }
 
-fn cascade(cursor: &mut Cursor<'_>) -> bool {
+fn cascade(cursor: &mut TokenCursor<'_>) -> bool {
     cursor.eat("cascade") || {
         cursor.eat("restrict");
         false
@@ -417,7 +417,7 @@ fn cascade(cursor: &mut Cursor<'_>) -> bool {
 }
 
 /// GRANT and REVOKE.
-pub(crate) fn grant(cursor: &mut Cursor<'_>) -> Result<StatementKind> {
+pub(crate) fn grant(cursor: &mut TokenCursor<'_>) -> Result<StatementKind> {
     let (mut grant, mut of_role) = begin(cursor)?;
     let on = if cursor.eat("on") { Some(granted_on(cursor)?) } else { None };
     of_role |= on.is_none();
@@ -426,13 +426,13 @@ pub(crate) fn grant(cursor: &mut Cursor<'_>) -> Result<StatementKind> {
     }
     finish(cursor, &mut grant, of_role)?;
     match on {
-        Some(on) => Ok(StatementKind::Definition(Box::new(Definition::Rights(grant, on)))),
-        None => access(Access::Membership(grant)),
+        Some(on) => Ok(StatementKind::Definition(Box::new(DdlStatement::Rights(grant, on)))),
+        None => access(AccessStatement::Membership(grant)),
     }
 }
 
 /// Parses the verb and the privileges or roles. Also returns whether a revoked option shows that they are roles.
-fn begin(cursor: &mut Cursor<'_>) -> Result<(Grant, bool)> {
+fn begin(cursor: &mut TokenCursor<'_>) -> Result<(GrantClauses, bool)> {
     let is_grant = cursor.eat("grant");
     let mut option = false;
     let mut of_role = false;
@@ -459,14 +459,15 @@ fn begin(cursor: &mut Cursor<'_>) -> Result<(Grant, bool)> {
             columns = names(cursor)?;
             cursor.expect_token(&Token::RParen)?;
         }
-        Ok(Granted { name, columns })
+        Ok(GrantedItems { name, columns })
     })?;
-    let grant = Grant { grant: is_grant, granted, grantees: Vec::new(), option, membership, by: None, cascade: false };
+    let grant =
+        GrantClauses { grant: is_grant, granted, grantees: Vec::new(), option, membership, by: None, cascade: false };
     Ok((grant, of_role))
 }
 
 /// Parses the grantees and the options after them.
-fn finish(cursor: &mut Cursor<'_>, grant: &mut Grant, of_role: bool) -> Result<()> {
+fn finish(cursor: &mut TokenCursor<'_>, grant: &mut GrantClauses, of_role: bool) -> Result<()> {
     cursor.expect(if grant.grant { "to" } else { "from" })?;
     grant.grantees = list(cursor, |cursor| {
         cursor.eat("group");
@@ -487,7 +488,7 @@ fn finish(cursor: &mut Cursor<'_>, grant: &mut Grant, of_role: bool) -> Result<(
 }
 
 /// Parses `ADMIN OPTION`, `INHERIT FALSE` or their like.
-fn membership_option(cursor: &mut Cursor<'_>, grant: &mut Grant) -> Result<()> {
+fn membership_option(cursor: &mut TokenCursor<'_>, grant: &mut GrantClauses) -> Result<()> {
     let name = ["admin", "inherit", "set"].into_iter().find(|name| cursor.eat(name));
     let name = name.ok_or_else(|| cursor.unexpected())?;
     let is_on = cursor.eat("option") || cursor.eat("true");
@@ -502,7 +503,7 @@ fn membership_option(cursor: &mut Cursor<'_>, grant: &mut Grant) -> Result<()> {
     Ok(())
 }
 
-fn granted_on(cursor: &mut Cursor<'_>) -> Result<GrantedOn> {
+fn granted_on(cursor: &mut TokenCursor<'_>) -> Result<GrantedOn> {
     for kind in ["tables", "sequences", "functions", "procedures", "routines"] {
         if cursor.eat(&format!("all {kind} in schema")) {
             return Ok(GrantedOn::AllIn(kind, names(cursor)?));
@@ -539,7 +540,7 @@ fn granted_on(cursor: &mut Cursor<'_>) -> Result<GrantedOn> {
 }
 
 /// ALTER DEFAULT PRIVILEGES.
-pub(crate) fn defaults(cursor: &mut Cursor<'_>) -> Result<StatementKind> {
+pub(crate) fn defaults(cursor: &mut TokenCursor<'_>) -> Result<StatementKind> {
     cursor.expect("alter default privileges")?;
     let (mut roles, mut schemas) = (Vec::new(), Vec::new());
     loop {
@@ -565,5 +566,5 @@ pub(crate) fn defaults(cursor: &mut Cursor<'_>) -> Result<StatementKind> {
         }
     };
     finish(cursor, &mut grant, false)?;
-    access(Access::Defaults { roles, schemas, grant, kind })
+    access(AccessStatement::Defaults { roles, schemas, grant, kind })
 }

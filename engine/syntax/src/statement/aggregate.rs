@@ -1,7 +1,7 @@
 //! CREATE AGGREGATE.
 
 use super::routine::{ParameterClause, ParameterMode, TypeClause, parameter, type_clause};
-use crate::lex::token_cursor::Cursor;
+use crate::lex::token_cursor::TokenCursor;
 use quorate_types::error::{Error, Result, SqlState};
 use sqlparser::ast::ObjectName;
 use sqlparser::tokenizer::Token;
@@ -44,7 +44,7 @@ const LACKING: &str = "deserialfunc hypothetical mfinalfunc mfinalfunc_extra mfi
     msspace mstype serialfunc sortop";
 
 /// Parses what follows CREATE AGGREGATE.
-pub(super) fn create(cursor: &mut Cursor<'_>, or_replace: bool) -> Result<CreateAggregate> {
+pub(super) fn create(cursor: &mut TokenCursor<'_>, or_replace: bool) -> Result<CreateAggregate> {
     let name = cursor.object_name()?;
     let is_old_form = cursor.peek_nth(2).is_some_and(|token| token.token == Token::Eq);
     let listed = (!is_old_form).then(|| parameters(cursor)).transpose()?;
@@ -67,7 +67,7 @@ pub(super) fn create(cursor: &mut Cursor<'_>, or_replace: bool) -> Result<Create
 }
 
 /// `(parameter, ...)`, or `(*)` for none.
-pub(super) fn parameters(cursor: &mut Cursor<'_>) -> Result<Vec<ParameterClause>> {
+pub(super) fn parameters(cursor: &mut TokenCursor<'_>) -> Result<Vec<ParameterClause>> {
     cursor.expect_token(&Token::LParen)?;
     let mut parameters = Vec::new();
     let mut has_more = !cursor.eat_token(&Token::Mul) && !cursor.is_word(0, "order");
@@ -86,7 +86,7 @@ pub(super) fn parameters(cursor: &mut Cursor<'_>) -> Result<Vec<ParameterClause>
     cursor.expect_token(&Token::RParen).map(|()| parameters)
 }
 
-fn option(cursor: &mut Cursor<'_>, options: &mut AggregateOptions) -> Result<()> {
+fn option(cursor: &mut TokenCursor<'_>, options: &mut AggregateOptions) -> Result<()> {
     let name = cursor.name()?.to_lowercase();
     if LACKING.split(' ').any(|lacking| lacking == name) {
         let message = format!("{} of an aggregate is not supported", name.to_uppercase());
@@ -121,7 +121,7 @@ fn option(cursor: &mut Cursor<'_>, options: &mut AggregateOptions) -> Result<()>
 }
 
 /// A string, a number or a word, as text.
-fn constant(cursor: &mut Cursor<'_>) -> Result<String> {
+fn constant(cursor: &mut TokenCursor<'_>) -> Result<String> {
     let sign = if cursor.eat_token(&Token::Minus) { "-" } else { "" };
     match cursor.peek().map(|token| &token.token) {
         Some(Token::Number(digits, _)) => {
@@ -133,7 +133,7 @@ fn constant(cursor: &mut Cursor<'_>) -> Result<String> {
     }
 }
 
-fn choice<T: Copy>(cursor: &mut Cursor<'_>, option: &str, choices: &[(&str, T)]) -> Result<T> {
+fn choice<T: Copy>(cursor: &mut TokenCursor<'_>, option: &str, choices: &[(&str, T)]) -> Result<T> {
     let given = constant(cursor)?;
     choices.iter().find(|(word, _)| word.eq_ignore_ascii_case(&given)).map(|(_, value)| *value).ok_or_else(|| {
         let words: Vec<&str> = choices.iter().map(|(word, _)| *word).collect();

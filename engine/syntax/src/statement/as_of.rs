@@ -8,8 +8,8 @@
 
 use super::AsOf;
 use crate::error;
-use crate::lex::depth::Depth;
-use crate::lex::token_cursor::{Cursor, is_word};
+use crate::lex::depth::NestingDepth;
+use crate::lex::token_cursor::{TokenCursor, is_word};
 use quorate_types::TypeContext;
 use quorate_types::datetime::{Interval, parse_timestamptz};
 use quorate_types::error::{Error, Result, SqlState};
@@ -22,7 +22,7 @@ const MONTH: i64 = 30 * DAY;
 
 /// Takes the clause out of the tokens of a query: the clause, and the tokens without it.
 pub(crate) fn take(
-    places: crate::lex::place::Places<'_>,
+    places: crate::lex::place::SourceText<'_>,
     tokens: &[TokenWithSpan],
 ) -> Result<Option<(AsOf, Vec<TokenWithSpan>)>> {
     let words: Vec<usize> = (0..tokens.len()).filter(|at| error::is_significant(&tokens[*at])).collect();
@@ -42,7 +42,7 @@ pub(crate) fn take(
         Token::RParen => depth - 1,
         _ => depth,
     });
-    let mut cursor = Cursor::new(places, &tokens[words[at]..], Depth::default());
+    let mut cursor = TokenCursor::new(places, &tokens[words[at]..], NestingDepth::default());
     if depth > 0 {
         return Err(Error::unsupported(
             "AS OF SYSTEM TIME inside a query is not supported",
@@ -61,7 +61,7 @@ pub(crate) fn take(
 }
 
 /// Parses the value after AS OF SYSTEM TIME.
-pub(crate) fn value(cursor: &mut Cursor<'_>) -> Result<AsOf> {
+pub(crate) fn value(cursor: &mut TokenCursor<'_>) -> Result<AsOf> {
     let Some(token) = cursor.peek() else { return Err(cursor.unexpected()) };
     let span = cursor.places.span(token.span);
     let text = match &token.token {

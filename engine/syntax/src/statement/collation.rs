@@ -1,8 +1,8 @@
 //! CREATE, ALTER and DROP COLLATION.
 
 use super::StatementKind;
-use super::definition::{Change, Definition, change};
-use crate::lex::token_cursor::Cursor;
+use super::definition::{DdlStatement, ObjectChange, change};
+use crate::lex::token_cursor::TokenCursor;
 use quorate_types::error::Result;
 use sqlparser::ast::ObjectName;
 use sqlparser::tokenizer::Token;
@@ -14,13 +14,13 @@ pub enum CollationStatement {
     Create {
         name: ObjectName,
         if_not_exists: bool,
-        options: crate::Options,
+        options: crate::ViewOptions,
         from: Option<ObjectName>,
     },
     /// ALTER COLLATION; without a change, REFRESH VERSION.
     Alter {
         name: ObjectName,
-        change: Option<Change>,
+        change: Option<ObjectChange>,
     },
     Drop {
         names: Vec<ObjectName>,
@@ -29,7 +29,7 @@ pub enum CollationStatement {
     },
 }
 
-pub(crate) fn statement(cursor: &mut Cursor<'_>) -> Result<StatementKind> {
+pub(crate) fn statement(cursor: &mut TokenCursor<'_>) -> Result<StatementKind> {
     let statement = if cursor.eat("create collation") {
         let (if_not_exists, name) = (cursor.eat("if not exists"), cursor.object_name()?);
         let from = cursor.eat("from").then(|| cursor.object_name()).transpose()?;
@@ -49,5 +49,5 @@ pub(crate) fn statement(cursor: &mut Cursor<'_>) -> Result<StatementKind> {
         }
         CollationStatement::Alter { name, change }
     };
-    Ok(StatementKind::Definition(Box::new(Definition::Collation(statement))))
+    Ok(StatementKind::Definition(Box::new(DdlStatement::Collation(statement))))
 }

@@ -2,12 +2,12 @@
 
 use super::StatementKind;
 use super::definition::TableAction;
-use crate::lex::token_cursor::Cursor;
+use crate::lex::token_cursor::TokenCursor;
 use quorate_types::error::Result;
 use sqlparser::tokenizer::Token;
 
 /// Parses what follows SET CONSTRAINTS.
-pub(super) fn set_constraints(cursor: &mut Cursor<'_>) -> Result<StatementKind> {
+pub(super) fn set_constraints(cursor: &mut TokenCursor<'_>) -> Result<StatementKind> {
     let mut names = Vec::new();
     if !cursor.eat("all") {
         loop {
@@ -29,7 +29,7 @@ pub(super) fn set_constraints(cursor: &mut Cursor<'_>) -> Result<StatementKind> 
 }
 
 /// Parses what follows ALTER CONSTRAINT.
-pub(super) fn alter_constraint(cursor: &mut Cursor<'_>) -> Result<TableAction> {
+pub(super) fn alter_constraint(cursor: &mut TokenCursor<'_>) -> Result<TableAction> {
     let name = cursor.parse(|parser| parser.parse_identifier())?;
     let characteristics = cursor.parse(|parser| parser.parse_constraint_characteristics())?;
     Ok(TableAction::AlterConstraint { name, characteristics })

@@ -1,7 +1,7 @@
 //! COPY: `COPY t (cols) FROM STDIN [WITH] (FORMAT csv, ...) [WHERE ...]`, the options of before 9.0, and COPY ... TO STDOUT.
 
-use super::{Copy, CopyFormat, CopySource, StatementKind};
-use crate::lex::token_cursor::Cursor;
+use super::{CopyFormat, CopySource, CopyStatement, StatementKind};
+use crate::lex::token_cursor::TokenCursor;
 use quorate_types::Encoding;
 use quorate_types::error::{Error, Result, SqlState};
 use sqlparser::tokenizer::Token;
@@ -42,7 +42,7 @@ enum Columns {
 }
 
 /// Parses what follows COPY.
-pub(crate) fn copy(cursor: &mut Cursor<'_>) -> Result<StatementKind> {
+pub(crate) fn copy(cursor: &mut TokenCursor<'_>) -> Result<StatementKind> {
     let is_binary = cursor.eat("binary");
     let source = source(cursor)?;
     let to = if cursor.eat("from") {
@@ -61,10 +61,16 @@ pub(crate) fn copy(cursor: &mut Cursor<'_>) -> Result<StatementKind> {
     if !to && matches!(source, CopySource::Query(_)) {
         return Err(cursor.unexpected());
     }
-    Ok(StatementKind::Copy(Box::new(Copy { source, to, filter, format: format(options, to)?, is_replica: false })))
+    Ok(StatementKind::Copy(Box::new(CopyStatement {
+        source,
+        to,
+        filter,
+        format: format(options, to)?,
+        is_replica: false,
+    })))
 }
 
-fn source(cursor: &mut Cursor<'_>) -> Result<CopySource> {
+fn source(cursor: &mut TokenCursor<'_>) -> Result<CopySource> {
     if cursor.eat_token(&Token::LParen) {
         let query = cursor.parse(|parser| parser.parse_query())?;
         cursor.expect_token(&Token::RParen)?;
@@ -76,7 +82,7 @@ fn source(cursor: &mut Cursor<'_>) -> Result<CopySource> {
     Ok(CopySource::Table { name, columns })
 }
 
-fn endpoint(cursor: &mut Cursor<'_>, to: bool) -> Result<()> {
+fn endpoint(cursor: &mut TokenCursor<'_>, to: bool) -> Result<()> {
     if cursor.eat(if to { "stdout" } else { "stdin" }) {
         return Ok(());
     }
@@ -91,7 +97,7 @@ fn endpoint(cursor: &mut Cursor<'_>, to: bool) -> Result<()> {
     Err(cursor.unexpected())
 }
 
-fn options(cursor: &mut Cursor<'_>) -> Result<Options> {
+fn options(cursor: &mut TokenCursor<'_>) -> Result<Options> {
     let mut options = Options::default();
     cursor.eat("with");
     if !cursor.eat_token(&Token::LParen) {
@@ -118,7 +124,7 @@ fn once<T>(slot: &mut Option<T>, value: T) -> Result<()> {
     }
 }
 
-fn option(cursor: &mut Cursor<'_>, options: &mut Options) -> Result<()> {
+fn option(cursor: &mut TokenCursor<'_>, options: &mut Options) -> Result<()> {
     let name = cursor.name()?;
     match name.as_str() {
         "format" => {
@@ -141,7 +147,7 @@ fn option(cursor: &mut Cursor<'_>, options: &mut Options) -> Result<()> {
 }
 
 /// `(a, b)`, or `*` where all columns may be meant.
-fn columns(cursor: &mut Cursor<'_>, name: &str, may_be_all: bool) -> Result<Columns> {
+fn columns(cursor: &mut TokenCursor<'_>, name: &str, may_be_all: bool) -> Result<Columns> {
     if cursor.eat_token(&Token::Mul) {
         let refusal = || Error::unsupported(format!("{} * is not supported", name.to_uppercase()), "List the columns.");
         return may_be_all.then_some(Columns::All).ok_or_else(refusal);
@@ -157,12 +163,12 @@ fn identifier(name: &sqlparser::ast::Ident) -> String {
     if name.quote_style.is_some() { name.value.clone() } else { name.value.to_lowercase() }
 }
 
-fn legacy_option(cursor: &mut Cursor<'_>, options: &mut Options) -> Result<()> {
-    let string = |cursor: &mut Cursor<'_>| {
+fn legacy_option(cursor: &mut TokenCursor<'_>, options: &mut Options) -> Result<()> {
+    let string = |cursor: &mut TokenCursor<'_>| {
         cursor.eat("as");
         cursor.string()
     };
-    let list = |cursor: &mut Cursor<'_>| {
+    let list = |cursor: &mut TokenCursor<'_>| {
         let mut names = vec![cursor.name()?];
         while cursor.eat_token(&Token::Comma) {
             names.push(cursor.name()?);
@@ -200,7 +206,7 @@ fn legacy_option(cursor: &mut Cursor<'_>, options: &mut Options) -> Result<()> {
 }
 
 /// `true`, `on`, `1`, or nothing at all.
-fn boolean(cursor: &mut Cursor<'_>) -> Result<bool> {
+fn boolean(cursor: &mut TokenCursor<'_>) -> Result<bool> {
     for (word, value) in [("true", true), ("on", true), ("false", false), ("off", false)] {
         if cursor.eat(word) {
             return Ok(value);
@@ -217,7 +223,7 @@ fn boolean(cursor: &mut Cursor<'_>) -> Result<bool> {
     }
 }
 
-fn header(cursor: &mut Cursor<'_>) -> Result<Header> {
+fn header(cursor: &mut TokenCursor<'_>) -> Result<Header> {
     if cursor.eat("match") {
         return Ok(Header::Match);
     }

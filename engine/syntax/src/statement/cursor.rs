@@ -1,13 +1,13 @@
 //! DECLARE, FETCH, MOVE and CLOSE.
 
-use super::{Direction, StatementKind};
+use super::{FetchDirection, StatementKind};
 use crate::front::inner;
-use crate::lex::token_cursor::Cursor;
+use crate::lex::token_cursor::TokenCursor;
 use quorate_types::error::{Error, Result, SqlState};
 use sqlparser::tokenizer::Token;
 
 /// Parses what follows DECLARE.
-pub(crate) fn declare(cursor: &mut Cursor<'_>) -> Result<StatementKind> {
+pub(crate) fn declare(cursor: &mut TokenCursor<'_>) -> Result<StatementKind> {
     let name = cursor.name()?;
     let mut scroll = None;
     loop {
@@ -34,9 +34,9 @@ pub(crate) fn declare(cursor: &mut Cursor<'_>) -> Result<StatementKind> {
 }
 
 /// After FETCH and MOVE: `[direction] [FROM | IN] name`.
-pub(crate) fn fetch(cursor: &mut Cursor<'_>, skip: bool) -> Result<StatementKind> {
+pub(crate) fn fetch(cursor: &mut TokenCursor<'_>, skip: bool) -> Result<StatementKind> {
     // A single word is the cursor's name, even if it is also a direction.
-    let mut direction = Direction::Rows(1);
+    let mut direction = FetchDirection::Rows(1);
     if cursor.peek_nth(1).is_some() {
         direction = self::direction(cursor)?;
         if !cursor.eat("from") {
@@ -46,8 +46,8 @@ pub(crate) fn fetch(cursor: &mut Cursor<'_>, skip: bool) -> Result<StatementKind
     Ok(StatementKind::Fetch { name: cursor.name()?, direction, skip })
 }
 
-fn direction(cursor: &mut Cursor<'_>) -> Result<Direction> {
-    use Direction::{Absolute, Relative, Rows};
+fn direction(cursor: &mut TokenCursor<'_>) -> Result<FetchDirection> {
+    use FetchDirection::{Absolute, Relative, Rows};
     let words = [("next", Rows(1)), ("prior", Rows(-1)), ("first", Absolute(1)), ("last", Absolute(-1))];
     if let Some((_, direction)) = words.into_iter().find(|(word, _)| cursor.eat(word)) {
         return Ok(direction);
@@ -63,7 +63,7 @@ fn direction(cursor: &mut Cursor<'_>) -> Result<Direction> {
 }
 
 /// A whole number with or without a sign, if one comes next.
-fn count(cursor: &mut Cursor<'_>) -> Result<Option<i64>> {
+fn count(cursor: &mut TokenCursor<'_>) -> Result<Option<i64>> {
     let is_negative = cursor.eat_token(&Token::Minus);
     let is_signed = is_negative || cursor.eat_token(&Token::Plus);
     let Some(Token::Number(digits, _)) = cursor.peek().map(|token| &token.token) else {
@@ -76,7 +76,7 @@ fn count(cursor: &mut Cursor<'_>) -> Result<Option<i64>> {
 }
 
 /// Parses what follows CLOSE.
-pub(crate) fn close(cursor: &mut Cursor<'_>) -> Result<StatementKind> {
+pub(crate) fn close(cursor: &mut TokenCursor<'_>) -> Result<StatementKind> {
     if cursor.eat("all") {
         return Ok(StatementKind::CloseCursor(None));
     }

@@ -4,10 +4,10 @@
 //! The actions of ALTER TABLE that sqlparser knows are passed to it one by one.
 
 use super::StatementKind;
-use super::access::{self, Access, Grant, GrantedOn};
+use super::access::{self, AccessStatement, GrantClauses, GrantedOn};
 use super::sequence::{SequenceClauses, number, sequence_clause};
 use super::tuning::{column_hint, index_hint};
-use crate::lex::token_cursor::Cursor;
+use crate::lex::token_cursor::TokenCursor;
 use quorate_types::error::{Error, Result};
 use sqlparser::ast::{self, ObjectName};
 use sqlparser::tokenizer::Token;
@@ -15,7 +15,7 @@ use sqlparser::tokenizer::Token;
 /// A change of the catalog, as written.
 #[derive(Clone, Debug)]
 #[expect(clippy::large_enum_variant, reason = "a statement holds it in a box")]
-pub enum Definition {
+pub enum DdlStatement {
     /// ALTER TABLE with a list of actions.
     AlterTable {
         /// `TABLE`, `VIEW` or `MATERIALIZED VIEW`.
@@ -41,12 +41,12 @@ pub enum Definition {
         name: ObjectName,
         /// IF EXISTS.
         if_exists: bool,
-        change: Change,
+        change: ObjectChange,
     },
     /// ALTER DATABASE.
     AlterDatabase {
         name: ast::Ident,
-        change: Change,
+        change: ObjectChange,
     },
     /// ALTER DATABASE with options of CREATE DATABASE.
     DatabaseOptions {
@@ -65,7 +65,7 @@ pub enum Definition {
     /// CREATE TABLE with LIKE among its columns.
     CreateTable {
         create: Box<ast::CreateTable>,
-        likes: Vec<crate::Like>,
+        likes: Vec<crate::LikeClause>,
     },
     /// CREATE SCHEMA with the texts of the statements inside it.
     CreateSchema {
@@ -73,7 +73,7 @@ pub enum Definition {
         elements: Vec<String>,
     },
     CreateView(crate::CreateView),
-    Refresh(crate::Refresh),
+    Refresh(crate::RefreshView),
     Policy(crate::PolicyStatement),
     Partition(crate::PartitionStatement),
     /// DROP DATABASE; with `force`, its sessions are ended.
@@ -83,9 +83,9 @@ pub enum Definition {
         force: bool,
     },
     /// Roles and their default rights.
-    Access(Access),
+    Access(AccessStatement),
     /// GRANT and REVOKE of rights on objects.
-    Rights(Grant, GrantedOn),
+    Rights(GrantClauses, GrantedOn),
     /// Enums, domains and composite types.
     Type(crate::TypeStatement),
     Collation(crate::CollationStatement),
@@ -111,7 +111,7 @@ pub enum Definition {
     Routine(crate::RoutineStatement),
     /// COMMENT ON.
     Comment {
-        object: Commented,
+        object: CommentTarget,
         /// The comment; `None` removes it.
         text: Option<String>,
     },
@@ -129,7 +129,7 @@ pub enum Definition {
 
 /// The changes that apply to any named object.
 #[derive(Clone, Debug)]
-pub enum Change {
+pub enum ObjectChange {
     /// RENAME TO.
     Rename(ast::Ident),
     /// SET SCHEMA.
@@ -140,7 +140,7 @@ pub enum Change {
 
 /// The object of a COMMENT.
 #[derive(Clone, Debug)]
-pub enum Commented {
+pub enum CommentTarget {
     /// A table, index or sequence, and the word for it.
     Relation(&'static str, ObjectName),
     /// A column: the last part of the name.
@@ -203,7 +203,7 @@ pub enum TableAction {
     /// ALTER COLUMN ... DROP EXPRESSION.
     DropExpression { column: ast::Ident, if_exists: bool },
     /// SET (...), or RESET (...).
-    Options { options: crate::Options, resets: bool },
+    Options { options: crate::ViewOptions, resets: bool },
     /// An action that only tunes PostgreSQL's storage or statistics, and has no effect here. It holds the column, if it
     /// names one.
     StorageHint(Option<ast::Ident>),
@@ -213,16 +213,16 @@ pub enum TableAction {
     KeyStatistics(i64),
 }
 
-fn definition(definition: Definition) -> Result<StatementKind> {
+fn definition(definition: DdlStatement) -> Result<StatementKind> {
     Ok(StatementKind::Definition(Box::new(definition)))
 }
 
-fn ident(cursor: &mut Cursor<'_>) -> Result<ast::Ident> {
+fn ident(cursor: &mut TokenCursor<'_>) -> Result<ast::Ident> {
     cursor.parse(|parser| parser.parse_identifier())
 }
 
 /// Parses the forms of ALTER that sqlparser lacks. For any other it consumes nothing and returns `None`.
-pub(crate) fn alter(cursor: &mut Cursor<'_>) -> Result<Option<StatementKind>> {
+pub(crate) fn alter(cursor: &mut TokenCursor<'_>) -> Result<Option<StatementKind>> {
     let Some(kind) = [
         ("table", "TABLE"),
         ("sequence", "SEQUENCE"),
@@ -247,16 +247,16 @@ pub(crate) fn alter(cursor: &mut Cursor<'_>) -> Result<Option<StatementKind>> {
         }
         // Each index records the version of its own keys, so the database has none to change.
         if cursor.eat("refresh collation version") {
-            return definition(Definition::DatabaseOptions { name, options: Vec::new() }).map(Some);
+            return definition(DdlStatement::DatabaseOptions { name, options: Vec::new() }).map(Some);
         }
         if ["with", "is_template", "allow_connections", "connection"].iter().any(|word| cursor.is_word(0, word)) {
-            return definition(Definition::DatabaseOptions { name, options: database_options(cursor)? }).map(Some);
+            return definition(DdlStatement::DatabaseOptions { name, options: database_options(cursor)? }).map(Some);
         }
         let Some(change) = change(cursor)? else {
             let hint = "Use OWNER TO, RENAME TO, IS_TEMPLATE, SET and RESET.";
             return Err(Error::unsupported("this form of ALTER DATABASE is not supported", hint));
         };
-        return definition(Definition::AlterDatabase { name, change }).map(Some);
+        return definition(DdlStatement::AlterDatabase { name, change }).map(Some);
     }
     let if_exists = cursor.eat("if exists");
     let only = kind == "TABLE" && cursor.eat("only");
@@ -268,7 +268,7 @@ pub(crate) fn alter(cursor: &mut Cursor<'_>) -> Result<Option<StatementKind>> {
         return Ok(Some(statement));
     }
     if let Some(change) = change(cursor)? {
-        return definition(Definition::AlterRelation { kind, name, if_exists, change }).map(Some);
+        return definition(DdlStatement::AlterRelation { kind, name, if_exists, change }).map(Some);
     }
     match kind {
         "TABLE" | "VIEW" | "MATERIALIZED VIEW" => {
@@ -276,11 +276,11 @@ pub(crate) fn alter(cursor: &mut Cursor<'_>) -> Result<Option<StatementKind>> {
             while cursor.eat_token(&Token::Comma) {
                 actions.push(table_action(cursor)?);
             }
-            definition(Definition::AlterTable { kind, name, if_exists, only, actions }).map(Some)
+            definition(DdlStatement::AlterTable { kind, name, if_exists, only, actions }).map(Some)
         }
         "SEQUENCE" if cursor.eat("set logged") || cursor.eat("set unlogged") => {
             let actions = vec![TableAction::StorageHint(None)];
-            definition(Definition::AlterTable { kind, name, if_exists, only, actions }).map(Some)
+            definition(DdlStatement::AlterTable { kind, name, if_exists, only, actions }).map(Some)
         }
         "SEQUENCE" => {
             let mut clauses = SequenceClauses::default();
@@ -288,7 +288,7 @@ pub(crate) fn alter(cursor: &mut Cursor<'_>) -> Result<Option<StatementKind>> {
             if clauses.options.is_empty() && clauses.restart.is_none() {
                 return Err(cursor.unexpected());
             }
-            definition(Definition::AlterSequence { name, if_exists, clauses }).map(Some)
+            definition(DdlStatement::AlterSequence { name, if_exists, clauses }).map(Some)
         }
         _ if ["set", "reset", "alter"].iter().any(|word| cursor.is_word(0, word)) => {
             let mut actions = Vec::new();
@@ -304,29 +304,29 @@ pub(crate) fn alter(cursor: &mut Cursor<'_>) -> Result<Option<StatementKind>> {
                     None => index_hint(cursor)?.ok_or_else(refusal)?,
                 });
             }
-            definition(Definition::AlterTable { kind, name, if_exists, only, actions }).map(Some)
+            definition(DdlStatement::AlterTable { kind, name, if_exists, only, actions }).map(Some)
         }
         _ => Err(cursor.unexpected()),
     }
 }
 
 /// RENAME TO, SET SCHEMA, OWNER TO, if one of them comes next and ends the statement.
-pub(crate) fn change(cursor: &mut Cursor<'_>) -> Result<Option<Change>> {
+pub(crate) fn change(cursor: &mut TokenCursor<'_>) -> Result<Option<ObjectChange>> {
     if cursor.eat("rename to") {
-        return ident(cursor).map(Change::Rename).map(Some);
+        return ident(cursor).map(ObjectChange::Rename).map(Some);
     }
     if cursor.eat("set schema") {
-        return ident(cursor).map(Change::SetSchema).map(Some);
+        return ident(cursor).map(ObjectChange::SetSchema).map(Some);
     }
     if cursor.is_word(0, "owner") && cursor.peek_nth(3).is_none() {
         cursor.expect("owner to")?;
-        return cursor.parse(|parser| parser.parse_owner()).map(Change::Owner).map(Some);
+        return cursor.parse(|parser| parser.parse_owner()).map(ObjectChange::Owner).map(Some);
     }
     Ok(None)
 }
 
 /// SET (...) or RESET (...), if one comes next.
-fn options_action(cursor: &mut Cursor<'_>) -> Result<Option<TableAction>> {
+fn options_action(cursor: &mut TokenCursor<'_>) -> Result<Option<TableAction>> {
     let resets = cursor.is_word(0, "reset");
     if !(resets || cursor.is_word(0, "set")) || cursor.peek_nth(1).is_none_or(|token| token.token != Token::LParen) {
         return Ok(None);
@@ -335,8 +335,8 @@ fn options_action(cursor: &mut Cursor<'_>) -> Result<Option<TableAction>> {
     Ok(Some(TableAction::Options { options: super::view::options(cursor)?, resets }))
 }
 
-fn table_action(cursor: &mut Cursor<'_>) -> Result<TableAction> {
-    let other = |cursor: &mut Cursor<'_>| {
+fn table_action(cursor: &mut TokenCursor<'_>) -> Result<TableAction> {
+    let other = |cursor: &mut TokenCursor<'_>| {
         let operation = cursor.parse(|parser| parser.parse_alter_table_operation())?;
         Ok(TableAction::Sql(Box::new(operation)))
     };
@@ -359,7 +359,7 @@ fn table_action(cursor: &mut Cursor<'_>) -> Result<TableAction> {
         return other(cursor);
     }
     let verb = if cursor.is_word(1, "column") { 3 } else { 2 };
-    let is = |cursor: &Cursor<'_>, word: &str, next: &[&str]| {
+    let is = |cursor: &TokenCursor<'_>, word: &str, next: &[&str]| {
         cursor.is_word(verb, word) && next.iter().any(|next| cursor.is_word(verb + 1, next))
     };
     let opens = cursor.peek_nth(verb + 1).is_some_and(|token| token.token == Token::LParen);
@@ -384,7 +384,7 @@ fn table_action(cursor: &mut Cursor<'_>) -> Result<TableAction> {
 
 /// Parses ALTER COLUMN ... TYPE. A COLLATE clause is wrapped around the USING expression, or around the column if there
 /// is none.
-fn new_type(cursor: &mut Cursor<'_>) -> Result<TableAction> {
+fn new_type(cursor: &mut TokenCursor<'_>) -> Result<TableAction> {
     cursor.take();
     cursor.eat("column");
     let column_name = ident(cursor)?;
@@ -401,7 +401,7 @@ fn new_type(cursor: &mut Cursor<'_>) -> Result<TableAction> {
     Ok(TableAction::Sql(Box::new(ast::AlterTableOperation::AlterColumn { column_name, op })))
 }
 
-fn identity_action(cursor: &mut Cursor<'_>, column: ast::Ident) -> Result<TableAction> {
+fn identity_action(cursor: &mut TokenCursor<'_>, column: ast::Ident) -> Result<TableAction> {
     if cursor.eat("drop expression") {
         return Ok(TableAction::DropExpression { column, if_exists: cursor.eat("if exists") });
     }
@@ -432,7 +432,7 @@ fn identity_action(cursor: &mut Cursor<'_>, column: ast::Ident) -> Result<TableA
     }
 }
 
-fn always(cursor: &mut Cursor<'_>) -> Result<bool> {
+fn always(cursor: &mut TokenCursor<'_>) -> Result<bool> {
     if cursor.eat("always") {
         return Ok(true);
     }
@@ -440,14 +440,14 @@ fn always(cursor: &mut Cursor<'_>) -> Result<bool> {
 }
 
 /// CREATE DATABASE.
-pub(crate) fn create_database(cursor: &mut Cursor<'_>) -> Result<StatementKind> {
+pub(crate) fn create_database(cursor: &mut TokenCursor<'_>) -> Result<StatementKind> {
     cursor.expect("create database")?;
     let if_not_exists = cursor.eat("if not exists");
     let name = ident(cursor)?;
-    definition(Definition::CreateDatabase { name, if_not_exists, options: database_options(cursor)? })
+    definition(DdlStatement::CreateDatabase { name, if_not_exists, options: database_options(cursor)? })
 }
 
-fn database_options(cursor: &mut Cursor<'_>) -> Result<Vec<(String, Option<String>)>> {
+fn database_options(cursor: &mut TokenCursor<'_>) -> Result<Vec<(String, Option<String>)>> {
     cursor.eat("with");
     let mut options = Vec::new();
     while !cursor.at_end() {
@@ -465,7 +465,7 @@ fn database_options(cursor: &mut Cursor<'_>) -> Result<Vec<(String, Option<Strin
 }
 
 /// DROP DATABASE.
-pub(crate) fn drop_database(cursor: &mut Cursor<'_>) -> Result<StatementKind> {
+pub(crate) fn drop_database(cursor: &mut TokenCursor<'_>) -> Result<StatementKind> {
     cursor.expect("drop database")?;
     let if_exists = cursor.eat("if exists");
     let name = cursor.object_name()?;
@@ -478,45 +478,49 @@ pub(crate) fn drop_database(cursor: &mut Cursor<'_>) -> Result<StatementKind> {
         // PostgreSQL takes neither word; earlier releases did.
         cursor.eat("restrict");
     }
-    definition(Definition::DropDatabase { name, if_exists, force })
+    definition(DdlStatement::DropDatabase { name, if_exists, force })
 }
 
 /// Parses what follows COMMENT.
-pub(crate) fn comment(cursor: &mut Cursor<'_>) -> Result<StatementKind> {
+pub(crate) fn comment(cursor: &mut TokenCursor<'_>) -> Result<StatementKind> {
     cursor.expect("on")?;
     let kind = cursor.name()?;
     let object = match kind.as_str() {
-        "table" => Commented::Relation("table", cursor.object_name()?),
-        "view" => Commented::Relation("view", cursor.object_name()?),
-        "materialized" if cursor.eat("view") => Commented::Relation("materialized view", cursor.object_name()?),
-        "index" => Commented::Relation("index", cursor.object_name()?),
-        "sequence" => Commented::Relation("sequence", cursor.object_name()?),
-        "column" => Commented::Column(cursor.object_name()?),
+        "table" => CommentTarget::Relation("table", cursor.object_name()?),
+        "view" => CommentTarget::Relation("view", cursor.object_name()?),
+        "materialized" if cursor.eat("view") => CommentTarget::Relation("materialized view", cursor.object_name()?),
+        "index" => CommentTarget::Relation("index", cursor.object_name()?),
+        "sequence" => CommentTarget::Relation("sequence", cursor.object_name()?),
+        "column" => CommentTarget::Column(cursor.object_name()?),
         "constraint" => {
             let name = ident(cursor)?;
             cursor.expect("on")?;
             let is_domain = cursor.is_word(0, "domain") && !cursor.is_word(1, "is") && cursor.eat("domain");
             let owner = cursor.object_name()?;
-            if is_domain { Commented::DomainConstraint(name, owner) } else { Commented::Constraint(name, owner) }
+            if is_domain {
+                CommentTarget::DomainConstraint(name, owner)
+            } else {
+                CommentTarget::Constraint(name, owner)
+            }
         }
         "policy" => {
             let name = cursor.name()?;
             cursor.expect("on")?;
-            Commented::Policy(name, cursor.object_name()?)
+            CommentTarget::Policy(name, cursor.object_name()?)
         }
-        "aggregate" => Commented::Routine(super::routine::name(cursor, "aggregate")?),
-        "function" => Commented::Routine(super::routine::name(cursor, "function")?),
-        "procedure" => Commented::Routine(super::routine::name(cursor, "procedure")?),
-        "routine" => Commented::Routine(super::routine::name(cursor, "routine")?),
-        "trigger" => Commented::Trigger(ident(cursor)?, cursor.expect("on").and_then(|()| cursor.object_name())?),
-        "schema" => Commented::Schema(ident(cursor)?),
-        "database" => Commented::Database(ident(cursor)?),
-        "collation" => Commented::Collation(cursor.object_name()?),
-        "statistics" => Commented::Statistics(cursor.object_name()?),
-        "extension" => Commented::Extension(ident(cursor)?),
-        "publication" => Commented::Publication(cursor.name()?),
-        "role" => Commented::Role(ident(cursor)?),
-        "type" | "domain" => Commented::Type(cursor.object_name()?, kind == "domain"),
+        "aggregate" => CommentTarget::Routine(super::routine::name(cursor, "aggregate")?),
+        "function" => CommentTarget::Routine(super::routine::name(cursor, "function")?),
+        "procedure" => CommentTarget::Routine(super::routine::name(cursor, "procedure")?),
+        "routine" => CommentTarget::Routine(super::routine::name(cursor, "routine")?),
+        "trigger" => CommentTarget::Trigger(ident(cursor)?, cursor.expect("on").and_then(|()| cursor.object_name())?),
+        "schema" => CommentTarget::Schema(ident(cursor)?),
+        "database" => CommentTarget::Database(ident(cursor)?),
+        "collation" => CommentTarget::Collation(cursor.object_name()?),
+        "statistics" => CommentTarget::Statistics(cursor.object_name()?),
+        "extension" => CommentTarget::Extension(ident(cursor)?),
+        "publication" => CommentTarget::Publication(cursor.name()?),
+        "role" => CommentTarget::Role(ident(cursor)?),
+        "type" | "domain" => CommentTarget::Type(cursor.object_name()?, kind == "domain"),
         _ => {
             let hint =
                 "Comments are kept for tables, columns, indexes, sequences, constraints, schemas, databases and roles.";
@@ -527,7 +531,7 @@ pub(crate) fn comment(cursor: &mut Cursor<'_>) -> Result<StatementKind> {
     cursor.expect("is")?;
     let text = if cursor.eat("null") { None } else { Some(cursor.string()?) };
     // An empty string removes the comment.
-    definition(Definition::Comment { object, text: text.filter(|text| !text.is_empty()) })
+    definition(DdlStatement::Comment { object, text: text.filter(|text| !text.is_empty()) })
 }
 
 #[cfg(test)]
@@ -535,9 +539,9 @@ mod tests {
     use super::*;
     use crate::parse;
 
-    fn read(sql: &str) -> Definition {
+    fn read(sql: &str) -> DdlStatement {
         match &parse(sql).unwrap()[0].kind {
-            StatementKind::Definition(definition) => Definition::clone(definition),
+            StatementKind::Definition(definition) => DdlStatement::clone(definition),
             other => panic!("{other:?}"),
         }
     }
@@ -546,7 +550,7 @@ mod tests {
     fn identity_as_dumps_write_it() {
         let sql = "ALTER TABLE public.c ALTER COLUMN id ADD GENERATED BY DEFAULT AS IDENTITY (
             SEQUENCE NAME public.c_id_seq START WITH 1 INCREMENT BY -1 NO MINVALUE NO MAXVALUE CACHE 1 )";
-        let Definition::AlterTable { actions, .. } = read(sql) else { panic!() };
+        let DdlStatement::AlterTable { actions, .. } = read(sql) else { panic!() };
         let [TableAction::AddIdentity { always: false, clauses, .. }] = actions.as_slice() else { panic!() };
         assert_eq!(clauses.options.len(), 5);
         assert_eq!(clauses.name.as_ref().map(ToString::to_string).as_deref(), Some("public.c_id_seq"));
@@ -556,7 +560,7 @@ mod tests {
     fn actions_of_both_grammars_stand_side_by_side() {
         let sql = "alter table only t alter a set generated always set start 5 restart, add b int default 1 + 2,
             alter a drop identity if exists, alter column b set statistics 100, owner to ann, alter c set not null";
-        let Definition::AlterTable { actions, .. } = read(sql) else { panic!() };
+        let DdlStatement::AlterTable { actions, .. } = read(sql) else { panic!() };
         assert_eq!(actions.len(), 6);
         assert!(matches!(&actions[0], TableAction::SetIdentity { always: Some(true), clauses, .. }
             if clauses.options.len() == 1 && clauses.restart == Some(None)));
@@ -568,14 +572,14 @@ mod tests {
     #[test]
     fn what_all_relations_have_in_common() {
         let change = |sql| match read(sql) {
-            Definition::AlterRelation { kind, change, .. } => (kind, change),
+            DdlStatement::AlterRelation { kind, change, .. } => (kind, change),
             other => panic!("{other:?}"),
         };
-        assert!(matches!(change("alter sequence if exists s rename to t"), ("SEQUENCE", Change::Rename(_))));
-        assert!(matches!(change("alter table t set schema s"), ("TABLE", Change::SetSchema(_))));
-        assert!(matches!(change("alter index i owner to current_user"), ("INDEX", Change::Owner(_))));
+        assert!(matches!(change("alter sequence if exists s rename to t"), ("SEQUENCE", ObjectChange::Rename(_))));
+        assert!(matches!(change("alter table t set schema s"), ("TABLE", ObjectChange::SetSchema(_))));
+        assert!(matches!(change("alter index i owner to current_user"), ("INDEX", ObjectChange::Owner(_))));
         let sequence = read("alter sequence s restart with 5 increment 2 owned by none");
-        assert!(matches!(sequence, Definition::AlterSequence { clauses, .. }
+        assert!(matches!(sequence, DdlStatement::AlterSequence { clauses, .. }
             if clauses.options.len() == 2 && matches!(clauses.restart, Some(Some(_)))));
         assert!(parse("alter sequence s cache 1 cache 2").is_err());
         assert!(parse("alter sequence s").is_err());

@@ -2,12 +2,12 @@
 
 use super::{ExplainFormat, ExplainOptions, StatementKind};
 use crate::front::inner;
-use crate::lex::token_cursor::Cursor;
+use crate::lex::token_cursor::TokenCursor;
 use quorate_types::error::{Error, Result, SqlState};
 use sqlparser::tokenizer::Token;
 
 /// Parses the rest of an EXPLAIN.
-pub(crate) fn explain(cursor: &mut Cursor<'_>) -> Result<StatementKind> {
+pub(crate) fn explain(cursor: &mut TokenCursor<'_>) -> Result<StatementKind> {
     let (mut options, mut wal) = (ExplainOptions::default(), false);
     // A parenthesis begins options, unless it begins a query.
     let has_options = cursor.peek().is_some_and(|token| token.token == Token::LParen)
@@ -49,7 +49,7 @@ pub(crate) fn explain(cursor: &mut Cursor<'_>) -> Result<StatementKind> {
 }
 
 /// The name and the value of an option in the parentheses of EXPLAIN or REINDEX.
-pub(super) fn utility_option(cursor: &mut Cursor<'_>) -> Result<(String, String)> {
+pub(super) fn utility_option(cursor: &mut TokenCursor<'_>) -> Result<(String, String)> {
     let name = cursor.name()?;
     match cursor.peek().map(|token| &token.token) {
         Some(Token::Comma | Token::RParen) | None => Ok((name, "true".to_owned())),
@@ -65,7 +65,7 @@ pub(super) fn boolean(name: &str, value: &str) -> Result<bool> {
     }
 }
 
-fn option(cursor: &mut Cursor<'_>, options: &mut ExplainOptions, wal: &mut bool) -> Result<()> {
+fn option(cursor: &mut TokenCursor<'_>, options: &mut ExplainOptions, wal: &mut bool) -> Result<()> {
     let (name, value) = utility_option(cursor)?;
     let on = || boolean(&name, &value);
     match name.as_str() {

@@ -1,8 +1,8 @@
 //! CREATE, ALTER and DROP EXTENSION.
 
 use super::StatementKind;
-use super::definition::Definition;
-use crate::lex::token_cursor::Cursor;
+use super::definition::DdlStatement;
+use crate::lex::token_cursor::TokenCursor;
 use quorate_types::error::{Error, Result};
 use sqlparser::ast::{Ident, ObjectName};
 use sqlparser::tokenizer::Token;
@@ -15,11 +15,11 @@ pub enum ExtensionStatement {
     Drop { names: Vec<ObjectName>, if_exists: bool, cascade: bool },
 }
 
-fn version(cursor: &mut Cursor<'_>) -> Result<String> {
+fn version(cursor: &mut TokenCursor<'_>) -> Result<String> {
     cursor.string().or_else(|_| cursor.name())
 }
 
-pub(crate) fn statement(cursor: &mut Cursor<'_>) -> Result<StatementKind> {
+pub(crate) fn statement(cursor: &mut TokenCursor<'_>) -> Result<StatementKind> {
     let statement = if cursor.eat("create extension") {
         create(cursor)?
     } else if cursor.eat("drop extension") {
@@ -41,10 +41,10 @@ pub(crate) fn statement(cursor: &mut Cursor<'_>) -> Result<StatementKind> {
         }
         ExtensionStatement::Update { name, version: cursor.eat("to").then(|| version(cursor)).transpose()? }
     };
-    Ok(StatementKind::Definition(Box::new(Definition::Extension(statement))))
+    Ok(StatementKind::Definition(Box::new(DdlStatement::Extension(statement))))
 }
 
-fn create(cursor: &mut Cursor<'_>) -> Result<ExtensionStatement> {
+fn create(cursor: &mut TokenCursor<'_>) -> Result<ExtensionStatement> {
     let if_not_exists = cursor.eat("if not exists");
     let name = cursor.parse(|parser| parser.parse_identifier())?;
     cursor.eat("with");

@@ -1,12 +1,12 @@
 //! UNDO TRANSACTION and UNDROP TABLE.
 
 use super::StatementKind;
-use super::definition::Definition;
-use crate::lex::token_cursor::Cursor;
+use super::definition::DdlStatement;
+use crate::lex::token_cursor::TokenCursor;
 use quorate_types::error::Result;
 
 /// `UNDO { TRANSACTION id | LAST TRANSACTION } [SKIP CHANGED]`, behind its first word.
-pub(crate) fn undo(cursor: &mut Cursor<'_>) -> Result<StatementKind> {
+pub(crate) fn undo(cursor: &mut TokenCursor<'_>) -> Result<StatementKind> {
     let id = if cursor.eat("last transaction") {
         None
     } else {
@@ -14,13 +14,13 @@ pub(crate) fn undo(cursor: &mut Cursor<'_>) -> Result<StatementKind> {
         Some(Box::new(cursor.parse(|parser| parser.parse_expr())?))
     };
     let skip_changed = cursor.eat("skip changed");
-    Ok(StatementKind::Definition(Box::new(Definition::Undo { id, skip_changed })))
+    Ok(StatementKind::Definition(Box::new(DdlStatement::Undo { id, skip_changed })))
 }
 
 /// `UNDROP TABLE name [AS name]`, behind its first word.
-pub(crate) fn undrop(cursor: &mut Cursor<'_>) -> Result<StatementKind> {
+pub(crate) fn undrop(cursor: &mut TokenCursor<'_>) -> Result<StatementKind> {
     cursor.expect("table")?;
     let name = cursor.object_name()?;
     let new_name = cursor.eat("as").then(|| cursor.parse(|parser| parser.parse_identifier())).transpose()?;
-    Ok(StatementKind::Definition(Box::new(Definition::Undrop { name, new_name })))
+    Ok(StatementKind::Definition(Box::new(DdlStatement::Undrop { name, new_name })))
 }

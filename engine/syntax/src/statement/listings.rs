@@ -2,7 +2,7 @@
 
 use super::StatementKind;
 use crate::front::parse_all;
-use crate::lex::token_cursor::Cursor;
+use crate::lex::token_cursor::TokenCursor;
 use quorate_types::error::Result;
 use quorate_types::identifier::quote_ident;
 
@@ -31,12 +31,12 @@ const USER_SCHEMAS: &str =
     "nspname NOT IN ('pg_catalog', 'information_schema', 'quorate') AND NOT pg_catalog.pg_is_other_temp_schema(n.oid)";
 
 /// After SHOW: the query that the rest stands for, if it is a listing.
-pub(super) fn listing(cursor: &mut Cursor<'_>) -> Result<Option<StatementKind>> {
+pub(super) fn listing(cursor: &mut TokenCursor<'_>) -> Result<Option<StatementKind>> {
     let Some(query) = query(cursor)? else { return Ok(None) };
     Ok(parse_all(&query)?.pop().map(|statement| statement.kind.clone()))
 }
 
-fn query(cursor: &mut Cursor<'_>) -> Result<Option<String>> {
+fn query(cursor: &mut TokenCursor<'_>) -> Result<Option<String>> {
     if cursor.eat("tables from") {
         // The cast reports a schema that does not exist.
         let schema = quote_ident(&cursor.name()?).replace('\'', "''");

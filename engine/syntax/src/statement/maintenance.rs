@@ -17,7 +17,7 @@
 
 use super::{AsOf, StatementKind, as_of};
 use crate::front::parse_all;
-use crate::lex::token_cursor::Cursor;
+use crate::lex::token_cursor::TokenCursor;
 use bincode::{Decode, Encode};
 use quorate_types::datetime::Interval;
 use quorate_types::error::{Error, Result, SqlState};
@@ -25,7 +25,7 @@ use sqlparser::tokenizer::Token;
 use std::time::Duration;
 
 /// The shortest pause of a continuous backup.
-const LEAST_EVERY: Duration = Duration::from_millis(100);
+const MIN_EVERY: Duration = Duration::from_millis(100);
 
 /// A text that is never shown.
 #[derive(Clone, PartialEq, Eq, Encode, Decode)]
@@ -39,7 +39,7 @@ impl std::fmt::Debug for Secret {
 
 /// The way to sign requests to S3.
 #[derive(Clone, Debug, PartialEq, Eq, Encode, Decode)]
-pub enum Credentials {
+pub enum S3Credentials {
     Keys {
         user: String,
         password: Secret,
@@ -58,7 +58,7 @@ pub struct StoreSpec {
     pub region: Option<String>,
     /// The authorities that may certify the endpoint, as PEM; those of the system by default.
     pub certificate: Option<String>,
-    pub credentials: Option<Credentials>,
+    pub credentials: Option<S3Credentials>,
     /// The password that encrypts the backups.
     pub key: Option<Secret>,
     /// All nodes see the same directory.
@@ -75,7 +75,7 @@ pub enum StoreName {
 
 /// The objects that RESTORE brings back.
 #[derive(Clone, Debug, PartialEq, Eq, Encode, Decode)]
-pub enum Selection {
+pub enum RestoreSelection {
     Cluster,
     Database { name: String, rename: Option<String> },
     Table { table: TableName, rename: Option<String> },
@@ -91,7 +91,7 @@ pub struct TableName {
 
 /// The clauses of BACKUP.
 #[derive(Clone, Debug)]
-pub struct Backup {
+pub struct BackupStatement {
     pub store: StoreName,
     /// `None` for the whole cluster.
     pub database: Option<String>,
@@ -103,8 +103,8 @@ pub struct Backup {
 
 /// The clauses of RESTORE.
 #[derive(Clone, Debug)]
-pub struct Restore {
-    pub selection: Selection,
+pub struct RestoreStatement {
+    pub selection: RestoreSelection,
     /// `None` reads the history of this cluster.
     pub store: Option<StoreName>,
     /// One of the series of backups in the store.
@@ -114,7 +114,7 @@ pub struct Restore {
 
 /// One of the statements of this module.
 #[derive(Clone, Debug)]
-pub enum Maintenance {
+pub enum MaintenanceStatement {
     CreateStore {
         name: String,
         spec: StoreSpec,
@@ -124,12 +124,12 @@ pub enum Maintenance {
         name: String,
         if_exists: bool,
     },
-    Backup(Backup),
+    Backup(BackupStatement),
     StopBackup {
         store: StoreName,
         database: Option<String>,
     },
-    Restore(Restore),
+    Restore(RestoreStatement),
     ShowBackups(StoreName),
     Verify(StoreName),
     Expire(StoreName, Duration),
@@ -143,25 +143,27 @@ pub enum Maintenance {
     },
 }
 
-impl Maintenance {
+impl MaintenanceStatement {
     /// Its command tag.
     pub fn tag(&self) -> &'static str {
         match self {
-            Maintenance::CreateStore { .. } => "CREATE BACKUP STORE",
-            Maintenance::DropStore { .. } => "DROP BACKUP STORE",
-            Maintenance::Backup(_) | Maintenance::StopBackup { .. } | Maintenance::Relay { .. } => "BACKUP",
-            Maintenance::Restore(_) => "RESTORE",
-            Maintenance::ShowBackups(_) => "SHOW BACKUPS",
-            Maintenance::Verify(_) => "VERIFY BACKUPS",
-            Maintenance::Expire(..) => "EXPIRE BACKUPS",
-            Maintenance::Check(_) => "CHECK",
-            Maintenance::CancelJob(_) => "CANCEL JOB",
+            MaintenanceStatement::CreateStore { .. } => "CREATE BACKUP STORE",
+            MaintenanceStatement::DropStore { .. } => "DROP BACKUP STORE",
+            MaintenanceStatement::Backup(_)
+            | MaintenanceStatement::StopBackup { .. }
+            | MaintenanceStatement::Relay { .. } => "BACKUP",
+            MaintenanceStatement::Restore(_) => "RESTORE",
+            MaintenanceStatement::ShowBackups(_) => "SHOW BACKUPS",
+            MaintenanceStatement::Verify(_) => "VERIFY BACKUPS",
+            MaintenanceStatement::Expire(..) => "EXPIRE BACKUPS",
+            MaintenanceStatement::Check(_) => "CHECK",
+            MaintenanceStatement::CancelJob(_) => "CANCEL JOB",
         }
     }
 }
 
 /// Whether one of these statements begins at the cursor.
-pub(crate) fn begins(cursor: &Cursor<'_>) -> bool {
+pub(crate) fn begins(cursor: &TokenCursor<'_>) -> bool {
     const PAIRS: [[&str; 2]; 8] = [
         ["create", "backup"],
         ["drop", "backup"],
@@ -179,7 +181,7 @@ pub(crate) fn begins(cursor: &Cursor<'_>) -> bool {
         || PAIRS.iter().any(|[first, second]| cursor.is_word(0, first) && cursor.is_word(1, second)) && !is_dotted()
 }
 
-pub(crate) fn statement(cursor: &mut Cursor<'_>) -> Result<StatementKind> {
+pub(crate) fn statement(cursor: &mut TokenCursor<'_>) -> Result<StatementKind> {
     if cursor.is_word(0, "show") && cursor.peek_nth(2).is_none() {
         cursor.expect("show backups")?;
         let query = parse_all("SELECT * FROM quorate.backups")?.pop();
@@ -188,41 +190,41 @@ pub(crate) fn statement(cursor: &mut Cursor<'_>) -> Result<StatementKind> {
     Ok(StatementKind::Maintenance(Box::new(maintenance(cursor)?)))
 }
 
-fn maintenance(cursor: &mut Cursor<'_>) -> Result<Maintenance> {
+fn maintenance(cursor: &mut TokenCursor<'_>) -> Result<MaintenanceStatement> {
     Ok(if cursor.eat("create backup") {
         cursor.expect("store")?;
         let if_not_exists = cursor.eat("if not exists");
         let name = cursor.name()?;
         cursor.expect("url")?;
-        Maintenance::CreateStore { name, spec: spec(cursor)?, if_not_exists }
+        MaintenanceStatement::CreateStore { name, spec: spec(cursor)?, if_not_exists }
     } else if cursor.eat("drop backup") {
         cursor.expect("store")?;
         let if_exists = cursor.eat("if exists");
-        Maintenance::DropStore { name: cursor.name()?, if_exists }
+        MaintenanceStatement::DropStore { name: cursor.name()?, if_exists }
     } else if cursor.eat("backup relay") {
         let token = cursor.string()?;
         let answer = if cursor.at_end() { None } else { Some((cursor.name()?, cursor.string()?)) };
-        Maintenance::Relay { token, answer }
+        MaintenanceStatement::Relay { token, answer }
     } else if cursor.eat("backup") {
         backup(cursor)?
     } else if cursor.eat("restore") {
-        Maintenance::Restore(restore(cursor)?)
+        MaintenanceStatement::Restore(restore(cursor)?)
     } else if cursor.eat("show backups") {
-        Maintenance::ShowBackups(store_after(cursor, "in")?)
+        MaintenanceStatement::ShowBackups(store_after(cursor, "in")?)
     } else if cursor.eat("verify backups") {
-        Maintenance::Verify(store_after(cursor, "in")?)
+        MaintenanceStatement::Verify(store_after(cursor, "in")?)
     } else if cursor.eat("expire backups") {
         let store = store_after(cursor, "in")?;
         cursor.expect("keep")?;
-        Maintenance::Expire(store, duration(cursor, "KEEP", Duration::ZERO)?)
+        MaintenanceStatement::Expire(store, duration(cursor, "KEEP", Duration::ZERO)?)
     } else if cursor.eat("check cluster") {
-        Maintenance::Check(Vec::new())
+        MaintenanceStatement::Check(Vec::new())
     } else if cursor.eat("check table") {
         let mut tables = vec![table_name(cursor)?];
         while cursor.eat_token(&Token::Comma) {
             tables.push(table_name(cursor)?);
         }
-        Maintenance::Check(tables)
+        MaintenanceStatement::Check(tables)
     } else {
         cursor.expect("cancel job")?;
         let Some(Token::Number(digits, _)) = cursor.peek().map(|token| &token.token) else {
@@ -230,11 +232,11 @@ fn maintenance(cursor: &mut Cursor<'_>) -> Result<Maintenance> {
         };
         let id = digits.parse().map_err(|_| cursor.unexpected())?;
         cursor.take();
-        Maintenance::CancelJob(id)
+        MaintenanceStatement::CancelJob(id)
     })
 }
 
-fn backup(cursor: &mut Cursor<'_>) -> Result<Maintenance> {
+fn backup(cursor: &mut TokenCursor<'_>) -> Result<MaintenanceStatement> {
     let database = if !cursor.eat("cluster") && cursor.eat("database") { Some(cursor.name()?) } else { None };
     if cursor.is_word(0, "table") {
         let hint = "Back up its database; RESTORE TABLE takes one table out of that.";
@@ -242,31 +244,31 @@ fn backup(cursor: &mut Cursor<'_>) -> Result<Maintenance> {
     }
     let store = store_after(cursor, "into")?;
     if cursor.eat("stop") {
-        return Ok(Maintenance::StopBackup { store, database });
+        return Ok(MaintenanceStatement::StopBackup { store, database });
     }
     let (full, as_of) = (cursor.eat("full"), moment(cursor)?);
     let (mut every, mut keep) = (None, None);
     if as_of.is_none() && cursor.eat("every") {
-        every = Some(duration(cursor, "EVERY", LEAST_EVERY)?);
+        every = Some(duration(cursor, "EVERY", MIN_EVERY)?);
         keep = cursor.eat("keep").then(|| duration(cursor, "KEEP", Duration::from_secs(1))).transpose()?;
     }
-    Ok(Maintenance::Backup(Backup { store, database, full, as_of, every, keep }))
+    Ok(MaintenanceStatement::Backup(BackupStatement { store, database, full, as_of, every, keep }))
 }
 
-fn restore(cursor: &mut Cursor<'_>) -> Result<Restore> {
+fn restore(cursor: &mut TokenCursor<'_>) -> Result<RestoreStatement> {
     let mut selection = if cursor.eat("cluster") {
-        Selection::Cluster
+        RestoreSelection::Cluster
     } else if cursor.eat("database") {
-        Selection::Database { name: cursor.name()?, rename: None }
+        RestoreSelection::Database { name: cursor.name()?, rename: None }
     } else {
         cursor.expect("table")?;
-        Selection::Table { table: table_name(cursor)?, rename: None }
+        RestoreSelection::Table { table: table_name(cursor)?, rename: None }
     };
-    let has_store = selection == Selection::Cluster || cursor.is_word(0, "from");
+    let has_store = selection == RestoreSelection::Cluster || cursor.is_word(0, "from");
     let store = has_store.then(|| store_after(cursor, "from")).transpose()?;
     let source = (has_store && cursor.eat("source")).then(|| cursor.string()).transpose()?;
     let as_of = moment(cursor)?;
-    if let Selection::Database { rename, .. } | Selection::Table { rename, .. } = &mut selection
+    if let RestoreSelection::Database { rename, .. } | RestoreSelection::Table { rename, .. } = &mut selection
         && cursor.eat("as")
     {
         *rename = Some(cursor.name()?);
@@ -276,14 +278,14 @@ fn restore(cursor: &mut Cursor<'_>) -> Result<Restore> {
         return Err(Error::new(SqlState::SYNTAX_ERROR, "RESTORE needs FROM or AS OF SYSTEM TIME")
             .with_hint("FROM names a backup store. Without it, AS OF SYSTEM TIME reads the history of this cluster."));
     }
-    Ok(Restore { selection, store, source, as_of })
+    Ok(RestoreStatement { selection, store, source, as_of })
 }
 
-fn moment(cursor: &mut Cursor<'_>) -> Result<Option<AsOf>> {
+fn moment(cursor: &mut TokenCursor<'_>) -> Result<Option<AsOf>> {
     cursor.eat("as of system time").then(|| as_of::value(cursor)).transpose()
 }
 
-fn table_name(cursor: &mut Cursor<'_>) -> Result<TableName> {
+fn table_name(cursor: &mut TokenCursor<'_>) -> Result<TableName> {
     let mut table = TableName { database: None, schema: None, name: cursor.name()? };
     while table.database.is_none() && cursor.eat_token(&Token::Period) {
         table = TableName { database: table.schema, schema: Some(table.name), name: cursor.name()? };
@@ -291,7 +293,7 @@ fn table_name(cursor: &mut Cursor<'_>) -> Result<TableName> {
     Ok(table)
 }
 
-fn store_after(cursor: &mut Cursor<'_>, word: &str) -> Result<StoreName> {
+fn store_after(cursor: &mut TokenCursor<'_>, word: &str) -> Result<StoreName> {
     cursor.expect(word)?;
     match cursor.peek().map(|token| &token.token) {
         Some(Token::Word(_)) => cursor.name().map(StoreName::Named),
@@ -299,7 +301,7 @@ fn store_after(cursor: &mut Cursor<'_>, word: &str) -> Result<StoreName> {
     }
 }
 
-fn spec(cursor: &mut Cursor<'_>) -> Result<StoreSpec> {
+fn spec(cursor: &mut TokenCursor<'_>) -> Result<StoreSpec> {
     let mut spec = StoreSpec { url: cursor.string()?, ..StoreSpec::default() };
     loop {
         if spec.endpoint.is_none() && cursor.eat("endpoint") {
@@ -313,10 +315,10 @@ fn spec(cursor: &mut Cursor<'_>) -> Result<StoreSpec> {
         } else if spec.credentials.is_none() && cursor.eat("user") {
             let (user, password) = (cursor.string()?, secret(cursor)?);
             let token = cursor.eat("token").then(|| secret(cursor)).transpose()?;
-            spec.credentials = Some(Credentials::Keys { user, password, token });
+            spec.credentials = Some(S3Credentials::Keys { user, password, token });
         } else if spec.credentials.is_none() && cursor.eat("instance credentials") {
             let has_address = cursor.peek().is_some_and(|token| !matches!(token.token, Token::Word(_)));
-            spec.credentials = Some(Credentials::Instance(has_address.then(|| cursor.string()).transpose()?));
+            spec.credentials = Some(S3Credentials::Instance(has_address.then(|| cursor.string()).transpose()?));
         } else if cursor.eat("shared") {
             spec.shared = true;
         } else {
@@ -325,12 +327,12 @@ fn spec(cursor: &mut Cursor<'_>) -> Result<StoreSpec> {
     }
 }
 
-fn secret(cursor: &mut Cursor<'_>) -> Result<Secret> {
+fn secret(cursor: &mut TokenCursor<'_>) -> Result<Secret> {
     cursor.expect("password")?;
     cursor.string().map(Secret)
 }
 
-fn duration(cursor: &mut Cursor<'_>, clause: &str, least: Duration) -> Result<Duration> {
+fn duration(cursor: &mut TokenCursor<'_>, clause: &str, least: Duration) -> Result<Duration> {
     let text = cursor.string()?;
     let Interval { months, days, micros } = Interval::parse(&text)?;
     let micros = (i128::from(months) * 30 + i128::from(days)) * 86_400_000_000 + i128::from(micros);

@@ -39,9 +39,9 @@ pub(crate) mod view;
 
 use crate::adapter::rows::BulkRows;
 use crate::adapter::table::{DeleteSets, KeyOptions};
-use definition::Definition;
+use definition::DdlStatement;
 use quorate_types::Encoding;
-use quorate_types::stack::Room;
+use quorate_types::stack::StackAllowance;
 use sqlparser::ast;
 use std::sync::Arc;
 
@@ -63,9 +63,9 @@ pub struct Statement {
     /// All rows of a bulk INSERT, whose tree has only the first.
     pub rows: Option<Arc<BulkRows>>,
     /// The stack that walks of its trees may need.
-    pub room: Room,
+    pub room: StackAllowance,
     /// The memory charged for all statements of the same text.
-    pub footprint: quorate_types::meter::Footprint,
+    pub footprint: quorate_types::meter::MemoryFootprint,
 }
 
 impl Statement {
@@ -80,7 +80,7 @@ impl Statement {
             delete_sets: Vec::new(),
             key_options: Vec::new(),
             rows: None,
-            room: Room::default(),
+            room: StackAllowance::default(),
             footprint: Default::default(),
         }
     }
@@ -138,8 +138,8 @@ pub enum StatementKind {
     /// Queries, DML and DDL: bound against the catalog.
     Sql(Box<ast::Statement>),
     /// DDL that sqlparser does not know.
-    Definition(Box<Definition>),
-    Copy(Box<Copy>),
+    Definition(Box<DdlStatement>),
+    Copy(Box<CopyStatement>),
     Explain {
         options: ExplainOptions,
         statement: Box<Statement>,
@@ -173,7 +173,7 @@ pub enum StatementKind {
     Fetch {
         /// The cursor.
         name: String,
-        direction: Direction,
+        direction: FetchDirection,
         /// MOVE: the rows are passed over.
         skip: bool,
     },
@@ -195,7 +195,7 @@ pub enum StatementKind {
         table: Option<ast::ObjectName>,
     },
     /// BACKUP, RESTORE, CHECK and their kin.
-    Maintenance(Box<maintenance::Maintenance>),
+    Maintenance(Box<maintenance::MaintenanceStatement>),
     /// CREATE, ALTER and DROP SUBSCRIPTION.
     Subscription(Box<subscription::SubscriptionStatement>),
     /// SHOW NODES.
@@ -280,7 +280,7 @@ pub enum StatementKind {
     },
     /// DEALLOCATE; `None` is ALL.
     Deallocate(Option<String>),
-    Discard(Discard),
+    Discard(DiscardTarget),
     /// The statement of an empty text, with its command tag.
     Nothing(&'static str),
     Listen(String),
@@ -297,7 +297,7 @@ impl StatementKind {
     pub fn is_dml(&self) -> bool {
         use ast::Statement::{Delete, Insert, Update};
         matches!(self, StatementKind::Sql(statement) if matches!(**statement, Insert(..) | Update { .. } | Delete(..)))
-            || matches!(self, StatementKind::Definition(it) if matches!(**it, Definition::Routine(super::RoutineStatement::Call(_))))
+            || matches!(self, StatementKind::Definition(it) if matches!(**it, DdlStatement::Routine(super::RoutineStatement::Call(_))))
     }
 
     /// Whether it is anything but a query, INSERT, UPDATE, DELETE or MERGE.
@@ -310,13 +310,13 @@ impl StatementKind {
     /// Whether it is CALL or DO.
     pub fn is_call(&self) -> bool {
         use super::RoutineStatement::{Call, Do};
-        matches!(self, StatementKind::Definition(it) if matches!(**it, Definition::Routine(Call(_) | Do { .. })))
+        matches!(self, StatementKind::Definition(it) if matches!(**it, DdlStatement::Routine(Call(_) | Do { .. })))
     }
 }
 
 /// Where FETCH and MOVE take a cursor.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
-pub enum Direction {
+pub enum FetchDirection {
     /// Over so many rows, backward if it is negative. ALL is the largest number.
     Rows(i64),
     /// To the row of this number, counted from the end if it is negative.
@@ -340,7 +340,7 @@ pub enum TableLock {
 
 /// The state that DISCARD resets.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
-pub enum Discard {
+pub enum DiscardTarget {
     All,
     /// Cached plans.
     Plans,
@@ -426,7 +426,7 @@ pub enum ExplainFormat {
 }
 
 #[derive(Clone, Debug)]
-pub struct Copy {
+pub struct CopyStatement {
     /// The table or query.
     pub source: CopySource,
     /// TO STDOUT rather than FROM STDIN.

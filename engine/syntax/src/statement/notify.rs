@@ -1,23 +1,23 @@
 //! LISTEN, UNLISTEN and NOTIFY.
 
 use super::StatementKind;
-use crate::lex::token_cursor::Cursor;
+use crate::lex::token_cursor::TokenCursor;
 use quorate_types::error::Result;
 use sqlparser::tokenizer::Token;
 
 /// Parses what follows LISTEN.
-pub(crate) fn listen(cursor: &mut Cursor<'_>) -> Result<StatementKind> {
+pub(crate) fn listen(cursor: &mut TokenCursor<'_>) -> Result<StatementKind> {
     cursor.name().map(StatementKind::Listen)
 }
 
 /// Parses what follows UNLISTEN.
-pub(crate) fn unlisten(cursor: &mut Cursor<'_>) -> Result<StatementKind> {
+pub(crate) fn unlisten(cursor: &mut TokenCursor<'_>) -> Result<StatementKind> {
     let all = cursor.eat_token(&Token::Mul);
     (!all).then(|| cursor.name()).transpose().map(StatementKind::Unlisten)
 }
 
 /// Parses what follows NOTIFY.
-pub(crate) fn notify(cursor: &mut Cursor<'_>) -> Result<StatementKind> {
+pub(crate) fn notify(cursor: &mut TokenCursor<'_>) -> Result<StatementKind> {
     let channel = cursor.name()?;
     let payload = if cursor.eat_token(&Token::Comma) { cursor.string()? } else { String::new() };
     Ok(StatementKind::Notify { channel, payload })

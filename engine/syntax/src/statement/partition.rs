@@ -3,10 +3,10 @@
 //! The rest of a CREATE TABLE is read as that of any table; PARTITION OF is read as LIKE its parent.
 
 use super::StatementKind;
-use super::definition::Definition;
-use crate::Like;
+use super::definition::DdlStatement;
+use crate::LikeClause;
 use crate::adapter::elements::{separators, statement, table_with_like, with_depths};
-use crate::lex::token_cursor::{Cursor, is_word};
+use crate::lex::token_cursor::{TokenCursor, is_word};
 use quorate_types::error::{Error, Result, SqlState};
 use sqlparser::ast::{self, ObjectName};
 use sqlparser::tokenizer::{Span, Token, TokenWithSpan};
@@ -66,7 +66,7 @@ pub enum PartitionStatement {
 #[derive(Clone, Debug)]
 pub struct CreatePartitioned {
     pub create: ast::CreateTable,
-    pub likes: Vec<Like>,
+    pub likes: Vec<LikeClause>,
     pub by: Option<(PartitionStrategy, Vec<ast::Expr>)>,
     /// PARTITIONS: the number of hash partitions that are made with the table.
     pub count: Option<u64>,
@@ -76,7 +76,7 @@ pub struct CreatePartitioned {
 }
 
 fn definition(statement: PartitionStatement) -> StatementKind {
-    StatementKind::Definition(Box::new(Definition::Partition(statement)))
+    StatementKind::Definition(Box::new(DdlStatement::Partition(statement)))
 }
 
 /// The indexes of the first occurrence of two words in a row, outside of parentheses and before any AS.
@@ -88,7 +88,7 @@ fn find(tokens: &[TokenWithSpan], first: &str, second: &str) -> Option<(usize, u
 }
 
 /// Whether a CREATE is one of those that are read here.
-pub(crate) fn is_create(cursor: &Cursor<'_>) -> bool {
+pub(crate) fn is_create(cursor: &TokenCursor<'_>) -> bool {
     let tokens = cursor.rest();
     if (1..3).any(|ahead| cursor.is_word(ahead, "index")) && !cursor.is_word(1, "table") {
         let is_name =
@@ -100,7 +100,7 @@ pub(crate) fn is_create(cursor: &Cursor<'_>) -> bool {
         && find(tokens, "partition", "by").or(find(tokens, "partition", "of")).is_some()
 }
 
-pub(crate) fn create(cursor: &mut Cursor<'_>) -> Result<StatementKind> {
+pub(crate) fn create(cursor: &mut TokenCursor<'_>) -> Result<StatementKind> {
     let mut tokens = cursor.rest().to_vec();
     while cursor.take().is_some() {}
     if let Some((_, only)) = find(&tokens, "on", "only") {
@@ -127,7 +127,7 @@ pub(crate) fn create(cursor: &mut Cursor<'_>) -> Result<StatementKind> {
         tokens = [&tokens[..start], &constraints[..], &tokens[end..]].concat();
     }
     let (mut create, mut likes) = match table_with_like(&cursor.over(&tokens))? {
-        Some(Definition::CreateTable { create, likes }) => (*create, likes),
+        Some(DdlStatement::CreateTable { create, likes }) => (*create, likes),
         _ => match statement(cursor, &tokens)? {
             ast::Statement::CreateTable(create) => (create, Vec::new()),
             _ => return Err(cursor.unexpected()),
@@ -136,7 +136,7 @@ pub(crate) fn create(cursor: &mut Cursor<'_>) -> Result<StatementKind> {
     for (column, options) in &mut options {
         create.constraints.extend(take_keys(column, options));
     }
-    likes.extend(of.iter().map(|(parent, _)| Like::of_parent(parent.clone())));
+    likes.extend(of.iter().map(|(parent, _)| LikeClause::of_parent(parent.clone())));
     Ok(definition(PartitionStatement::Create(Box::new(CreatePartitioned { create, likes, by, count, of, options }))))
 }
 
@@ -165,7 +165,7 @@ fn take_keys(column: &ast::Ident, options: &mut Vec<ast::ColumnOptionDef>) -> Ve
     keys
 }
 
-fn partition_by(cursor: &mut Cursor<'_>) -> Result<(PartitionStrategy, Vec<ast::Expr>)> {
+fn partition_by(cursor: &mut TokenCursor<'_>) -> Result<(PartitionStrategy, Vec<ast::Expr>)> {
     cursor.expect("partition by")?;
     let name = cursor.name()?;
     let all = [PartitionStrategy::Range, PartitionStrategy::List, PartitionStrategy::Hash];
@@ -189,7 +189,7 @@ fn partition_by(cursor: &mut Cursor<'_>) -> Result<(PartitionStrategy, Vec<ast::
 /// Parses the list after PARTITION OF. Column options are added to `options`. Returns the tokens of the table
 /// constraints, in parentheses that get the span `place`.
 fn elements(
-    cursor: &mut Cursor<'_>,
+    cursor: &mut TokenCursor<'_>,
     place: Span,
     options: &mut Vec<(ast::Ident, Vec<ast::ColumnOptionDef>)>,
 ) -> Result<Vec<TokenWithSpan>> {
@@ -229,7 +229,7 @@ fn elements(
     Ok(kept)
 }
 
-fn bound(cursor: &mut Cursor<'_>) -> Result<BoundSpec> {
+fn bound(cursor: &mut TokenCursor<'_>) -> Result<BoundSpec> {
     if cursor.eat("default") {
         return Ok(BoundSpec::Default);
     }
@@ -256,7 +256,7 @@ fn bound(cursor: &mut Cursor<'_>) -> Result<BoundSpec> {
 
 /// ATTACH or DETACH PARTITION after ALTER TABLE or INDEX and its name, if that comes next.
 pub(crate) fn alter(
-    cursor: &mut Cursor<'_>,
+    cursor: &mut TokenCursor<'_>,
     kind: &str,
     name: &ObjectName,
     if_exists: bool,

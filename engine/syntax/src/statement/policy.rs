@@ -2,8 +2,8 @@
 
 use super::StatementKind;
 use super::access::{RoleSpec, role_specs};
-use super::definition::Definition;
-use crate::lex::token_cursor::Cursor;
+use super::definition::DdlStatement;
+use crate::lex::token_cursor::TokenCursor;
 
 use quorate_types::error::Result;
 use sqlparser::ast::ObjectName;
@@ -59,7 +59,7 @@ pub struct PolicyClauses {
 }
 
 /// A statement whose second word is POLICY.
-pub(crate) fn statement(cursor: &mut Cursor<'_>) -> Result<StatementKind> {
+pub(crate) fn statement(cursor: &mut TokenCursor<'_>) -> Result<StatementKind> {
     let verb = cursor.name()?;
     cursor.expect("policy")?;
     let if_exists = verb == "drop" && cursor.eat("if exists");
@@ -84,10 +84,10 @@ pub(crate) fn statement(cursor: &mut Cursor<'_>) -> Result<StatementKind> {
             PolicyAction::Drop { if_exists }
         }
     };
-    Ok(StatementKind::Definition(Box::new(Definition::Policy(PolicyStatement { name, table, action }))))
+    Ok(StatementKind::Definition(Box::new(DdlStatement::Policy(PolicyStatement { name, table, action }))))
 }
 
-fn command(cursor: &mut Cursor<'_>) -> Result<PolicyCommand> {
+fn command(cursor: &mut TokenCursor<'_>) -> Result<PolicyCommand> {
     use PolicyCommand as C;
     if !cursor.eat("for") {
         return Ok(C::All);
@@ -96,12 +96,12 @@ fn command(cursor: &mut Cursor<'_>) -> Result<PolicyCommand> {
     all.find(|command| cursor.eat(command.spelling().0)).ok_or_else(|| cursor.unexpected())
 }
 
-fn clauses(cursor: &mut Cursor<'_>) -> Result<PolicyClauses> {
+fn clauses(cursor: &mut TokenCursor<'_>) -> Result<PolicyClauses> {
     let roles = cursor.eat("to").then(|| role_specs(cursor)).transpose()?;
     Ok(PolicyClauses { roles, using: condition(cursor, "using")?, check: condition(cursor, "with check")? })
 }
 
-fn condition(cursor: &mut Cursor<'_>, words: &str) -> Result<Option<String>> {
+fn condition(cursor: &mut TokenCursor<'_>, words: &str) -> Result<Option<String>> {
     if !cursor.eat(words) {
         return Ok(None);
     }

@@ -1,9 +1,9 @@
 //! CREATE, ALTER and DROP PUBLICATION.
 
-use crate::Options;
-use crate::lex::token_cursor::Cursor;
+use crate::ViewOptions;
+use crate::lex::token_cursor::TokenCursor;
 use crate::statement::StatementKind;
-use crate::statement::definition::{Change, Definition, change};
+use crate::statement::definition::{DdlStatement, ObjectChange, change};
 use quorate_types::error::{Error, Result, SqlState};
 use sqlparser::ast::{Expr, Ident, ObjectName};
 use sqlparser::tokenizer::Token;
@@ -11,7 +11,7 @@ use sqlparser::tokenizer::Token;
 /// A statement about publications.
 #[derive(Clone, Debug)]
 pub enum PublicationStatement {
-    Create { name: String, all_tables: bool, objects: Vec<PublishedObject>, options: Options },
+    Create { name: String, all_tables: bool, objects: Vec<PublishedObject>, options: ViewOptions },
     Alter { name: String, action: PublicationAction },
     Drop { names: Vec<String>, if_exists: bool },
 }
@@ -22,8 +22,8 @@ pub enum PublicationAction {
     Add(Vec<PublishedObject>),
     Set(Vec<PublishedObject>),
     Drop(Vec<PublishedObject>),
-    Options(Options),
-    Change(Change),
+    Options(ViewOptions),
+    Change(ObjectChange),
 }
 
 /// An item of the list after FOR, ADD, SET or DROP.
@@ -43,7 +43,7 @@ pub struct PublishedTable {
     pub filter: Option<Box<Expr>>,
 }
 
-pub(crate) fn statement(cursor: &mut Cursor<'_>) -> Result<StatementKind> {
+pub(crate) fn statement(cursor: &mut TokenCursor<'_>) -> Result<StatementKind> {
     let statement = if cursor.eat("create publication") {
         let (name, all_tables) = (cursor.name()?, cursor.eat("for all tables"));
         let objects = if !all_tables && cursor.eat("for") { objects(cursor)? } else { Vec::new() };
@@ -61,10 +61,10 @@ pub(crate) fn statement(cursor: &mut Cursor<'_>) -> Result<StatementKind> {
         cursor.expect("alter publication")?;
         PublicationStatement::Alter { name: cursor.name()?, action: action(cursor)? }
     };
-    Ok(StatementKind::Definition(Box::new(Definition::Publication(statement))))
+    Ok(StatementKind::Definition(Box::new(DdlStatement::Publication(statement))))
 }
 
-fn action(cursor: &mut Cursor<'_>) -> Result<PublicationAction> {
+fn action(cursor: &mut TokenCursor<'_>) -> Result<PublicationAction> {
     Ok(if cursor.eat("add") {
         PublicationAction::Add(objects(cursor)?)
     } else if cursor.eat("drop") {
@@ -78,12 +78,12 @@ fn action(cursor: &mut Cursor<'_>) -> Result<PublicationAction> {
     })
 }
 
-fn opens(cursor: &Cursor<'_>) -> bool {
+fn opens(cursor: &TokenCursor<'_>) -> bool {
     cursor.peek().is_some_and(|token| token.token == Token::LParen)
 }
 
 /// An item without TABLE or TABLES IN SCHEMA is of the same kind as the one before it.
-fn objects(cursor: &mut Cursor<'_>) -> Result<Vec<PublishedObject>> {
+fn objects(cursor: &mut TokenCursor<'_>) -> Result<Vec<PublishedObject>> {
     let mut objects = Vec::new();
     while objects.is_empty() || cursor.eat_token(&Token::Comma) {
         let is_schema = match objects.last() {
@@ -104,7 +104,7 @@ fn objects(cursor: &mut Cursor<'_>) -> Result<Vec<PublishedObject>> {
     Ok(objects)
 }
 
-fn table(cursor: &mut Cursor<'_>) -> Result<PublishedTable> {
+fn table(cursor: &mut TokenCursor<'_>) -> Result<PublishedTable> {
     // ONLY leaves out the tables that inherit, and never a partition.
     let only = cursor.eat("only");
     let is_enclosed = only && cursor.eat_token(&Token::LParen);

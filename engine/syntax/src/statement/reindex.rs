@@ -1,10 +1,10 @@
 //! REINDEX.
 
 use super::StatementKind;
-use super::definition::Definition;
+use super::definition::DdlStatement;
 use super::explain::{boolean, utility_option};
 use super::tuning::expect_default_tablespace;
-use crate::lex::token_cursor::Cursor;
+use crate::lex::token_cursor::TokenCursor;
 use quorate_types::error::{Error, Result};
 use sqlparser::tokenizer::Token;
 
@@ -30,7 +30,7 @@ impl ReindexScope {
 }
 
 /// Parses what follows REINDEX.
-pub(crate) fn reindex(cursor: &mut Cursor<'_>) -> Result<StatementKind> {
+pub(crate) fn reindex(cursor: &mut TokenCursor<'_>) -> Result<StatementKind> {
     let mut concurrently = false;
     if cursor.eat_token(&Token::LParen) {
         loop {
@@ -51,14 +51,18 @@ pub(crate) fn reindex(cursor: &mut Cursor<'_>) -> Result<StatementKind> {
     }
     let of_table = cursor.eat("table");
     if !of_table && !cursor.eat("index") {
-        return Ok(StatementKind::Definition(Box::new(Definition::ReindexAll(scope(cursor, concurrently)?))));
+        return Ok(StatementKind::Definition(Box::new(DdlStatement::ReindexAll(scope(cursor, concurrently)?))));
     }
     concurrently |= cursor.eat("concurrently");
-    Ok(StatementKind::Definition(Box::new(Definition::Reindex { name: cursor.object_name()?, of_table, concurrently })))
+    Ok(StatementKind::Definition(Box::new(DdlStatement::Reindex {
+        name: cursor.object_name()?,
+        of_table,
+        concurrently,
+    })))
 }
 
 /// The indexes of a scope are built beside writers with or without CONCURRENTLY.
-fn scope(cursor: &mut Cursor<'_>, concurrently: bool) -> Result<ReindexScope> {
+fn scope(cursor: &mut TokenCursor<'_>, concurrently: bool) -> Result<ReindexScope> {
     if cursor.eat("schema") {
         cursor.eat("concurrently");
         return cursor.name().map(ReindexScope::Schema);

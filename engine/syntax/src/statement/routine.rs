@@ -2,10 +2,10 @@
 
 use super::StatementKind;
 use super::aggregate::{self, CreateAggregate};
-use super::definition::{Change, Definition};
+use super::definition::{DdlStatement, ObjectChange};
 use super::trigger::{self, CreateTrigger};
 use crate::error::is_significant;
-use crate::lex::token_cursor::{Cursor, is_word};
+use crate::lex::token_cursor::{TokenCursor, is_word};
 use quorate_function::Volatility;
 use quorate_types::error::{Error, Result, SqlState};
 use sqlparser::ast::{self, DataType, Ident, ObjectName};
@@ -17,8 +17,8 @@ pub enum RoutineStatement {
     Create(Box<CreateRoutine>),
     CreateAggregate(Box<CreateAggregate>),
     /// ALTER with RENAME TO, SET SCHEMA or OWNER TO.
-    Move(RoutineName, Change),
-    Alter(RoutineName, Vec<Trait>),
+    Move(RoutineName, ObjectChange),
+    Alter(RoutineName, Vec<RoutineOption>),
     Drop {
         names: Vec<RoutineName>,
         if_exists: bool,
@@ -55,7 +55,7 @@ pub struct CreateRoutine {
     pub language: Option<String>,
     /// The text, and whether it is `RETURN ...` or `BEGIN ATOMIC ... END`.
     pub body: Option<(String, bool)>,
-    pub traits: Vec<Trait>,
+    pub traits: Vec<RoutineOption>,
 }
 
 /// A reference to an existing routine.
@@ -108,7 +108,7 @@ pub enum TypeClause {
 
 /// A clause that CREATE and ALTER share.
 #[derive(Clone, Debug)]
-pub enum Trait {
+pub enum RoutineOption {
     Volatility(Volatility),
     Strict(bool),
     Definer(bool),
@@ -125,14 +125,14 @@ pub enum Trait {
 const KINDS: [&str; 3] = ["function", "procedure", "routine"];
 
 /// Whether the statement is CREATE, ALTER or DROP of a routine or trigger.
-pub(crate) fn is_about_routines(cursor: &Cursor<'_>) -> bool {
+pub(crate) fn is_about_routines(cursor: &TokenCursor<'_>) -> bool {
     let mut at = if cursor.is_word(1, "or") { 3 } else { 1 };
     at += usize::from(cursor.is_word(at, "constraint"));
     KINDS.iter().chain(&["aggregate", "trigger"]).any(|kind| cursor.is_word(at, kind))
 }
 
 /// The whole statement, also of CALL and DO.
-pub(crate) fn statement(cursor: &mut Cursor<'_>) -> Result<StatementKind> {
+pub(crate) fn statement(cursor: &mut TokenCursor<'_>) -> Result<StatementKind> {
     let verb = cursor.name()?;
     let or_replace = verb == "create" && cursor.eat("or replace");
     let statement = match verb.as_str() {
@@ -156,20 +156,20 @@ pub(crate) fn statement(cursor: &mut Cursor<'_>) -> Result<StatementKind> {
             RoutineStatement::Drop { names, if_exists, cascade: !cursor.eat("restrict") && cursor.eat("cascade") }
         }
     };
-    Ok(StatementKind::Definition(Box::new(Definition::Routine(statement))))
+    Ok(StatementKind::Definition(Box::new(DdlStatement::Routine(statement))))
 }
 
 /// FUNCTION, PROCEDURE or ROUTINE, if that comes next.
-pub(crate) fn kind(cursor: &mut Cursor<'_>) -> Option<&'static str> {
+pub(crate) fn kind(cursor: &mut TokenCursor<'_>) -> Option<&'static str> {
     KINDS.into_iter().find(|kind| cursor.eat(kind))
 }
 
-fn kind_or_aggregate(cursor: &mut Cursor<'_>) -> Result<&'static str> {
+fn kind_or_aggregate(cursor: &mut TokenCursor<'_>) -> Result<&'static str> {
     kind(cursor).map_or_else(|| cursor.expect("aggregate").map(|()| "aggregate"), Ok)
 }
 
 /// `name` or `name(parameter, ...)`.
-pub(crate) fn name(cursor: &mut Cursor<'_>, kind: &'static str) -> Result<RoutineName> {
+pub(crate) fn name(cursor: &mut TokenCursor<'_>, kind: &'static str) -> Result<RoutineName> {
     let name = cursor.object_name()?;
     if kind == "aggregate" {
         return Ok(RoutineName { kind, name, parameters: Some(aggregate::parameters(cursor)?) });
@@ -178,7 +178,7 @@ pub(crate) fn name(cursor: &mut Cursor<'_>, kind: &'static str) -> Result<Routin
     Ok(RoutineName { kind, name, parameters: has_list.then(|| parameters(cursor)).transpose()? })
 }
 
-fn call(cursor: &mut Cursor<'_>) -> Result<RoutineStatement> {
+fn call(cursor: &mut TokenCursor<'_>) -> Result<RoutineStatement> {
     let unexpected = cursor.unexpected();
     match cursor.parse(|parser| parser.parse_expr())? {
         ast::Expr::Function(function) => Ok(RoutineStatement::Call(Box::new(function))),
@@ -186,7 +186,7 @@ fn call(cursor: &mut Cursor<'_>) -> Result<RoutineStatement> {
     }
 }
 
-fn anonymous(cursor: &mut Cursor<'_>) -> Result<RoutineStatement> {
+fn anonymous(cursor: &mut TokenCursor<'_>) -> Result<RoutineStatement> {
     let mut named = cursor.eat("language").then(|| language(cursor)).transpose()?;
     let body = cursor.string()?;
     if named.is_none() && cursor.eat("language") {
@@ -195,11 +195,11 @@ fn anonymous(cursor: &mut Cursor<'_>) -> Result<RoutineStatement> {
     Ok(RoutineStatement::Do { language: named.unwrap_or_else(|| "plpgsql".to_owned()), body })
 }
 
-fn language(cursor: &mut Cursor<'_>) -> Result<String> {
+fn language(cursor: &mut TokenCursor<'_>) -> Result<String> {
     cursor.string().or_else(|_| cursor.name())
 }
 
-fn create(cursor: &mut Cursor<'_>, or_replace: bool) -> Result<CreateRoutine> {
+fn create(cursor: &mut TokenCursor<'_>, or_replace: bool) -> Result<CreateRoutine> {
     let is_procedure = cursor.eat("procedure");
     if !is_procedure {
         cursor.expect("function")?;
@@ -239,7 +239,7 @@ fn redundant() -> Error {
 }
 
 /// Parses what follows RETURNS.
-fn result(cursor: &mut Cursor<'_>, create: &mut CreateRoutine) -> Result<()> {
+fn result(cursor: &mut TokenCursor<'_>, create: &mut CreateRoutine) -> Result<()> {
     if !cursor.eat("table") {
         create.returns_set = cursor.eat("setof");
         create.result = Some(type_clause(cursor)?);
@@ -259,7 +259,7 @@ fn result(cursor: &mut Cursor<'_>, create: &mut CreateRoutine) -> Result<()> {
     }
 }
 
-fn body(cursor: &mut Cursor<'_>) -> Result<Option<(String, bool)>> {
+fn body(cursor: &mut TokenCursor<'_>) -> Result<Option<(String, bool)>> {
     if cursor.eat("as") {
         let text = cursor.string()?;
         if cursor.peek().is_some_and(|token| token.token == Token::Comma) {
@@ -277,7 +277,7 @@ fn body(cursor: &mut Cursor<'_>) -> Result<Option<(String, bool)>> {
     Ok(Some((text.to_owned(), true)))
 }
 
-fn parameters(cursor: &mut Cursor<'_>) -> Result<Vec<ParameterClause>> {
+fn parameters(cursor: &mut TokenCursor<'_>) -> Result<Vec<ParameterClause>> {
     cursor.expect_token(&Token::LParen)?;
     let mut parameters = Vec::new();
     while !cursor.eat_token(&Token::RParen) {
@@ -289,7 +289,7 @@ fn parameters(cursor: &mut Cursor<'_>) -> Result<Vec<ParameterClause>> {
     Ok(parameters)
 }
 
-pub(super) fn parameter(cursor: &mut Cursor<'_>) -> Result<ParameterClause> {
+pub(super) fn parameter(cursor: &mut TokenCursor<'_>) -> Result<ParameterClause> {
     let before = mode(cursor);
     let mut ahead = cursor.over(cursor.rest());
     let ends = |token: &TokenWithSpan| {
@@ -305,15 +305,15 @@ pub(super) fn parameter(cursor: &mut Cursor<'_>) -> Result<ParameterClause> {
     Ok(ParameterClause { name, mode, ty, default })
 }
 
-fn mode(cursor: &mut Cursor<'_>) -> Option<ParameterMode> {
+fn mode(cursor: &mut TokenCursor<'_>) -> Option<ParameterMode> {
     use ParameterMode as M;
     let modes = [("in out", M::InOut), ("in", M::In), ("out", M::Out), ("inout", M::InOut), ("variadic", M::Variadic)];
     modes.into_iter().find(|(words, _)| cursor.eat(words)).map(|(_, mode)| mode)
 }
 
 /// A type, or the reference to that of a column or row.
-pub(crate) fn type_clause(cursor: &mut Cursor<'_>) -> Result<TypeClause> {
-    let is = |cursor: &Cursor<'_>, at, token: Token| cursor.peek_nth(at).is_some_and(|next| next.token == token);
+pub(crate) fn type_clause(cursor: &mut TokenCursor<'_>) -> Result<TypeClause> {
+    let is = |cursor: &TokenCursor<'_>, at, token: Token| cursor.peek_nth(at).is_some_and(|next| next.token == token);
     let mut at = 1;
     while is(cursor, at, Token::Period) {
         at += 2;
@@ -333,7 +333,7 @@ pub(crate) fn type_clause(cursor: &mut Cursor<'_>) -> Result<TypeClause> {
     Ok(if is_row { TypeClause::OfRow(name) } else { TypeClause::OfColumn(name) })
 }
 
-fn alter(cursor: &mut Cursor<'_>) -> Result<RoutineStatement> {
+fn alter(cursor: &mut TokenCursor<'_>) -> Result<RoutineStatement> {
     let kind = kind_or_aggregate(cursor)?;
     let name = name(cursor, kind)?;
     if let Some(change) = super::user_type::change(cursor)? {
@@ -350,41 +350,41 @@ fn alter(cursor: &mut Cursor<'_>) -> Result<RoutineStatement> {
     Ok(RoutineStatement::Alter(name, traits))
 }
 
-fn add_trait(cursor: &mut Cursor<'_>, traits: &mut Vec<Trait>) -> Result<()> {
+fn add_trait(cursor: &mut TokenCursor<'_>, traits: &mut Vec<RoutineOption>) -> Result<()> {
     let new = next_trait(cursor)?;
-    let is_same = |known: &Trait| std::mem::discriminant(known) == std::mem::discriminant(&new);
-    if !matches!(new, Trait::Set(..) | Trait::Reset(_)) && traits.iter().any(is_same) {
+    let is_same = |known: &RoutineOption| std::mem::discriminant(known) == std::mem::discriminant(&new);
+    if !matches!(new, RoutineOption::Set(..) | RoutineOption::Reset(_)) && traits.iter().any(is_same) {
         return Err(redundant());
     }
     traits.push(new);
     Ok(())
 }
 
-fn next_trait(cursor: &mut Cursor<'_>) -> Result<Trait> {
+fn next_trait(cursor: &mut TokenCursor<'_>) -> Result<RoutineOption> {
     cursor.eat("external");
     let plain = [
-        ("immutable", Trait::Volatility(Volatility::Immutable)),
-        ("stable", Trait::Volatility(Volatility::Stable)),
-        ("volatile", Trait::Volatility(Volatility::Volatile)),
-        ("strict", Trait::Strict(true)),
-        ("returns null on null input", Trait::Strict(true)),
-        ("called on null input", Trait::Strict(false)),
-        ("security definer", Trait::Definer(true)),
-        ("security invoker", Trait::Definer(false)),
-        ("leakproof", Trait::Leakproof(true)),
-        ("not leakproof", Trait::Leakproof(false)),
-        ("parallel safe", Trait::Parallel('s')),
-        ("parallel restricted", Trait::Parallel('r')),
-        ("parallel unsafe", Trait::Parallel('u')),
+        ("immutable", RoutineOption::Volatility(Volatility::Immutable)),
+        ("stable", RoutineOption::Volatility(Volatility::Stable)),
+        ("volatile", RoutineOption::Volatility(Volatility::Volatile)),
+        ("strict", RoutineOption::Strict(true)),
+        ("returns null on null input", RoutineOption::Strict(true)),
+        ("called on null input", RoutineOption::Strict(false)),
+        ("security definer", RoutineOption::Definer(true)),
+        ("security invoker", RoutineOption::Definer(false)),
+        ("leakproof", RoutineOption::Leakproof(true)),
+        ("not leakproof", RoutineOption::Leakproof(false)),
+        ("parallel safe", RoutineOption::Parallel('s')),
+        ("parallel restricted", RoutineOption::Parallel('r')),
+        ("parallel unsafe", RoutineOption::Parallel('u')),
     ];
     if let Some((_, found)) = plain.into_iter().find(|(words, _)| cursor.eat(words)) {
         return Ok(found);
     }
     if cursor.eat("cost") {
-        return positive(cursor, "COST").map(Trait::Cost);
+        return positive(cursor, "COST").map(RoutineOption::Cost);
     }
     if cursor.eat("rows") {
-        return positive(cursor, "ROWS").map(Trait::Rows);
+        return positive(cursor, "ROWS").map(RoutineOption::Rows);
     }
     if ["window", "support", "transform"].iter().any(|word| cursor.is_word(0, word)) {
         let clause = cursor.name()?.to_uppercase();
@@ -393,7 +393,7 @@ fn next_trait(cursor: &mut Cursor<'_>) -> Result<Trait> {
     setting(cursor)
 }
 
-fn positive(cursor: &mut Cursor<'_>, clause: &str) -> Result<String> {
+fn positive(cursor: &mut TokenCursor<'_>, clause: &str) -> Result<String> {
     let is_negative = cursor.eat_token(&Token::Minus);
     let Some(Token::Number(digits, _)) = cursor.peek().map(|token| &token.token) else {
         return Err(cursor.unexpected());
@@ -405,13 +405,13 @@ fn positive(cursor: &mut Cursor<'_>, clause: &str) -> Result<String> {
     }
 }
 
-fn setting(cursor: &mut Cursor<'_>) -> Result<Trait> {
+fn setting(cursor: &mut TokenCursor<'_>) -> Result<RoutineOption> {
     let unexpected = cursor.unexpected();
     let mut ahead = cursor.over(cursor.rest());
     if ahead.eat("set") && super::settings::setting_name(&mut ahead).is_ok() && ahead.eat("from current") {
         cursor.take();
         let name = super::settings::setting_name(cursor)?;
-        return cursor.expect("from current").map(|()| Trait::Set(name, None));
+        return cursor.expect("from current").map(|()| RoutineOption::Set(name, None));
     }
     let kind = match () {
         () if cursor.eat("set") => super::settings::set(cursor)?,
@@ -419,26 +419,26 @@ fn setting(cursor: &mut Cursor<'_>) -> Result<Trait> {
         () => return Err(unexpected),
     };
     match kind {
-        StatementKind::Set { name, value: None, local: false } => Ok(Trait::Reset(Some(name))),
-        StatementKind::Set { name, value, local: false } => Ok(Trait::Set(name, value)),
-        StatementKind::Reset(name) => Ok(Trait::Reset(name)),
+        StatementKind::Set { name, value: None, local: false } => Ok(RoutineOption::Reset(Some(name))),
+        StatementKind::Set { name, value, local: false } => Ok(RoutineOption::Set(name, value)),
+        StatementKind::Reset(name) => Ok(RoutineOption::Reset(name)),
         _ => Err(unexpected),
     }
 }
 
 /// Finds the ends of statements. Semicolons between BEGIN ATOMIC and its END do not split.
 #[derive(Default)]
-pub(crate) struct Splitter {
+pub(crate) struct StatementSplitter {
     depth: usize,
     creates: Option<bool>,
     after_begin: bool,
 }
 
-impl Splitter {
+impl StatementSplitter {
     /// Takes the next significant token, and returns whether it ends a statement.
     pub fn ends(&mut self, is_semicolon: bool, is_word: impl Fn(&str) -> bool) -> bool {
         if is_semicolon && self.depth == 0 {
-            *self = Splitter::default();
+            *self = StatementSplitter::default();
             return true;
         }
         if *self.creates.get_or_insert_with(|| is_word("create")) {
@@ -452,7 +452,7 @@ impl Splitter {
 
 /// Splits the tokens of a text into statements.
 pub(crate) fn split(tokens: &[TokenWithSpan]) -> Vec<&[TokenWithSpan]> {
-    let (mut parts, mut start, mut splitter) = (Vec::new(), 0, Splitter::default());
+    let (mut parts, mut start, mut splitter) = (Vec::new(), 0, StatementSplitter::default());
     for (at, token) in tokens.iter().enumerate().filter(|(_, token)| is_significant(token)) {
         if splitter.ends(token.token == Token::SemiColon, |word| is_word(&token.token, word)) {
             parts.push(&tokens[start..at]);

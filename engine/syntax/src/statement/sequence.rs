@@ -1,6 +1,6 @@
 //! The options of a sequence, in ALTER SEQUENCE and of identity columns.
 
-use crate::lex::token_cursor::Cursor;
+use crate::lex::token_cursor::TokenCursor;
 use quorate_types::error::{Error, Result, SqlState};
 use sqlparser::ast::{self, ObjectName};
 use sqlparser::tokenizer::Token;
@@ -16,7 +16,7 @@ pub struct SequenceClauses {
     pub name: Option<ObjectName>,
 }
 
-pub(crate) fn number(cursor: &mut Cursor<'_>) -> Result<ast::Expr> {
+pub(crate) fn number(cursor: &mut TokenCursor<'_>) -> Result<ast::Expr> {
     let sign = cursor.peek().map(|token| token.token.clone());
     let sign = sign.filter(|token| [Token::Minus, Token::Plus].contains(token));
     if sign.is_some() {
@@ -31,7 +31,7 @@ pub(crate) fn number(cursor: &mut Cursor<'_>) -> Result<ast::Expr> {
 }
 
 /// Reads one option of a sequence, if one comes next.
-pub(super) fn sequence_clause(cursor: &mut Cursor<'_>, clauses: &mut SequenceClauses) -> Result<bool> {
+pub(super) fn sequence_clause(cursor: &mut TokenCursor<'_>, clauses: &mut SequenceClauses) -> Result<bool> {
     use ast::SequenceOptions as O;
     let option = if cursor.eat("increment") {
         let by = cursor.eat("by");

@@ -3,12 +3,12 @@
 use super::StatementKind;
 use super::listings::listing;
 use super::transaction::transaction_modes;
-use crate::lex::token_cursor::Cursor;
+use crate::lex::token_cursor::TokenCursor;
 use quorate_types::error::Result;
 use sqlparser::tokenizer::Token;
 
 /// Parses what follows SET.
-pub(crate) fn set(cursor: &mut Cursor<'_>) -> Result<StatementKind> {
+pub(crate) fn set(cursor: &mut TokenCursor<'_>) -> Result<StatementKind> {
     if cursor.eat("session characteristics as transaction") {
         return Ok(StatementKind::SetTransaction { modes: transaction_modes(cursor)?, session: true });
     }
@@ -54,7 +54,7 @@ pub(crate) fn set(cursor: &mut Cursor<'_>) -> Result<StatementKind> {
 }
 
 /// `name`, `name.name`; lower case.
-pub(super) fn setting_name(cursor: &mut Cursor<'_>) -> Result<String> {
+pub(super) fn setting_name(cursor: &mut TokenCursor<'_>) -> Result<String> {
     let mut name = cursor.name()?;
     while cursor.eat_token(&Token::Period) {
         name.push('.');
@@ -64,7 +64,7 @@ pub(super) fn setting_name(cursor: &mut Cursor<'_>) -> Result<String> {
 }
 
 /// `DEFAULT` or values with commas between them.
-fn values(cursor: &mut Cursor<'_>) -> Result<Option<Vec<String>>> {
+fn values(cursor: &mut TokenCursor<'_>) -> Result<Option<Vec<String>>> {
     if cursor.eat("default") {
         return Ok(None);
     }
@@ -75,7 +75,7 @@ fn values(cursor: &mut Cursor<'_>) -> Result<Option<Vec<String>>> {
     Ok(Some(values))
 }
 
-fn value(cursor: &mut Cursor<'_>) -> Result<String> {
+fn value(cursor: &mut TokenCursor<'_>) -> Result<String> {
     let sign = if cursor.eat_token(&Token::Minus) { "-" } else { "" };
     cursor.eat_token(&Token::Plus);
     match cursor.peek().map(|token| &token.token) {
@@ -91,7 +91,7 @@ fn value(cursor: &mut Cursor<'_>) -> Result<String> {
 }
 
 /// A zone's name, an offset in hours, LOCAL, DEFAULT, or INTERVAL '+00:00' HOUR TO MINUTE.
-fn time_zone(cursor: &mut Cursor<'_>) -> Result<Option<Vec<String>>> {
+fn time_zone(cursor: &mut TokenCursor<'_>) -> Result<Option<Vec<String>>> {
     if cursor.eat("local") {
         return Ok(None);
     }
@@ -104,12 +104,12 @@ fn time_zone(cursor: &mut Cursor<'_>) -> Result<Option<Vec<String>>> {
 }
 
 /// Parses what follows RESET.
-pub(crate) fn reset(cursor: &mut Cursor<'_>) -> Result<StatementKind> {
+pub(crate) fn reset(cursor: &mut TokenCursor<'_>) -> Result<StatementKind> {
     Ok(StatementKind::Reset(named(cursor)?))
 }
 
 /// Parses what follows SHOW.
-pub(crate) fn show(cursor: &mut Cursor<'_>) -> Result<StatementKind> {
+pub(crate) fn show(cursor: &mut TokenCursor<'_>) -> Result<StatementKind> {
     if cursor.eat("ranges") {
         let table = if cursor.eat("from") {
             cursor.eat("table");
@@ -134,7 +134,7 @@ pub(crate) fn show(cursor: &mut Cursor<'_>) -> Result<StatementKind> {
 }
 
 /// ALL, a setting, or one of the names of several words.
-fn named(cursor: &mut Cursor<'_>) -> Result<Option<String>> {
+fn named(cursor: &mut TokenCursor<'_>) -> Result<Option<String>> {
     if cursor.eat("all") {
         return Ok(None);
     }

@@ -1,9 +1,9 @@
 //! CREATE, ALTER and DROP STATISTICS.
 
 use super::StatementKind;
-use super::definition::{Change, Definition, change};
+use super::definition::{DdlStatement, ObjectChange, change};
 use super::tuning::integer;
-use crate::lex::token_cursor::Cursor;
+use crate::lex::token_cursor::TokenCursor;
 use quorate_types::error::{Error, Result};
 use sqlparser::ast::{Expr, ObjectName};
 use sqlparser::tokenizer::Token;
@@ -14,7 +14,7 @@ pub enum StatisticsStatement {
     Create(CreateStatistics),
     Alter {
         name: ObjectName,
-        change: Change,
+        change: ObjectChange,
     },
     /// ALTER STATISTICS ... SET STATISTICS.
     SetTarget {
@@ -40,7 +40,7 @@ pub struct CreateStatistics {
     pub table: ObjectName,
 }
 
-pub(crate) fn statement(cursor: &mut Cursor<'_>) -> Result<StatementKind> {
+pub(crate) fn statement(cursor: &mut TokenCursor<'_>) -> Result<StatementKind> {
     let statement = if cursor.eat("create statistics") {
         StatisticsStatement::Create(create(cursor)?)
     } else if cursor.eat("drop statistics") {
@@ -52,10 +52,10 @@ pub(crate) fn statement(cursor: &mut Cursor<'_>) -> Result<StatementKind> {
         cursor.expect("alter statistics")?;
         alter(cursor)?
     };
-    Ok(StatementKind::Definition(Box::new(Definition::Statistics(statement))))
+    Ok(StatementKind::Definition(Box::new(DdlStatement::Statistics(statement))))
 }
 
-fn create(cursor: &mut Cursor<'_>) -> Result<CreateStatistics> {
+fn create(cursor: &mut TokenCursor<'_>) -> Result<CreateStatistics> {
     if cursor.is_word(0, "on") || cursor.peek().is_some_and(|token| token.token == Token::LParen) {
         return Err(Error::unsupported("CREATE STATISTICS without a name is not supported", "Give it a name."));
     }
@@ -77,7 +77,7 @@ fn create(cursor: &mut Cursor<'_>) -> Result<CreateStatistics> {
     Ok(CreateStatistics { name, if_not_exists, kinds, keys, table })
 }
 
-fn alter(cursor: &mut Cursor<'_>) -> Result<StatisticsStatement> {
+fn alter(cursor: &mut TokenCursor<'_>) -> Result<StatisticsStatement> {
     let (if_exists, name) = (cursor.eat("if exists"), cursor.object_name()?);
     if !if_exists && let Some(change) = change(cursor)? {
         return Ok(StatisticsStatement::Alter { name, change });
@@ -87,7 +87,7 @@ fn alter(cursor: &mut Cursor<'_>) -> Result<StatisticsStatement> {
 }
 
 /// One or more items with commas between them.
-fn list<T>(cursor: &mut Cursor<'_>, item: impl Fn(&mut Cursor<'_>) -> Result<T>) -> Result<Vec<T>> {
+fn list<T>(cursor: &mut TokenCursor<'_>, item: impl Fn(&mut TokenCursor<'_>) -> Result<T>) -> Result<Vec<T>> {
     let mut items = vec![item(cursor)?];
     while cursor.eat_token(&Token::Comma) {
         items.push(item(cursor)?);

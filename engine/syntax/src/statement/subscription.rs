@@ -6,13 +6,13 @@ use super::StatementKind;
 use super::access::{RoleSpec, role_spec};
 use super::maintenance::Secret;
 use crate::error::is_unreadable;
-use crate::lex::token_cursor::Cursor;
+use crate::lex::token_cursor::TokenCursor;
 use quorate_types::error::{Error, Result, SqlState};
 use sqlparser::tokenizer::Token;
 
 /// Maximum number of publications in one statement.
-const MOST_PUBLICATIONS: usize = 1_000;
-const LONGEST_SLOT_NAME: usize = 63;
+const MAX_PUBLICATIONS: usize = 1_000;
+const MAX_SLOT_NAME: usize = 63;
 /// The options that both CREATE and ALTER ... SET take.
 const SETTINGS: &str = "slot_name synchronous_commit binary streaming disable_on_error origin";
 
@@ -20,32 +20,32 @@ const SETTINGS: &str = "slot_name synchronous_commit binary streaming disable_on
 #[derive(Clone, Debug)]
 pub struct SubscriptionStatement {
     pub name: String,
-    pub action: Action,
+    pub action: SubscriptionAction,
 }
 
 /// The kinds of these statements.
 #[derive(Clone, Debug)]
-pub enum Action {
-    Create(Create),
-    Alter(Alter),
+pub enum SubscriptionAction {
+    Create(CreateSubscription),
+    Alter(AlterSubscription),
     Drop { if_exists: bool },
 }
 
 /// The clauses of CREATE SUBSCRIPTION, with the defaults filled in.
 #[derive(Clone, Debug)]
-pub struct Create {
+pub struct CreateSubscription {
     pub connection: Secret,
     pub publications: Vec<String>,
     pub connect: bool,
     pub create_slot: bool,
     pub enabled: bool,
     pub copy_data: bool,
-    pub settings: Settings,
+    pub settings: SubscriptionOptions,
 }
 
 /// The options that a subscription keeps; `None` if one is not given.
 #[derive(Clone, Debug, Default)]
-pub struct Settings {
+pub struct SubscriptionOptions {
     /// An inner `None` is NONE.
     pub slot_name: Option<Option<String>>,
     pub synchronous_commit: Option<String>,
@@ -54,7 +54,7 @@ pub struct Settings {
 
 /// The forms of ALTER SUBSCRIPTION.
 #[derive(Clone, Debug)]
-pub enum Alter {
+pub enum AlterSubscription {
     Enable(bool),
     Connection(Secret),
     Publications {
@@ -66,7 +66,7 @@ pub enum Alter {
     Refresh {
         copy_data: bool,
     },
-    Set(Settings),
+    Set(SubscriptionOptions),
     /// The position of the commit to leave out, as it was written; `None` is NONE.
     Skip(Option<String>),
     Rename(String),
@@ -85,14 +85,14 @@ impl SubscriptionStatement {
     /// The statement's command tag.
     pub fn tag(&self) -> &'static str {
         match self.action {
-            Action::Create(_) => "CREATE SUBSCRIPTION",
-            Action::Alter(_) => "ALTER SUBSCRIPTION",
-            Action::Drop { .. } => "DROP SUBSCRIPTION",
+            SubscriptionAction::Create(_) => "CREATE SUBSCRIPTION",
+            SubscriptionAction::Alter(_) => "ALTER SUBSCRIPTION",
+            SubscriptionAction::Drop { .. } => "DROP SUBSCRIPTION",
         }
     }
 }
 
-pub(crate) fn statement(cursor: &mut Cursor<'_>) -> Result<StatementKind> {
+pub(crate) fn statement(cursor: &mut TokenCursor<'_>) -> Result<StatementKind> {
     match read(cursor).and_then(|read| cursor.expect_end().map(|()| read)) {
         Ok(read) => Ok(StatementKind::Subscription(Box::new(read))),
         Err(error) if is_unreadable(&error) => Err(without_secret(cursor, error)),
@@ -101,7 +101,7 @@ pub(crate) fn statement(cursor: &mut Cursor<'_>) -> Result<StatementKind> {
 }
 
 /// Takes the token out of a syntax error, unless it is a plain word. A word that touches a quote may be a password.
-fn without_secret(cursor: &Cursor<'_>, error: Error) -> Error {
+fn without_secret(cursor: &TokenCursor<'_>, error: Error) -> Error {
     let (Some(next), Some((start, end))) = (cursor.peek(), error.span()) else { return error };
     let is_word = matches!(&next.token, Token::Word(word) if word.quote_style.is_none());
     if is_word && !cursor.places.text(0, start).ends_with('\'') {
@@ -110,20 +110,20 @@ fn without_secret(cursor: &Cursor<'_>, error: Error) -> Error {
     Error::new(SqlState::SYNTAX_ERROR, "syntax error in a statement on a subscription").with_span(start, end)
 }
 
-fn read(cursor: &mut Cursor<'_>) -> Result<SubscriptionStatement> {
+fn read(cursor: &mut TokenCursor<'_>) -> Result<SubscriptionStatement> {
     if cursor.eat("drop subscription") {
         let (if_exists, name) = (cursor.eat("if exists"), cursor.name()?);
         let _ = cursor.eat("cascade") || cursor.eat("restrict");
-        return Ok(SubscriptionStatement { name, action: Action::Drop { if_exists } });
+        return Ok(SubscriptionStatement { name, action: SubscriptionAction::Drop { if_exists } });
     }
     if cursor.eat("create subscription") {
-        return Ok(SubscriptionStatement { name: cursor.name()?, action: Action::Create(create(cursor)?) });
+        return Ok(SubscriptionStatement { name: cursor.name()?, action: SubscriptionAction::Create(create(cursor)?) });
     }
     cursor.expect("alter subscription")?;
-    Ok(SubscriptionStatement { name: cursor.name()?, action: Action::Alter(alter(cursor)?) })
+    Ok(SubscriptionStatement { name: cursor.name()?, action: SubscriptionAction::Alter(alter(cursor)?) })
 }
 
-fn create(cursor: &mut Cursor<'_>) -> Result<Create> {
+fn create(cursor: &mut TokenCursor<'_>) -> Result<CreateSubscription> {
     cursor.expect("connection")?;
     let connection = Secret(cursor.string()?);
     let publications = publications(cursor)?;
@@ -143,39 +143,41 @@ fn create(cursor: &mut Cursor<'_>) -> Result<Create> {
             None => format!("subscription with slot_name = NONE must also set {name} = false"),
         }));
     }
-    Ok(Create { connection, publications, connect, create_slot, enabled, copy_data, settings })
+    Ok(CreateSubscription { connection, publications, connect, create_slot, enabled, copy_data, settings })
 }
 
-fn alter(cursor: &mut Cursor<'_>) -> Result<Alter> {
+fn alter(cursor: &mut TokenCursor<'_>) -> Result<AlterSubscription> {
     for (word, verb) in [("set", ListVerb::Set), ("add", ListVerb::Add), ("drop", ListVerb::Drop)] {
         if cursor.is_word(1, "publication") && cursor.eat(word) {
             let (names, options) = (publications(cursor)?, Options::after_with(cursor, "refresh copy_data")?);
             let (refresh, copy_data) = (options.flag("refresh")?, options.flag("copy_data")?);
             let (refresh, copy_data) = (refresh.unwrap_or(true), copy_data.unwrap_or(true));
-            return Ok(Alter::Publications { verb, names, refresh, copy_data });
+            return Ok(AlterSubscription::Publications { verb, names, refresh, copy_data });
         }
     }
     Ok(if cursor.eat("enable") {
-        Alter::Enable(true)
+        AlterSubscription::Enable(true)
     } else if cursor.eat("disable") {
-        Alter::Enable(false)
+        AlterSubscription::Enable(false)
     } else if cursor.eat("connection") {
-        Alter::Connection(Secret(cursor.string()?))
+        AlterSubscription::Connection(Secret(cursor.string()?))
     } else if cursor.eat("refresh publication") {
-        Alter::Refresh { copy_data: Options::after_with(cursor, "copy_data")?.flag("copy_data")?.unwrap_or(true) }
+        AlterSubscription::Refresh {
+            copy_data: Options::after_with(cursor, "copy_data")?.flag("copy_data")?.unwrap_or(true),
+        }
     } else if cursor.eat("set") {
-        Alter::Set(Options::read(cursor, SETTINGS)?.settings()?)
+        AlterSubscription::Set(Options::read(cursor, SETTINGS)?.settings()?)
     } else if cursor.eat("skip") {
-        Alter::Skip(Options::read(cursor, "lsn")?.text("lsn")?.filter(|text| text != "none"))
+        AlterSubscription::Skip(Options::read(cursor, "lsn")?.text("lsn")?.filter(|text| text != "none"))
     } else if cursor.eat("rename to") {
-        Alter::Rename(cursor.name()?)
+        AlterSubscription::Rename(cursor.name()?)
     } else {
         cursor.expect("owner to")?;
-        Alter::Owner(role_spec(cursor)?)
+        AlterSubscription::Owner(role_spec(cursor)?)
     })
 }
 
-fn publications(cursor: &mut Cursor<'_>) -> Result<Vec<String>> {
+fn publications(cursor: &mut TokenCursor<'_>) -> Result<Vec<String>> {
     cursor.expect("publication")?;
     let mut names = vec![cursor.name()?];
     while cursor.eat_token(&Token::Comma) {
@@ -184,8 +186,8 @@ fn publications(cursor: &mut Cursor<'_>) -> Result<Vec<String>> {
             let message = format!("publication name \"{name}\" used more than once");
             return Err(Error::new(SqlState::DUPLICATE_OBJECT, message));
         }
-        if names.len() == MOST_PUBLICATIONS {
-            let message = format!("a statement can name at most {MOST_PUBLICATIONS} publications");
+        if names.len() == MAX_PUBLICATIONS {
+            let message = format!("a statement can name at most {MAX_PUBLICATIONS} publications");
             return Err(Error::new(SqlState::PROGRAM_LIMIT_EXCEEDED, message));
         }
         names.push(name);
@@ -198,12 +200,12 @@ fn publications(cursor: &mut Cursor<'_>) -> Result<Vec<String>> {
 struct Options(Vec<(String, Option<String>)>);
 
 impl Options {
-    fn after_with(cursor: &mut Cursor<'_>, known: &str) -> Result<Options> {
+    fn after_with(cursor: &mut TokenCursor<'_>, known: &str) -> Result<Options> {
         if cursor.eat("with") { Options::read(cursor, known) } else { Ok(Options::default()) }
     }
 
     /// `known` has the names that are allowed, between spaces.
-    fn read(cursor: &mut Cursor<'_>, known: &str) -> Result<Options> {
+    fn read(cursor: &mut TokenCursor<'_>, known: &str) -> Result<Options> {
         cursor.expect_token(&Token::LParen)?;
         let mut options = Vec::<(String, Option<String>)>::new();
         loop {
@@ -239,10 +241,10 @@ impl Options {
         self.get(name).map(|value| value.map(str::to_owned).ok_or_else(missing)).transpose()
     }
 
-    fn settings(&self) -> Result<Settings> {
+    fn settings(&self) -> Result<SubscriptionOptions> {
         self.refuse_lacking()?;
         let slot = |name: String| if name == "none" { Ok(None) } else { slot_name(name).map(Some) };
-        Ok(Settings {
+        Ok(SubscriptionOptions {
             slot_name: self.text("slot_name")?.map(slot).transpose()?,
             synchronous_commit: self.text("synchronous_commit")?.map(commit_level).transpose()?,
             disable_on_error: self.flag("disable_on_error")?,
@@ -276,7 +278,7 @@ impl Options {
     }
 }
 
-fn value(cursor: &mut Cursor<'_>) -> Result<String> {
+fn value(cursor: &mut TokenCursor<'_>) -> Result<String> {
     match cursor.peek().map(|token| &token.token) {
         Some(Token::Word(_)) => cursor.name(),
         Some(Token::Number(digits, _)) => {
@@ -291,7 +293,7 @@ fn slot_name(name: String) -> Result<String> {
     let refuse = |state, fault: &str| Error::new(state, format!("replication slot name \"{name}\" {fault}"));
     if name.is_empty() {
         Err(refuse(SqlState::INVALID_NAME, "is too short"))
-    } else if name.len() > LONGEST_SLOT_NAME {
+    } else if name.len() > MAX_SLOT_NAME {
         Err(refuse(SqlState::NAME_TOO_LONG, "is too long"))
     } else if !name.bytes().all(|byte| byte.is_ascii_lowercase() || byte.is_ascii_digit() || byte == b'_') {
         let hint = "Replication slot names may only contain lower case letters, numbers, and the underscore character.";

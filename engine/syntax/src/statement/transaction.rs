@@ -1,12 +1,12 @@
 //! BEGIN, COMMIT, ROLLBACK, savepoints, and the modes of a transaction.
 
 use super::{IsolationLevel, StatementKind, TransactionModes, as_of};
-use crate::lex::token_cursor::Cursor;
+use crate::lex::token_cursor::TokenCursor;
 use quorate_types::error::Result;
 use sqlparser::tokenizer::Token;
 
 /// After the first `word` of the statement.
-pub(crate) fn transaction(cursor: &mut Cursor<'_>, word: &str) -> Result<StatementKind> {
+pub(crate) fn transaction(cursor: &mut TokenCursor<'_>, word: &str) -> Result<StatementKind> {
     match word {
         "start" => {
             cursor.expect("transaction")?;
@@ -38,7 +38,7 @@ pub(crate) fn transaction(cursor: &mut Cursor<'_>, word: &str) -> Result<Stateme
     }
 }
 
-fn chain(cursor: &mut Cursor<'_>) -> Result<bool> {
+fn chain(cursor: &mut TokenCursor<'_>) -> Result<bool> {
     if !cursor.eat("and") {
         return Ok(false);
     }
@@ -48,7 +48,7 @@ fn chain(cursor: &mut Cursor<'_>) -> Result<bool> {
 }
 
 /// Modes with or without commas between them, up to the end.
-pub(super) fn transaction_modes(cursor: &mut Cursor<'_>) -> Result<TransactionModes> {
+pub(super) fn transaction_modes(cursor: &mut TokenCursor<'_>) -> Result<TransactionModes> {
     let mut modes = TransactionModes::default();
     while !cursor.at_end() {
         cursor.eat_token(&Token::Comma);
@@ -71,7 +71,7 @@ pub(super) fn transaction_modes(cursor: &mut Cursor<'_>) -> Result<TransactionMo
     Ok(modes)
 }
 
-fn isolation_level(cursor: &mut Cursor<'_>) -> Result<IsolationLevel> {
+fn isolation_level(cursor: &mut TokenCursor<'_>) -> Result<IsolationLevel> {
     let levels = [
         IsolationLevel::Serializable,
         IsolationLevel::RepeatableRead,

@@ -1,7 +1,7 @@
 //! CREATE, ALTER and DROP TRIGGER.
 
 use super::routine::RoutineStatement;
-use crate::lex::token_cursor::Cursor;
+use crate::lex::token_cursor::TokenCursor;
 use quorate_types::error::{Error, Result, SqlState};
 use sqlparser::ast::{self, Ident, ObjectName};
 use sqlparser::tokenizer::Token;
@@ -70,7 +70,7 @@ pub struct CreateTrigger {
 }
 
 /// The statement after its verb.
-pub(crate) fn statement(cursor: &mut Cursor<'_>, verb: &str, or_replace: bool) -> Result<RoutineStatement> {
+pub(crate) fn statement(cursor: &mut TokenCursor<'_>, verb: &str, or_replace: bool) -> Result<RoutineStatement> {
     let is_constraint = verb == "create" && cursor.eat("constraint");
     cursor.expect("trigger")?;
     let if_exists = verb == "drop" && cursor.eat("if exists");
@@ -91,11 +91,11 @@ pub(crate) fn statement(cursor: &mut Cursor<'_>, verb: &str, or_replace: bool) -
     Ok(RoutineStatement::DropTrigger { name, table, if_exists })
 }
 
-fn ident(cursor: &mut Cursor<'_>) -> Result<Ident> {
+fn ident(cursor: &mut TokenCursor<'_>) -> Result<Ident> {
     cursor.parse(|parser| parser.parse_identifier())
 }
 
-fn create(cursor: &mut Cursor<'_>, name: Ident, or_replace: bool, is_constraint: bool) -> Result<CreateTrigger> {
+fn create(cursor: &mut TokenCursor<'_>, name: Ident, or_replace: bool, is_constraint: bool) -> Result<CreateTrigger> {
     use TriggerTiming as T;
     let mut timings = [T::After, T::Before, T::Instead].into_iter().take(if is_constraint { 1 } else { 3 });
     let timing = timings.find(|timing| cursor.eat(timing.words())).ok_or_else(|| cursor.unexpected())?;
@@ -136,7 +136,7 @@ fn create(cursor: &mut Cursor<'_>, name: Ident, or_replace: bool, is_constraint:
     })
 }
 
-fn events(cursor: &mut Cursor<'_>) -> Result<(TriggerEvents, Vec<Ident>)> {
+fn events(cursor: &mut TokenCursor<'_>) -> Result<(TriggerEvents, Vec<Ident>)> {
     let (mut events, mut columns) = (TriggerEvents::default(), Vec::new());
     loop {
         let found = TriggerEvents::NAMED.into_iter().find(|(_, word)| cursor.eat(word));
@@ -155,7 +155,7 @@ fn events(cursor: &mut Cursor<'_>) -> Result<(TriggerEvents, Vec<Ident>)> {
 }
 
 /// Reads one clause about deferral, if one comes next.
-fn characteristic(cursor: &mut Cursor<'_>, into: &mut ast::ConstraintCharacteristics) -> bool {
+fn characteristic(cursor: &mut TokenCursor<'_>, into: &mut ast::ConstraintCharacteristics) -> bool {
     match () {
         () if cursor.eat("deferrable") => into.deferrable = Some(true),
         () if cursor.eat("not deferrable") => into.deferrable = Some(false),
@@ -167,7 +167,7 @@ fn characteristic(cursor: &mut Cursor<'_>, into: &mut ast::ConstraintCharacteris
 }
 
 /// After REFERENCING: the names of the old and of the new table.
-fn transition_tables(cursor: &mut Cursor<'_>) -> Result<(Option<String>, Option<String>)> {
+fn transition_tables(cursor: &mut TokenCursor<'_>) -> Result<(Option<String>, Option<String>)> {
     let mut names = [None, None];
     while let Some(at) = ["old", "new"].iter().position(|word| cursor.eat(word)) {
         if cursor.is_word(0, "row") {
@@ -185,14 +185,14 @@ fn transition_tables(cursor: &mut Cursor<'_>) -> Result<(Option<String>, Option<
     if old.is_none() && new.is_none() { Err(cursor.unexpected()) } else { Ok((old, new)) }
 }
 
-fn condition(cursor: &mut Cursor<'_>) -> Result<ast::Expr> {
+fn condition(cursor: &mut TokenCursor<'_>) -> Result<ast::Expr> {
     cursor.expect_token(&Token::LParen)?;
     let condition = cursor.parse(|parser| parser.parse_expr())?;
     cursor.expect_token(&Token::RParen).map(|()| condition)
 }
 
 /// Strings, numbers and names in parentheses, all as texts.
-fn arguments(cursor: &mut Cursor<'_>) -> Result<Vec<String>> {
+fn arguments(cursor: &mut TokenCursor<'_>) -> Result<Vec<String>> {
     cursor.expect_token(&Token::LParen)?;
     let mut arguments = Vec::new();
     while !cursor.eat_token(&Token::RParen) {

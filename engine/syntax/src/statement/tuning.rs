@@ -1,16 +1,16 @@
 //! Statements and actions that only tune PostgreSQL's storage or statistics: CLUSTER, and some forms of ALTER.
 
 use super::StatementKind;
-use super::definition::{Definition, TableAction};
+use super::definition::{DdlStatement, TableAction};
 use super::explain::{boolean, utility_option};
 use super::sequence::number;
-use crate::lex::token_cursor::Cursor;
+use crate::lex::token_cursor::TokenCursor;
 use quorate_types::error::{Error, Result, SqlState};
 use sqlparser::ast;
 use sqlparser::tokenizer::Token;
 
 /// Parses what follows CLUSTER.
-pub(crate) fn cluster(cursor: &mut Cursor<'_>) -> Result<StatementKind> {
+pub(crate) fn cluster(cursor: &mut TokenCursor<'_>) -> Result<StatementKind> {
     if !cursor.eat("verbose") && cursor.eat_token(&Token::LParen) {
         cluster_options(cursor)?;
     }
@@ -23,10 +23,10 @@ pub(crate) fn cluster(cursor: &mut Cursor<'_>) -> Result<StatementKind> {
         table = Some(cursor.object_name()?);
         index = cursor.eat("using").then(|| cursor.name()).transpose()?;
     }
-    Ok(StatementKind::Definition(Box::new(Definition::Cluster { table, index })))
+    Ok(StatementKind::Definition(Box::new(DdlStatement::Cluster { table, index })))
 }
 
-fn cluster_options(cursor: &mut Cursor<'_>) -> Result<()> {
+fn cluster_options(cursor: &mut TokenCursor<'_>) -> Result<()> {
     loop {
         let (name, value) = utility_option(cursor)?;
         if name != "verbose" {
@@ -40,7 +40,7 @@ fn cluster_options(cursor: &mut Cursor<'_>) -> Result<()> {
 }
 
 /// SET TABLESPACE or SET STATISTICS of ALTER INDEX, if one comes next.
-pub(super) fn index_hint(cursor: &mut Cursor<'_>) -> Result<Option<TableAction>> {
+pub(super) fn index_hint(cursor: &mut TokenCursor<'_>) -> Result<Option<TableAction>> {
     if cursor.eat("set tablespace") {
         expect_default_tablespace(&cursor.name()?)?;
         return Ok(Some(TableAction::StorageHint(None)));
@@ -69,13 +69,13 @@ pub(super) fn expect_default_tablespace(name: &str) -> Result<()> {
 }
 
 /// An integer with an optional sign.
-pub(super) fn integer(cursor: &mut Cursor<'_>) -> Result<i64> {
+pub(super) fn integer(cursor: &mut TokenCursor<'_>) -> Result<i64> {
     let unexpected = cursor.unexpected();
     number(cursor)?.to_string().parse().map_err(|_| unexpected)
 }
 
 /// The rest of an ALTER COLUMN that sets its statistics, storage, compression or options.
-pub(super) fn column_hint(cursor: &mut Cursor<'_>, column: ast::Ident) -> Result<TableAction> {
+pub(super) fn column_hint(cursor: &mut TokenCursor<'_>, column: ast::Ident) -> Result<TableAction> {
     if cursor.eat("set statistics") {
         number(cursor)?;
     } else if cursor.eat("set storage") {
@@ -93,7 +93,7 @@ pub(super) fn column_hint(cursor: &mut Cursor<'_>, column: ast::Ident) -> Result
     Ok(TableAction::StorageHint(Some(column)))
 }
 
-fn skip_parentheses(cursor: &mut Cursor<'_>) -> Result<()> {
+fn skip_parentheses(cursor: &mut TokenCursor<'_>) -> Result<()> {
     cursor.expect_token(&Token::LParen)?;
     let mut depth = 1;
     while depth > 0 {

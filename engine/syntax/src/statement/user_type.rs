@@ -1,8 +1,8 @@
 //! CREATE, ALTER and DROP of types and domains.
 
 use super::StatementKind;
-use super::definition::{Change, Definition};
-use crate::lex::token_cursor::Cursor;
+use super::definition::{DdlStatement, ObjectChange};
+use crate::lex::token_cursor::TokenCursor;
 use quorate_types::error::{Error, Result, SqlState};
 use sqlparser::ast::{self, DataType, Ident, ObjectName};
 use sqlparser::tokenizer::Token;
@@ -63,7 +63,7 @@ pub enum DomainClause {
 /// The change that ALTER TYPE or ALTER DOMAIN makes.
 #[derive(Clone, Debug)]
 pub enum TypeAction {
-    Change(Change),
+    Change(ObjectChange),
     /// `neighbour`: the label after BEFORE or AFTER, and whether it was AFTER.
     AddValue {
         label: String,
@@ -97,12 +97,12 @@ pub enum AttributeAction {
 }
 
 /// Whether the statement is CREATE, ALTER or DROP of a type or domain.
-pub(crate) fn is_about_types(cursor: &Cursor<'_>) -> bool {
+pub(crate) fn is_about_types(cursor: &TokenCursor<'_>) -> bool {
     cursor.is_word(1, "type") || cursor.is_word(1, "domain")
 }
 
 /// The whole statement.
-pub(crate) fn statement(cursor: &mut Cursor<'_>) -> Result<StatementKind> {
+pub(crate) fn statement(cursor: &mut TokenCursor<'_>) -> Result<StatementKind> {
     let (verb, is_domain) = (cursor.name()?, cursor.name()? == "domain");
     let statement = match verb.as_str() {
         "create" if is_domain => create_domain(cursor)?,
@@ -122,18 +122,18 @@ pub(crate) fn statement(cursor: &mut Cursor<'_>) -> Result<StatementKind> {
             TypeStatement::Drop { is_domain, if_exists, names, cascade: cascade(cursor) }
         }
     };
-    Ok(StatementKind::Definition(Box::new(Definition::Type(statement))))
+    Ok(StatementKind::Definition(Box::new(DdlStatement::Type(statement))))
 }
 
-fn ident(cursor: &mut Cursor<'_>) -> Result<Ident> {
+fn ident(cursor: &mut TokenCursor<'_>) -> Result<Ident> {
     cursor.parse(|parser| parser.parse_identifier())
 }
 
-fn cascade(cursor: &mut Cursor<'_>) -> bool {
+fn cascade(cursor: &mut TokenCursor<'_>) -> bool {
     !cursor.eat("restrict") && cursor.eat("cascade")
 }
 
-fn separated<T>(cursor: &mut Cursor<'_>, item: fn(&mut Cursor<'_>) -> Result<T>) -> Result<Vec<T>> {
+fn separated<T>(cursor: &mut TokenCursor<'_>, item: fn(&mut TokenCursor<'_>) -> Result<T>) -> Result<Vec<T>> {
     let mut items = vec![item(cursor)?];
     while cursor.eat_token(&Token::Comma) {
         items.push(item(cursor)?);
@@ -142,7 +142,7 @@ fn separated<T>(cursor: &mut Cursor<'_>, item: fn(&mut Cursor<'_>) -> Result<T>)
 }
 
 /// `( item, ... )`, which may be empty.
-fn list<T>(cursor: &mut Cursor<'_>, item: fn(&mut Cursor<'_>) -> Result<T>) -> Result<Vec<T>> {
+fn list<T>(cursor: &mut TokenCursor<'_>, item: fn(&mut TokenCursor<'_>) -> Result<T>) -> Result<Vec<T>> {
     cursor.expect_token(&Token::LParen)?;
     if cursor.eat_token(&Token::RParen) {
         return Ok(Vec::new());
@@ -151,7 +151,7 @@ fn list<T>(cursor: &mut Cursor<'_>, item: fn(&mut Cursor<'_>) -> Result<T>) -> R
     cursor.expect_token(&Token::RParen).map(|()| items)
 }
 
-fn create_type(cursor: &mut Cursor<'_>) -> Result<TypeStatement> {
+fn create_type(cursor: &mut TokenCursor<'_>) -> Result<TypeStatement> {
     let name = cursor.object_name()?;
     if cursor.eat("as enum") {
         return Ok(TypeStatement::CreateEnum { name, labels: list(cursor, |cursor| cursor.string())? });
@@ -163,18 +163,18 @@ fn create_type(cursor: &mut Cursor<'_>) -> Result<TypeStatement> {
     Ok(TypeStatement::CreateComposite { name, attributes: list(cursor, attribute)? })
 }
 
-fn attribute(cursor: &mut Cursor<'_>) -> Result<Attribute> {
+fn attribute(cursor: &mut TokenCursor<'_>) -> Result<Attribute> {
     let name = ident(cursor)?;
     typed(cursor, name)
 }
 
-fn typed(cursor: &mut Cursor<'_>, name: Ident) -> Result<Attribute> {
+fn typed(cursor: &mut TokenCursor<'_>, name: Ident) -> Result<Attribute> {
     let data_type = cursor.parse(|parser| parser.parse_data_type())?;
     let collation = if cursor.eat("collate") { Some(cursor.object_name()?) } else { None };
     Ok(Attribute { name, data_type, collation })
 }
 
-fn create_domain(cursor: &mut Cursor<'_>) -> Result<TypeStatement> {
+fn create_domain(cursor: &mut TokenCursor<'_>) -> Result<TypeStatement> {
     let name = cursor.object_name()?;
     cursor.eat("as");
     let mut base = typed(cursor, Ident::new("value"))?;
@@ -192,14 +192,14 @@ fn create_domain(cursor: &mut Cursor<'_>) -> Result<TypeStatement> {
 }
 
 /// As the default of a column, so that the expression ends before NOT NULL.
-fn default(cursor: &mut Cursor<'_>) -> Result<DomainClause> {
+fn default(cursor: &mut TokenCursor<'_>) -> Result<DomainClause> {
     use sqlparser::dialect::{Dialect, PostgreSqlDialect, Precedence};
     let precedence = PostgreSqlDialect {}.prec_value(Precedence::Is);
     let tree = cursor.parse_above(precedence, |parser| parser.parse_subexpr(precedence))?;
     Ok(DomainClause::Default(Some(Box::new(tree))))
 }
 
-fn constraint(cursor: &mut Cursor<'_>) -> Result<DomainClause> {
+fn constraint(cursor: &mut TokenCursor<'_>) -> Result<DomainClause> {
     let name = if cursor.eat("constraint") { Some(ident(cursor)?) } else { None };
     if cursor.eat("not null") {
         return Ok(DomainClause::NotNull(true));
@@ -214,19 +214,19 @@ fn constraint(cursor: &mut Cursor<'_>) -> Result<DomainClause> {
     Ok(DomainClause::Check { name, condition, not_valid: cursor.eat("not valid") })
 }
 
-pub(super) fn change(cursor: &mut Cursor<'_>) -> Result<Option<Change>> {
+pub(super) fn change(cursor: &mut TokenCursor<'_>) -> Result<Option<ObjectChange>> {
     Ok(if cursor.eat("rename to") {
-        Some(Change::Rename(ident(cursor)?))
+        Some(ObjectChange::Rename(ident(cursor)?))
     } else if cursor.eat("set schema") {
-        Some(Change::SetSchema(ident(cursor)?))
+        Some(ObjectChange::SetSchema(ident(cursor)?))
     } else if cursor.eat("owner to") {
-        Some(Change::Owner(cursor.parse(|parser| parser.parse_owner())?))
+        Some(ObjectChange::Owner(cursor.parse(|parser| parser.parse_owner())?))
     } else {
         None
     })
 }
 
-fn domain_action(cursor: &mut Cursor<'_>) -> Result<TypeAction> {
+fn domain_action(cursor: &mut TokenCursor<'_>) -> Result<TypeAction> {
     Ok(if cursor.eat("set default") {
         TypeAction::Domain(DomainClause::Default(Some(Box::new(cursor.parse(|parser| parser.parse_expr())?))))
     } else if cursor.eat("drop default") {
@@ -252,13 +252,13 @@ fn domain_action(cursor: &mut Cursor<'_>) -> Result<TypeAction> {
 }
 
 /// `name TO name`
-fn renamed(cursor: &mut Cursor<'_>) -> Result<(Ident, Ident)> {
+fn renamed(cursor: &mut TokenCursor<'_>) -> Result<(Ident, Ident)> {
     let name = ident(cursor)?;
     cursor.expect("to")?;
     Ok((name, ident(cursor)?))
 }
 
-fn type_action(cursor: &mut Cursor<'_>) -> Result<TypeAction> {
+fn type_action(cursor: &mut TokenCursor<'_>) -> Result<TypeAction> {
     if cursor.eat("add value") {
         let (if_not_exists, label) = (cursor.eat("if not exists"), cursor.string()?);
         let after = cursor.eat("after");
@@ -276,7 +276,7 @@ fn type_action(cursor: &mut Cursor<'_>) -> Result<TypeAction> {
     separated(cursor, attribute_action).map(TypeAction::Attributes)
 }
 
-fn attribute_action(cursor: &mut Cursor<'_>) -> Result<AttributeAction> {
+fn attribute_action(cursor: &mut TokenCursor<'_>) -> Result<AttributeAction> {
     let action = if cursor.eat("add attribute") {
         AttributeAction::Add(attribute(cursor)?)
     } else if cursor.eat("drop attribute") {

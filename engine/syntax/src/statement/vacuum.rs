@@ -1,12 +1,12 @@
 //! VACUUM and ANALYZE.
 
 use super::StatementKind;
-use crate::lex::token_cursor::Cursor;
+use crate::lex::token_cursor::TokenCursor;
 use quorate_types::error::{Error, Result, SqlState};
 use sqlparser::tokenizer::Token;
 
 /// After VACUUM or ANALYZE: options, then tables with column lists.
-pub(crate) fn vacuum(cursor: &mut Cursor<'_>, analyze: bool) -> Result<StatementKind> {
+pub(crate) fn vacuum(cursor: &mut TokenCursor<'_>, analyze: bool) -> Result<StatementKind> {
     let mut collects = analyze;
     if cursor.eat_token(&Token::LParen) {
         loop {
@@ -37,7 +37,7 @@ pub(crate) fn vacuum(cursor: &mut Cursor<'_>, analyze: bool) -> Result<Statement
 }
 
 /// Parses one option, and returns whether it asks for statistics. The others are validated and have no effect.
-fn vacuum_option(cursor: &mut Cursor<'_>, analyze: bool) -> Result<bool> {
+fn vacuum_option(cursor: &mut TokenCursor<'_>, analyze: bool) -> Result<bool> {
     const OF_BOTH: [&str; 2] = ["verbose", "skip_locked"];
     const OF_VACUUM: [&str; 8] = [
         "full",

@@ -1,16 +1,16 @@
 //! CREATE VIEW, CREATE MATERIALIZED VIEW and REFRESH MATERIALIZED VIEW. ALTER of both is read with ALTER TABLE.
 
 use super::StatementKind;
-use super::definition::Definition;
+use super::definition::DdlStatement;
 use crate::lex::outline::Outline;
-use crate::lex::token_cursor::Cursor;
+use crate::lex::token_cursor::TokenCursor;
 use quorate_types::error::{Error, Result, SqlState};
 use quorate_types::identifier::quote_ident;
 use sqlparser::ast::{self, ObjectName};
 use sqlparser::tokenizer::Token;
 
 /// Names of options in lower case, and their values.
-pub type Options = Vec<(String, Option<String>)>;
+pub type ViewOptions = Vec<(String, Option<String>)>;
 
 /// CREATE VIEW and CREATE MATERIALIZED VIEW.
 #[derive(Clone, Debug)]
@@ -23,7 +23,7 @@ pub struct CreateView {
     /// Names for the first columns.
     pub columns: Vec<ast::Ident>,
     /// The options of the view, including WITH CHECK OPTION.
-    pub options: Options,
+    pub options: ViewOptions,
     /// The parsed query; `None` for a recursive view, whose complete query exists only as the text in `sql`.
     pub query: Option<Box<ast::Query>>,
     /// The text of the query.
@@ -34,7 +34,7 @@ pub struct CreateView {
 
 /// REFRESH MATERIALIZED VIEW.
 #[derive(Clone, Debug)]
-pub struct Refresh {
+pub struct RefreshView {
     pub name: ObjectName,
     pub concurrently: bool,
     /// False after WITH NO DATA.
@@ -42,14 +42,14 @@ pub struct Refresh {
 }
 
 /// Whether the CREATE at the cursor is that of a view.
-pub(crate) fn is_create(cursor: &Cursor<'_>) -> bool {
+pub(crate) fn is_create(cursor: &TokenCursor<'_>) -> bool {
     const BEFORE: [&str; 9] =
         ["or", "replace", "global", "local", "temp", "temporary", "unlogged", "recursive", "materialized"];
     let kind = (1..7).find(|ahead| !BEFORE.iter().any(|word| cursor.is_word(*ahead, word)));
     kind.is_some_and(|ahead| cursor.is_word(ahead, "view"))
 }
 
-pub(crate) fn create(cursor: &mut Cursor<'_>) -> Result<StatementKind> {
+pub(crate) fn create(cursor: &mut TokenCursor<'_>) -> Result<StatementKind> {
     cursor.expect("create")?;
     let or_replace = cursor.eat("or replace");
     let _ = cursor.eat("global") || cursor.eat("local");
@@ -91,7 +91,7 @@ pub(crate) fn create(cursor: &mut Cursor<'_>) -> Result<StatementKind> {
         sql,
         with_data,
     };
-    Ok(StatementKind::Definition(Box::new(Definition::CreateView(create))))
+    Ok(StatementKind::Definition(Box::new(DdlStatement::CreateView(create))))
 }
 
 /// The query without parentheses around it, and with `TABLE t` spelled out, so that each relation can get an alias.
@@ -119,11 +119,11 @@ fn recursion(name: &ObjectName, columns: &[ast::Ident], sql: &str) -> String {
     format!("WITH RECURSIVE {name}({columns}) AS ({sql})\n SELECT {columns} FROM {name}")
 }
 
-fn with_data(cursor: &mut Cursor<'_>) -> bool {
+fn with_data(cursor: &mut TokenCursor<'_>) -> bool {
     cursor.eat("with data") || !cursor.eat("with no data")
 }
 
-fn check_option(cursor: &mut Cursor<'_>) -> Option<&'static str> {
+fn check_option(cursor: &mut TokenCursor<'_>) -> Option<&'static str> {
     if cursor.eat("with local check option") {
         return Some("local");
     }
@@ -131,7 +131,7 @@ fn check_option(cursor: &mut Cursor<'_>) -> Option<&'static str> {
 }
 
 /// `( name [= value], ... )`
-pub(crate) fn options(cursor: &mut Cursor<'_>) -> Result<Options> {
+pub(crate) fn options(cursor: &mut TokenCursor<'_>) -> Result<ViewOptions> {
     cursor.expect_token(&Token::LParen)?;
     let mut options = Vec::new();
     loop {
@@ -146,7 +146,7 @@ pub(crate) fn options(cursor: &mut Cursor<'_>) -> Result<Options> {
     }
 }
 
-pub(super) fn option_value(cursor: &mut Cursor<'_>) -> Result<String> {
+pub(super) fn option_value(cursor: &mut TokenCursor<'_>) -> Result<String> {
     let sign = if !cursor.eat_token(&Token::Plus) && cursor.eat_token(&Token::Minus) { "-" } else { "" };
     match cursor.peek().map(|token| &token.token) {
         Some(Token::Number(digits, _)) => {
@@ -159,10 +159,10 @@ pub(super) fn option_value(cursor: &mut Cursor<'_>) -> Result<String> {
 }
 
 /// Parses what follows REFRESH.
-pub(crate) fn refresh(cursor: &mut Cursor<'_>) -> Result<StatementKind> {
+pub(crate) fn refresh(cursor: &mut TokenCursor<'_>) -> Result<StatementKind> {
     cursor.expect("materialized view")?;
     let concurrently = cursor.eat("concurrently");
     let name = cursor.object_name()?;
-    let refresh = Refresh { name, concurrently, with_data: with_data(cursor) };
-    Ok(StatementKind::Definition(Box::new(Definition::Refresh(refresh))))
+    let refresh = RefreshView { name, concurrently, with_data: with_data(cursor) };
+    Ok(StatementKind::Definition(Box::new(DdlStatement::Refresh(refresh))))
 }

@@ -4,7 +4,7 @@
 //!   default                           that of the database
 //!   C  POSIX  ucs_basic  C.utf8       by bytes, as is pg_c_utf8
 //!   de-AT-x-icu  de_AT  de_AT.utf8    by ICU4X, for each tag in locales.txt
-//!   from CREATE COLLATION             by its Rules
+//!   from CREATE COLLATION             by its CollationRules
 //! ```
 //! Values never know their collation. A string is ordered by its sort key: the key that ICU4X makes, a zero byte, and the string.
 //! `locales.txt` lists the ICU locales of PostgreSQL 15. A tag's position decides the OIDs of its collations, which
@@ -16,7 +16,7 @@
 
 mod rules;
 
-pub use rules::Rules;
+pub use rules::CollationRules;
 
 use crate::Value;
 use crate::compare::significant;
@@ -61,7 +61,7 @@ static LOCALES: LazyLock<Vec<Entry>> = LazyLock::new(|| {
 
 /// A collation: its OID in `pg_collation`, and its rules if a user has made it.
 #[derive(Clone, Copy, Debug, PartialEq, Eq, Hash, PartialOrd, Ord)]
-pub struct Collation(Oid, Rules);
+pub struct Collation(Oid, CollationRules);
 
 impl Collation {
     /// Stands for the collation of the database.
@@ -72,17 +72,17 @@ impl Collation {
     pub const C_UTF8: Collation = Collation::built_in(811);
 
     const fn built_in(oid: Oid) -> Collation {
-        Collation(oid, Rules(0))
+        Collation(oid, CollationRules(0))
     }
 
     /// A collation that a user has made.
-    pub fn defined(oid: Oid, rules: Rules) -> Collation {
+    pub fn defined(oid: Oid, rules: CollationRules) -> Collation {
         Collation(oid, rules)
     }
 
     /// The way in which it compares strings.
-    pub fn rules(self) -> Rules {
-        if self.entry().is_some() { Rules::of_language((self.0 - FIRST_LOCALE) as usize) } else { self.1 }
+    pub fn rules(self) -> CollationRules {
+        if self.entry().is_some() { CollationRules::of_language((self.0 - FIRST_LOCALE) as usize) } else { self.1 }
     }
 
     /// Whether it is no user's, so that its OID is enough to find it.
@@ -109,7 +109,7 @@ impl Collation {
     pub fn of_value(value: &Value) -> Option<Collation> {
         match value {
             Value::Oid(oid) => Collation::from_oid(*oid),
-            other => other.as_i64().map(|rules| Collation(0, Rules(rules.cast_unsigned()))),
+            other => other.as_i64().map(|rules| Collation(0, CollationRules(rules.cast_unsigned()))),
         }
     }
 
@@ -157,7 +157,7 @@ impl Collation {
 
     /// Whether it orders strings otherwise than by their bytes.
     pub fn is_linguistic(self) -> bool {
-        self.rules() != Rules::default()
+        self.rules() != CollationRules::default()
     }
 
     fn entry(self) -> Option<&'static Entry> {

@@ -32,12 +32,12 @@ const KEYWORDS: [(&str, &str); 8] = [
 
 /// The way in which a collation compares strings.
 #[derive(Clone, Copy, Debug, Default, PartialEq, Eq, Hash, PartialOrd, Ord)]
-pub struct Rules(pub u64);
+pub struct CollationRules(pub u64);
 
-impl Rules {
+impl CollationRules {
     /// The rules of an ICU locale, such as `de-u-kn-true` or `de_AT@colStrength=secondary`. As in ICU, an unknown language
     /// orders like the root locale.
-    pub fn of_locale(locale: &str) -> Result<Rules> {
+    pub fn of_locale(locale: &str) -> Result<CollationRules> {
         let lower = locale.to_ascii_lowercase();
         let (name, listed) = lower.split_once('@').unwrap_or((&lower, ""));
         let name = name.split('.').next().unwrap_or_default().replace('_', "-");
@@ -67,12 +67,12 @@ impl Rules {
             let chosen = position(&mut KEYWORDS[at].1.split(' '), value).ok_or_else(|| invalid(locale))?;
             bits = bits & !(15 << shift(at)) | (chosen as u64 + 1) << shift(at);
         }
-        Ok(Rules(bits))
+        Ok(CollationRules(bits))
     }
 
     /// The rules of the built-in collation at this position.
-    pub(super) fn of_language(at: usize) -> Rules {
-        Rules(at as u64 + 1)
+    pub(super) fn of_language(at: usize) -> CollationRules {
+        CollationRules(at as u64 + 1)
     }
 
     /// Whether strings are equal only if their bytes are.
@@ -81,8 +81,8 @@ impl Rules {
     }
 
     /// The same order, with or without the bytes as the last criterion.
-    pub fn with_determinism(self, is_deterministic: bool) -> Rules {
-        Rules(if is_deterministic { self.0 & !NONDETERMINISTIC } else { self.0 | NONDETERMINISTIC })
+    pub fn with_determinism(self, is_deterministic: bool) -> CollationRules {
+        CollationRules(if is_deterministic { self.0 & !NONDETERMINISTIC } else { self.0 | NONDETERMINISTIC })
     }
 
     #[cfg(feature = "icu")]
@@ -126,7 +126,7 @@ impl Rules {
     pub(super) fn append_weights(self, text: &str, key: &mut Vec<u8>) {
         const KEPT: usize = 8;
         thread_local! {
-            static RECENT: std::cell::RefCell<Vec<(Rules, Option<icu_collator::CollatorBorrowed<'static>>)>> =
+            static RECENT: std::cell::RefCell<Vec<(CollationRules, Option<icu_collator::CollatorBorrowed<'static>>)>> =
                 const { std::cell::RefCell::new(Vec::new()) };
         }
         RECENT.with_borrow_mut(|recent| {
@@ -171,8 +171,8 @@ mod tests {
 
     #[test]
     fn numbers_are_stable_and_both_spellings_give_the_same() {
-        let rules = |locale| Rules::of_locale(locale).unwrap();
-        assert_eq!(rules("af-NA-u-ks-level2-kn-co-phonebk"), Rules(0x6000_0012_0001));
+        let rules = |locale| CollationRules::of_locale(locale).unwrap();
+        assert_eq!(rules("af-NA-u-ks-level2-kn-co-phonebk"), CollationRules(0x6000_0012_0001));
         assert_eq!(rules("de_AT.UTF-8@colStrength=secondary;colNumeric=yes"), rules("de-AT-u-kn-true-ks-level2"));
         assert_eq!([rules("zh_TW"), rules("sv-x-icu"), rules("")], [rules("zh-Hant-TW"), rules("sv"), rules("und")]);
     }
@@ -181,7 +181,7 @@ mod tests {
     fn every_value_of_every_keyword_has_a_collator() {
         for (key, values) in KEYWORDS {
             for value in values.split(' ').flat_map(|spellings| spellings.split('/').take(1)) {
-                let rules = Rules::of_locale(&format!("zh-u-{}-{value}", &key[..2])).unwrap();
+                let rules = CollationRules::of_locale(&format!("zh-u-{}-{value}", &key[..2])).unwrap();
                 assert_eq!((rules.value(&key[..2]), rules.collator().is_some()), (Some(value), true));
             }
         }

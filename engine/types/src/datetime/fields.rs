@@ -1,14 +1,14 @@
 //! Single fields of a date or a time: numbers, names of months and days, clock times, offsets.
 
 use super::format::MONTHS;
-use super::parse::Fault;
+use super::parse::DateError;
 use super::{DAY, HOUR, MINUTE, SECOND};
 
-pub(super) fn small(digits: &str) -> Result<i32, Fault> {
+pub(super) fn small(digits: &str) -> Result<i32, DateError> {
     if digits.is_empty() || !digits.bytes().all(|byte| byte.is_ascii_digit()) {
-        return Err(Fault::Format);
+        return Err(DateError::Format);
     }
-    digits.parse().map_err(|_| Fault::FieldOverflow)
+    digits.parse().map_err(|_| DateError::FieldOverflow)
 }
 
 /// The number of a month's name or its first three letters, in any case.
@@ -45,17 +45,18 @@ pub(super) fn is_weekday(word: &str) -> bool {
 }
 
 /// `hh:mm[:ss[.ffffff]]`, 24:00:00 included; `mm:ss.f` is minutes and seconds.
-pub(super) fn clock(text: &str) -> Result<i64, Fault> {
+pub(super) fn clock(text: &str) -> Result<i64, DateError> {
     let (digits, fraction) = text.split_once('.').unwrap_or((text, ""));
     // Only the hour must be there: `10:` and `10::5` are times.
     let number = |(at, part): (usize, &str)| if at > 0 && part.is_empty() { Ok(0) } else { small(part) };
     let mut parts = digits.split(':').enumerate().map(number);
-    let (first, second) = (parts.next().unwrap_or(Err(Fault::Format))?, parts.next().unwrap_or(Err(Fault::Format))?);
+    let (first, second) =
+        (parts.next().unwrap_or(Err(DateError::Format))?, parts.next().unwrap_or(Err(DateError::Format))?);
     let third = parts.next().transpose()?;
     if parts.next().is_some() {
-        return Err(Fault::Format);
+        return Err(DateError::Format);
     }
-    let micros = micros_of_fraction(fraction).ok_or(Fault::Format)?;
+    let micros = micros_of_fraction(fraction).ok_or(DateError::Format)?;
     match third {
         Some(third) => of_clock(first, second, third, micros),
         None if text.contains('.') => of_clock(0, first, second, micros),
@@ -63,10 +64,10 @@ pub(super) fn clock(text: &str) -> Result<i64, Fault> {
     }
 }
 
-pub(super) fn of_clock(hour: i32, minute: i32, second: i32, micros: i64) -> Result<i64, Fault> {
+pub(super) fn of_clock(hour: i32, minute: i32, second: i32, micros: i64) -> Result<i64, DateError> {
     let in_range = (0..=24).contains(&hour) && (0..60).contains(&minute) && (0..=60).contains(&second);
     let time = i64::from(hour) * HOUR + i64::from(minute) * MINUTE + i64::from(second) * SECOND + micros;
-    if in_range && time <= DAY { Ok(time) } else { Err(Fault::FieldOverflow) }
+    if in_range && time <= DAY { Ok(time) } else { Err(DateError::FieldOverflow) }
 }
 
 /// The first six digits count, rounded by the seventh.
@@ -83,10 +84,10 @@ pub(super) fn micros_of_fraction(fraction: &str) -> Option<i64> {
 }
 
 /// `hh`, `hhmm`, `hh:mm` or `hh:mm:ss` as seconds east.
-pub(super) fn offset_seconds(negative: bool, text: &str) -> Result<i32, Fault> {
+pub(super) fn offset_seconds(negative: bool, text: &str) -> Result<i32, DateError> {
     let number = |digits: &str| {
         let parsed = small(digits);
-        parsed.map_err(|fault| if fault == Fault::FieldOverflow { Fault::ZoneOverflow } else { fault })
+        parsed.map_err(|fault| if fault == DateError::FieldOverflow { DateError::ZoneOverflow } else { fault })
     };
     let mut parts = text.splitn(3, ':');
     let first = parts.next().unwrap_or("");
@@ -97,7 +98,7 @@ pub(super) fn offset_seconds(negative: bool, text: &str) -> Result<i32, Fault> {
         (Some(minute), Some(second)) => (number(first)?, number(minute)?, number(second)?),
     };
     if hour > 15 || minute > 59 || second > 59 {
-        return Err(Fault::ZoneOverflow);
+        return Err(DateError::ZoneOverflow);
     }
     let seconds = hour * 3600 + minute * 60 + second;
     Ok(if negative { -seconds } else { seconds })

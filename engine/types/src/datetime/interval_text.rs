@@ -9,7 +9,7 @@
 use super::fields::micros_of_fraction;
 use super::format::write_seconds;
 use super::interval_fields::IntervalFields;
-use super::scan::{Field, Kind, scan};
+use super::scan::{DateField, FieldKind, scan};
 use super::{DAY, HOUR, Interval, MINUTE, SECOND, interval_out_of_range};
 use crate::IntervalStyle;
 use crate::error::{Error, Result, SqlState};
@@ -369,16 +369,16 @@ fn parse_fields(text: &str, fields: Option<IntervalFields>, style: IntervalStyle
     // The unit of a number that has none of its own.
     let mut unit = unit_of(fields.map_or("second", IntervalFields::smallest)).ok_or(Fault::Format)?;
     // In the standard, the sign in front is that of the whole, unless others have signs of their own.
-    let signed = |piece: &Field<'_>| matches!(piece.kind, Kind::Signed | Kind::SignedWord);
+    let signed = |piece: &DateField<'_>| matches!(piece.kind, FieldKind::Signed | FieldKind::SignedWord);
     let leads = pieces.first().is_some_and(|first| signed(first) && first.negative);
     let all_negative = style == IntervalStyle::SqlStandard && leads && !pieces.iter().skip(1).any(signed);
     for piece in pieces.iter().rev() {
-        let piece = &Field { negative: piece.negative || all_negative, ..*piece };
+        let piece = &DateField { negative: piece.negative || all_negative, ..*piece };
         match piece.kind {
-            Kind::Word if piece.text.eq_ignore_ascii_case("ago") => ago = true,
-            Kind::Word => unit = unit_of(&piece.text.to_ascii_lowercase()).ok_or(Fault::Format)?,
-            Kind::SignedWord => return Err(Fault::Format),
-            Kind::Time | Kind::Signed if piece.text.contains(':') => {
+            FieldKind::Word if piece.text.eq_ignore_ascii_case("ago") => ago = true,
+            FieldKind::Word => unit = unit_of(&piece.text.to_ascii_lowercase()).ok_or(Fault::Format)?,
+            FieldKind::SignedWord => return Err(Fault::Format),
+            FieldKind::Time | FieldKind::Signed if piece.text.contains(':') => {
                 sum.mark(CLOCK_FIELDS)?;
                 let micros = clock(piece.text, fields.is_some_and(IntervalFields::is_minute_to_second))?;
                 sum.micros += if piece.negative { -micros } else { micros };
@@ -394,7 +394,7 @@ fn parse_fields(text: &str, fields: Option<IntervalFields>, style: IntervalStyle
 }
 
 /// A number, or `years-months`; returns the unit of a number before it that has none.
-fn number(sum: &mut Sum, piece: &Field<'_>, unit: Unit) -> Result<Unit, Fault> {
+fn number(sum: &mut Sum, piece: &DateField<'_>, unit: Unit) -> Result<Unit, Fault> {
     if let Some((years, months)) = piece.text.split_once('-') {
         let number = |part: &str| match part.bytes().all(|byte| byte.is_ascii_digit()) && !part.is_empty() {
             true => part.parse::<i32>().map_err(|_| Fault::Overflow),

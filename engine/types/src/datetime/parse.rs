@@ -10,7 +10,7 @@
 
 use super::abbreviations::abbreviation;
 use super::fields::{clock, is_weekday, micros_of_fraction, month_of, of_clock, offset_seconds, small};
-use super::scan::{Field, Kind, scan};
+use super::scan::{DateField, FieldKind, scan};
 use super::zone::Zone;
 use super::{
     Civil, DAY, EPOCH_JULIAN, HOUR, SECOND, check_date, check_timestamp, civil_from_days, days_from_civil,
@@ -21,7 +21,7 @@ use crate::{DateOrder, TypeContext};
 
 /// Why a text is not a date. It becomes PostgreSQL's message, with the text and the type's name.
 #[derive(Debug, PartialEq)]
-pub(super) enum Fault {
+pub(super) enum DateError {
     Format,
     FieldOverflow,
     MonthDayOverflow,
@@ -139,24 +139,24 @@ fn out_of_range(what: &str, text: &str) -> Error {
     Error::new(SqlState::DATETIME_FIELD_OVERFLOW, format!("{what} out of range: \"{text}\""))
 }
 
-impl Fault {
+impl DateError {
     fn error(self, text: &str, type_name: &str) -> Error {
         match self {
-            Fault::Format => Error::new(
+            DateError::Format => Error::new(
                 SqlState::INVALID_DATETIME_FORMAT,
                 format!("invalid input syntax for type {type_name}: \"{text}\""),
             ),
-            Fault::FieldOverflow => {
+            DateError::FieldOverflow => {
                 Error::new(SqlState::DATETIME_FIELD_OVERFLOW, format!("date/time field value out of range: \"{text}\""))
             }
-            Fault::MonthDayOverflow => Fault::FieldOverflow
+            DateError::MonthDayOverflow => DateError::FieldOverflow
                 .error(text, type_name)
                 .with_hint("Perhaps you need a different \"datestyle\" setting."),
-            Fault::ZoneOverflow => Error::new(
+            DateError::ZoneOverflow => Error::new(
                 SqlState::INVALID_TIME_ZONE_DISPLACEMENT_VALUE,
                 format!("time zone displacement out of range: \"{text}\""),
             ),
-            Fault::ZoneUnknown(name) => {
+            DateError::ZoneUnknown(name) => {
                 Error::new(SqlState::INVALID_PARAMETER_VALUE, format!("time zone \"{name}\" not recognized"))
             }
         }
@@ -164,7 +164,7 @@ impl Fault {
 }
 
 impl<'a> Parsed<'a> {
-    fn read(text: &str, time_only: bool, ctx: &'a TypeContext) -> Result<Parsed<'a>, Fault> {
+    fn read(text: &str, time_only: bool, ctx: &'a TypeContext) -> Result<Parsed<'a>, DateError> {
         let mut parsed = Parsed {
             ctx,
             time_only,
@@ -183,11 +183,11 @@ impl<'a> Parsed<'a> {
             before_christ: false,
             afternoon: None,
         };
-        let fields = scan(text).ok_or(Fault::Format)?;
+        let fields = scan(text).ok_or(DateError::Format)?;
         for (at, field) in fields.iter().enumerate() {
             let found = parsed.field(&fields, at, field)?;
             if found & parsed.found != 0 {
-                return Err(Fault::Format);
+                return Err(DateError::Format);
             }
             parsed.found |= found;
         }
@@ -209,29 +209,29 @@ impl<'a> Parsed<'a> {
     }
 
     /// Takes one field; returns the bits of what it gave.
-    fn field(&mut self, fields: &[Field<'_>], at: usize, field: &Field<'_>) -> Result<u32, Fault> {
+    fn field(&mut self, fields: &[DateField<'_>], at: usize, field: &DateField<'_>) -> Result<u32, DateError> {
         match field.kind {
-            Kind::Date => self.joined(fields, at, field.text),
-            Kind::Time => {
+            FieldKind::Date => self.joined(fields, at, field.text),
+            FieldKind::Time => {
                 if self.label.take().is_some_and(|label| label != Label::Time) {
-                    return Err(Fault::Format);
+                    return Err(DateError::Format);
                 }
                 self.time = clock(field.text)?;
                 Ok(TIME)
             }
-            Kind::Signed => {
+            FieldKind::Signed => {
                 self.zone = Some(ZoneGiven::Offset(offset_seconds(field.negative, field.text)?));
                 Ok(ZONE)
             }
-            Kind::Number => match self.label.take() {
+            FieldKind::Number => match self.label.take() {
                 Some(Label::Julian) => self.julian_day(field.text),
                 Some(Label::Time) => self.run_together(field.text, true),
                 None => self.number(fields, at, field.text),
             },
-            Kind::Word => self.word(field.text, fields.get(at + 1)),
-            Kind::SignedWord => {
+            FieldKind::Word => self.word(field.text, fields.get(at + 1)),
+            FieldKind::SignedWord => {
                 if self.time_only || !field.text.eq_ignore_ascii_case("infinity") {
-                    return Err(Fault::Format);
+                    return Err(DateError::Format);
                 }
                 self.special = Some(if field.negative { Special::NegInfinity } else { Special::Infinity });
                 Ok(DATE | TIME | ZONE)
@@ -240,9 +240,11 @@ impl<'a> Parsed<'a> {
     }
 
     /// Parts with marks between them: a date; after one, a zone's name or a time such as `040506-08`.
-    fn joined(&mut self, fields: &[Field<'_>], at: usize, text: &str) -> Result<u32, Fault> {
+    fn joined(&mut self, fields: &[DateField<'_>], at: usize, text: &str) -> Result<u32, DateError> {
         let is_date = if self.time_only {
-            at == 0 && fields.len() > 1 && (fields[fields.len() - 1].kind == Kind::Date || fields[1].kind == Kind::Time)
+            at == 0
+                && fields.len() > 1
+                && (fields[fields.len() - 1].kind == FieldKind::Date || fields[1].kind == FieldKind::Time)
         } else {
             self.label.is_none() && !self.has(MONTH | DAY_FIELD)
         };
@@ -251,23 +253,23 @@ impl<'a> Parsed<'a> {
         }
         let label = self.label.take();
         if text.starts_with(|c: char| c.is_ascii_digit()) || label.is_some() {
-            let (digits, offset) = text.split_once('-').ok_or(Fault::Format)?;
+            let (digits, offset) = text.split_once('-').ok_or(DateError::Format)?;
             let zone = ZoneGiven::Offset(offset_seconds(true, offset)?);
             let found = match label {
                 Some(Label::Julian) => self.julian_day(digits)?,
-                _ if self.has(TIME) => return Err(Fault::Format),
+                _ if self.has(TIME) => return Err(DateError::Format),
                 _ => self.run_together(digits, self.time_only)?,
             };
             self.zone = Some(zone);
             return Ok(found | ZONE);
         }
-        let zone = Zone::named(text).ok_or_else(|| Fault::ZoneUnknown(text.to_ascii_lowercase()))?;
+        let zone = Zone::named(text).ok_or_else(|| DateError::ZoneUnknown(text.to_ascii_lowercase()))?;
         self.zone = Some(ZoneGiven::Named(zone));
         Ok(ZONE)
     }
 
     /// `2024-02-29`, `29-Feb-2024`, `2024.060`
-    fn date_parts(&mut self, text: &str) -> Result<u32, Fault> {
+    fn date_parts(&mut self, text: &str) -> Result<u32, DateError> {
         let before = self.found;
         let mut parts = Vec::with_capacity(3);
         let mut rest = text;
@@ -277,7 +279,7 @@ impl<'a> Parsed<'a> {
             let is_inside = |c: char| c.is_ascii_alphanumeric() && c.is_ascii_alphabetic() == is_word;
             let (part, after) = rest.split_at(rest.find(|c| !is_inside(c)).unwrap_or(rest.len()));
             if part.is_empty() {
-                return Err(Fault::Format);
+                return Err(DateError::Format);
             }
             parts.push((part, is_word));
             // One mark ends a part; more of them stand for a part that is missing.
@@ -285,7 +287,7 @@ impl<'a> Parsed<'a> {
         }
         // A month's name is certain, so that it comes first.
         for (part, _) in parts.iter().filter(|(_, is_word)| *is_word) {
-            let month = month_of(part).ok_or(Fault::Format)?;
+            let month = month_of(part).ok_or(DateError::Format)?;
             self.note(MONTH)?;
             self.month = month;
             self.month_named = true;
@@ -296,30 +298,30 @@ impl<'a> Parsed<'a> {
         }
         // Nothing but a zone may stand before.
         if self.found & !(DAY_OF_YEAR | ZONE) != DATE {
-            return Err(Fault::Format);
+            return Err(DateError::Format);
         }
         let found = self.found & !before;
         self.found = before;
         Ok(found)
     }
 
-    fn note(&mut self, found: u32) -> Result<(), Fault> {
+    fn note(&mut self, found: u32) -> Result<(), DateError> {
         if self.found & found != 0 {
-            return Err(Fault::Format);
+            return Err(DateError::Format);
         }
         self.found |= found;
         Ok(())
     }
 
     /// A number of its own: a part of a date, a whole one (`20240229`), or a time (`0430`).
-    fn number(&mut self, fields: &[Field<'_>], at: usize, text: &str) -> Result<u32, Fault> {
+    fn number(&mut self, fields: &[DateField<'_>], at: usize, text: &str) -> Result<u32, DateError> {
         let whole = text.find('.');
         if self.time_only {
             return match whole {
-                Some(_) if at == 0 && fields.len() > 1 && fields[fields.len() - 1].kind == Kind::Date => {
+                Some(_) if at == 0 && fields.len() > 1 && fields[fields.len() - 1].kind == FieldKind::Date => {
                     self.date_parts(text)
                 }
-                Some(digits) if digits <= 2 => Err(Fault::Format),
+                Some(digits) if digits <= 2 => Err(DateError::Format),
                 _ => self.run_together(text, true),
             };
         }
@@ -332,9 +334,9 @@ impl<'a> Parsed<'a> {
     }
 
     /// The number of a year, month or day, by what is known already.
-    fn date_number(&mut self, text: &str) -> Result<u32, Fault> {
+    fn date_number(&mut self, text: &str) -> Result<u32, DateError> {
         if let Some(digits) = text.find('.') {
-            return if digits > 2 { self.run_together(text, true) } else { Err(Fault::Format) };
+            return if digits > 2 { self.run_together(text, true) } else { Err(DateError::Format) };
         }
         let (number, length) = (small(text)?, text.len());
         if length == 3 && self.found & DATE == YEAR && (1..=366).contains(&number) {
@@ -359,7 +361,7 @@ impl<'a> Parsed<'a> {
             }
             known if known == MONTH | DAY_FIELD => YEAR,
             known if known == DATE => return self.run_together(text, false),
-            _ => return Err(Fault::Format),
+            _ => return Err(DateError::Format),
         };
         match field {
             YEAR => (self.year, self.short_year) = (number, length <= 2),
@@ -370,7 +372,7 @@ impl<'a> Parsed<'a> {
     }
 
     /// `20240229`, `240229`, `043005.25`, `0430`
-    fn run_together(&mut self, text: &str, is_dated: bool) -> Result<u32, Fault> {
+    fn run_together(&mut self, text: &str, is_dated: bool) -> Result<u32, DateError> {
         let (digits, fraction) = match text.split_once('.') {
             Some((digits, fraction)) => (digits, Some(fraction)),
             None => (text, None),
@@ -384,29 +386,29 @@ impl<'a> Parsed<'a> {
             return Ok(DATE);
         }
         if self.has(TIME) || !matches!(length, 4 | 6) {
-            return Err(Fault::Format);
+            return Err(DateError::Format);
         }
         let second = if length == 6 { small(&digits[4..])? } else { 0 };
-        let micros = micros_of_fraction(fraction.unwrap_or("")).ok_or(Fault::Format)?;
+        let micros = micros_of_fraction(fraction.unwrap_or("")).ok_or(DateError::Format)?;
         self.time = of_clock(small(&digits[..2])?, small(&digits[2..4])?, second, micros)?;
         Ok(TIME)
     }
 
     /// A Julian day, whose fraction is a time.
-    fn julian_day(&mut self, text: &str) -> Result<u32, Fault> {
+    fn julian_day(&mut self, text: &str) -> Result<u32, DateError> {
         let (digits, fraction) = text.split_once('.').unwrap_or((text, ""));
-        let days = small(digits)?.checked_sub(EPOCH_JULIAN).ok_or(Fault::FieldOverflow)?;
+        let days = small(digits)?.checked_sub(EPOCH_JULIAN).ok_or(DateError::FieldOverflow)?;
         let date = civil_from_days(days);
         (self.year, self.month, self.day, self.julian) = (date.year, date.month, date.day, true);
         if fraction.is_empty() {
             return Ok(DATE);
         }
-        let part: f64 = format!("0.{fraction}").parse().map_err(|_| Fault::Format)?;
+        let part: f64 = format!("0.{fraction}").parse().map_err(|_| DateError::Format)?;
         self.time = (part * DAY as f64) as i64;
         Ok(DATE | TIME)
     }
 
-    fn word(&mut self, word: &str, next: Option<&Field<'_>>) -> Result<u32, Fault> {
+    fn word(&mut self, word: &str, next: Option<&DateField<'_>>) -> Result<u32, DateError> {
         let lower = word.to_ascii_lowercase();
         match lower.as_str() {
             "at" | "on" => return Ok(0),
@@ -424,14 +426,15 @@ impl<'a> Parsed<'a> {
                 return Ok(ERA);
             }
             "dst" => {
-                let Some(ZoneGiven::Offset(seconds)) = &mut self.zone else { return Err(Fault::Format) };
+                let Some(ZoneGiven::Offset(seconds)) = &mut self.zone else { return Err(DateError::Format) };
                 *seconds += 3600;
                 return Ok(DAYLIGHT);
             }
             "t" => {
-                let follows = next.is_some_and(|next| matches!(next.kind, Kind::Number | Kind::Time | Kind::Date));
+                let follows =
+                    next.is_some_and(|next| matches!(next.kind, FieldKind::Number | FieldKind::Time | FieldKind::Date));
                 if !follows || !(self.time_only || self.has(DATE)) {
-                    return Err(Fault::Format);
+                    return Err(DateError::Format);
                 }
                 self.label = Some(Label::Time);
                 return Ok(0);
@@ -452,13 +455,13 @@ impl<'a> Parsed<'a> {
         {
             return found;
         }
-        let zone = Zone::named(word).ok_or(Fault::Format)?;
+        let zone = Zone::named(word).ok_or(DateError::Format)?;
         self.zone = Some(ZoneGiven::Named(zone));
         Ok(ZONE)
     }
 
     /// Words that make or belong to a date.
-    fn date_word(&mut self, lower: &str) -> Option<Result<u32, Fault>> {
+    fn date_word(&mut self, lower: &str) -> Option<Result<u32, DateError>> {
         if let Some(month) = month_of(lower) {
             let mut found = MONTH;
             if self.has(MONTH) && !self.month_named && !self.has(DAY_FIELD) && (1..=31).contains(&self.month) {
@@ -508,7 +511,7 @@ impl<'a> Parsed<'a> {
     }
 
     /// Puts the fields together and checks their ranges.
-    fn finish(&mut self) -> Result<(), Fault> {
+    fn finish(&mut self) -> Result<(), DateError> {
         if self.special.is_some() {
             return Ok(());
         }
@@ -517,45 +520,45 @@ impl<'a> Parsed<'a> {
         if self.time_only {
             let needs_date = matches!(&self.zone, Some(ZoneGiven::Named(zone)) if zone.fixed_offset().is_none());
             let complete = self.has(TIME) && (!needs_date || self.has(DATE));
-            return if complete { Ok(()) } else { Err(Fault::Format) };
+            return if complete { Ok(()) } else { Err(DateError::Format) };
         }
-        if self.has(DATE) { Ok(()) } else { Err(Fault::Format) }
+        if self.has(DATE) { Ok(()) } else { Err(DateError::Format) }
     }
 
-    fn finish_date(&mut self) -> Result<(), Fault> {
+    fn finish_date(&mut self) -> Result<(), DateError> {
         if self.has(YEAR) && !self.julian {
             if self.before_christ {
                 if self.year <= 0 {
-                    return Err(Fault::FieldOverflow);
+                    return Err(DateError::FieldOverflow);
                 }
                 self.year = 1 - self.year;
             } else if self.short_year {
                 self.year += if self.year < 70 { 2000 } else { 1900 };
             } else if self.year <= 0 {
-                return Err(Fault::FieldOverflow);
+                return Err(DateError::FieldOverflow);
             }
         }
         if self.has(DAY_OF_YEAR) {
             let start = days_from_civil(Civil { year: self.year, month: 1, day: 1 });
-            let days = i32::try_from(start + i64::from(self.day_of_year) - 1).map_err(|_| Fault::FieldOverflow)?;
+            let days = i32::try_from(start + i64::from(self.day_of_year) - 1).map_err(|_| DateError::FieldOverflow)?;
             let date = civil_from_days(days);
             (self.year, self.month, self.day) = (date.year, date.month, date.day);
         }
         let month_wrong = self.has(MONTH) && !(1..=12).contains(&self.month);
         if month_wrong || self.has(DAY_FIELD) && !(1..=31).contains(&self.day) {
-            return Err(Fault::MonthDayOverflow);
+            return Err(DateError::MonthDayOverflow);
         }
         if self.has(DATE) && self.day > days_in_month(self.year, self.month) {
-            return Err(Fault::FieldOverflow);
+            return Err(DateError::FieldOverflow);
         }
         Ok(())
     }
 
-    fn apply_afternoon(&mut self) -> Result<(), Fault> {
+    fn apply_afternoon(&mut self) -> Result<(), DateError> {
         let Some(afternoon) = self.afternoon else { return Ok(()) };
         let hour = self.time / HOUR;
         if hour > 12 {
-            return Err(Fault::FieldOverflow);
+            return Err(DateError::FieldOverflow);
         }
         if afternoon && hour != 12 {
             self.time += 12 * HOUR;

@@ -9,7 +9,7 @@
 
 /// The lexical kind of a field.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
-pub(super) enum Kind {
+pub(super) enum FieldKind {
     /// Digits, perhaps with a fraction.
     Number,
     Word,
@@ -25,8 +25,8 @@ pub(super) enum Kind {
 
 /// One piece of a text.
 #[derive(Clone, Copy, Debug)]
-pub(super) struct Field<'a> {
-    pub(super) kind: Kind,
+pub(super) struct DateField<'a> {
+    pub(super) kind: FieldKind,
     /// The sign in front, for the signed kinds.
     pub(super) negative: bool,
     /// Without the sign.
@@ -109,7 +109,7 @@ fn run(bytes: &[u8], accept: impl Fn(u8) -> bool) -> usize {
 }
 
 /// The fields of `text`; `None` if it holds other characters or too many fields.
-pub(super) fn scan(text: &str) -> Option<Vec<Field<'_>>> {
+pub(super) fn scan(text: &str) -> Option<Vec<DateField<'_>>> {
     let bytes = text.as_bytes();
     let mut fields = Vec::with_capacity(4);
     let mut at = 0;
@@ -125,7 +125,7 @@ pub(super) fn scan(text: &str) -> Option<Vec<Field<'_>>> {
         let mut negative = false;
         let (kind, length) = match first {
             b'0'..=b'9' => number(&bytes[at..]),
-            b'.' => (Kind::Number, 1 + run(&bytes[at + 1..], |byte| byte.is_ascii_digit())),
+            b'.' => (FieldKind::Number, 1 + run(&bytes[at + 1..], |byte| byte.is_ascii_digit())),
             _ if first.is_ascii_alphabetic() => word(&text[at..]),
             b'+' | b'-' => {
                 negative = first == b'-';
@@ -140,38 +140,38 @@ pub(super) fn scan(text: &str) -> Option<Vec<Field<'_>>> {
             }
             _ => return None,
         };
-        fields.push(Field { kind, negative, text: &text[at..at + length] });
+        fields.push(DateField { kind, negative, text: &text[at..at + length] });
         at += length;
     }
     Some(fields)
 }
 
-fn number(bytes: &[u8]) -> (Kind, usize) {
+fn number(bytes: &[u8]) -> (FieldKind, usize) {
     let digit = |byte: u8| byte.is_ascii_digit();
     let digits = run(bytes, digit);
     match bytes.get(digits) {
-        Some(b':') => (Kind::Time, run(bytes, |byte| digit(byte) || matches!(byte, b':' | b'.'))),
+        Some(b':') => (FieldKind::Time, run(bytes, |byte| digit(byte) || matches!(byte, b':' | b'.'))),
         Some(&mark @ (b'-' | b'/' | b'.')) => {
             let second = digits + 1;
             if !bytes.get(second).copied().is_some_and(digit) {
                 // The month may be a word.
                 return (
-                    Kind::Date,
+                    FieldKind::Date,
                     second + run(&bytes[second..], |byte| byte.is_ascii_alphanumeric() || byte == mark),
                 );
             }
             let end = second + run(&bytes[second..], digit);
             if bytes.get(end) == Some(&mark) {
-                return (Kind::Date, end + run(&bytes[end..], |byte| digit(byte) || byte == mark));
+                return (FieldKind::Date, end + run(&bytes[end..], |byte| digit(byte) || byte == mark));
             }
-            (if mark == b'.' { Kind::Number } else { Kind::Date }, end)
+            (if mark == b'.' { FieldKind::Number } else { FieldKind::Date }, end)
         }
-        _ => (Kind::Number, digits),
+        _ => (FieldKind::Number, digits),
     }
 }
 
 /// A word, or the name of a zone with marks and digits in it.
-fn word(text: &str) -> (Kind, usize) {
+fn word(text: &str) -> (FieldKind, usize) {
     let bytes = text.as_bytes();
     let letters = run(bytes, |byte| byte.is_ascii_alphabetic());
     let goes_on = match bytes.get(letters) {
@@ -182,19 +182,21 @@ fn word(text: &str) -> (Kind, usize) {
         _ => false,
     };
     if !goes_on {
-        return (Kind::Word, letters);
+        return (FieldKind::Word, letters);
     }
     let inside = |byte: u8| byte.is_ascii_alphanumeric() || matches!(byte, b'+' | b'-' | b'/' | b'_' | b'.' | b':');
-    (Kind::Date, run(bytes, inside))
+    (FieldKind::Date, run(bytes, inside))
 }
 
-fn signed(bytes: &[u8]) -> Option<(Kind, usize)> {
+fn signed(bytes: &[u8]) -> Option<(FieldKind, usize)> {
     match bytes.first()? {
         first if first.is_ascii_digit() => {
             let inside = |byte: u8| byte.is_ascii_digit() || matches!(byte, b':' | b'.' | b'-');
-            Some((Kind::Signed, run(bytes, inside)))
+            Some((FieldKind::Signed, run(bytes, inside)))
         }
-        first if first.is_ascii_alphabetic() => Some((Kind::SignedWord, run(bytes, |byte| byte.is_ascii_alphabetic()))),
+        first if first.is_ascii_alphabetic() => {
+            Some((FieldKind::SignedWord, run(bytes, |byte| byte.is_ascii_alphabetic())))
+        }
         _ => None,
     }
 }

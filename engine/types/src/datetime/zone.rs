@@ -19,7 +19,7 @@ use std::fmt;
 const DEFAULT_RULE: &str = ",M3.2.0,M11.1.0";
 
 /// Changes of a zone that are searched for an abbreviation, in each direction.
-const CHANGES: usize = 256;
+const SEARCHED_TRANSITIONS: usize = 256;
 
 /// A time zone, as set for a session or written in a timestamp.
 #[derive(Clone)]
@@ -84,7 +84,11 @@ impl Zone {
             return usual;
         };
         // A rule of daylight saving time has no last change.
-        let mut changes = self.zone.preceding(at).take(CHANGES).chain(self.zone.following(at).take(CHANGES));
+        let mut changes = self
+            .zone
+            .preceding(at)
+            .take(SEARCHED_TRANSITIONS)
+            .chain(self.zone.following(at).take(SEARCHED_TRANSITIONS));
         changes.find(|change| change.abbreviation() == short).map_or(usual, |change| change.offset().seconds())
     }
 

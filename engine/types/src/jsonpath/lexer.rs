@@ -21,7 +21,7 @@ const MARKS: [&str; 29] = [
 /// The tokens with the text of each, for messages.
 pub(super) fn tokens(text: &str) -> Result<Vec<(Token, String)>> {
     let mut tokens = Vec::new();
-    let (mut rest, mut budget) = (text, crate::budget::Budget::default());
+    let (mut rest, mut budget) = (text, crate::budget::ValueBudget::default());
     loop {
         budget.grow(2 * size_of::<(Token, String)>())?;
         rest = rest.trim_start_matches(|c: char| c.is_ascii_whitespace());

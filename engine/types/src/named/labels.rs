@@ -13,7 +13,7 @@ use std::sync::Arc;
 
 /// One label of an enum.
 #[derive(Clone, Debug, PartialEq, Eq, Hash, PartialOrd, Ord, Encode, Decode)]
-pub struct Label {
+pub struct EnumLabel {
     rank: Arc<[u8]>,
     /// The OID in `pg_enum`.
     pub oid: Oid,
@@ -23,7 +23,7 @@ pub struct Label {
     order: u32,
 }
 
-impl Label {
+impl EnumLabel {
     /// The value that the label stands for.
     pub fn value(&self) -> Value {
         Value::Bytea(self.rank.clone())
@@ -37,23 +37,23 @@ impl Label {
 
 /// The labels of an enum, in their order.
 #[derive(Clone, Debug, Default, PartialEq, Eq, Hash, PartialOrd, Ord, Encode, Decode)]
-pub struct Labels(Vec<Label>);
+pub struct EnumLabels(Vec<EnumLabel>);
 
-impl Labels {
+impl EnumLabels {
     /// Maximum labels of one enum.
     pub const MOST: usize = 10_000;
 
     /// All labels, in their order.
-    pub fn all(&self) -> &[Label] {
+    pub fn all(&self) -> &[EnumLabel] {
         &self.0
     }
 
     /// The label with this text.
-    pub fn find(&self, text: &str) -> Option<&Label> {
+    pub fn find(&self, text: &str) -> Option<&EnumLabel> {
         self.0.iter().find(|label| label.text == text)
     }
 
-    /// The index of a value in [`Labels::all`].
+    /// The index of a value in [`EnumLabels::all`].
     pub fn position(&self, value: &Value) -> Option<usize> {
         let Value::Bytea(rank) = value else { return None };
         self.0.binary_search_by(|label| label.rank.cmp(rank)).ok()
@@ -68,13 +68,13 @@ impl Labels {
         let (before, after) = (at.checked_sub(1).and_then(|at| self.0.get(at)), self.0.get(at));
         let lower = before.map_or(&[][..], |label| &label.rank);
         let rank = after.map_or_else(|| next_rank(lower), |after| rank_between(lower, &after.rank));
-        let order = match (before.map(Label::sort_order), after.map(Label::sort_order)) {
+        let order = match (before.map(EnumLabel::sort_order), after.map(EnumLabel::sort_order)) {
             (Some(before), Some(after)) => before.midpoint(after),
             (None, Some(after)) => after - 1.0,
             (before, None) => before.unwrap_or(0.0) + 1.0,
         };
         let is_taken = [before, after].into_iter().flatten().any(|label| label.order == order.to_bits());
-        self.0.insert(at.min(self.0.len()), Label { rank: rank.into(), oid, text, order: order.to_bits() });
+        self.0.insert(at.min(self.0.len()), EnumLabel { rank: rank.into(), oid, text, order: order.to_bits() });
         if is_taken {
             for (at, label) in self.0.iter_mut().enumerate() {
                 label.order = ((at + 1) as f32).to_bits();
@@ -95,7 +95,7 @@ impl Labels {
     }
 }
 
-/// The rank of a new last label. Counting keeps ranks short; [`Labels::MOST`] keeps the count from overflowing.
+/// The rank of a new last label. Counting keeps ranks short; [`EnumLabels::MOST`] keeps the count from overflowing.
 fn next_rank(last: &[u8]) -> Vec<u8> {
     let count = last.first_chunk().map_or(0, |count| u16::from_be_bytes(*count));
     let [high, low] = count.saturating_add(1).to_be_bytes();
@@ -126,7 +126,7 @@ mod tests {
     proptest! {
         #[test]
         fn labels_sort_by_their_place_wherever_they_are_added(places in prop::collection::vec(0usize..6, 1..200)) {
-            let mut labels = Labels::default();
+            let mut labels = EnumLabels::default();
             for (number, place) in places.into_iter().enumerate() {
                 let count = labels.all().len();
                 labels.insert(if place == 5 { count } else { place.min(count) }, 0, number.to_string());

@@ -17,7 +17,7 @@ mod labels;
 mod nesting;
 mod outward;
 
-pub use labels::{Label, Labels};
+pub use labels::{EnumLabel, EnumLabels};
 
 use crate::error::{Error, Result, SqlState};
 use crate::oid::Oid;
@@ -34,14 +34,14 @@ pub struct NamedType {
     /// The name in `pg_type`, without the schema.
     pub name: String,
     /// How values are read, written and stored.
-    pub form: Form,
+    pub form: NamedKind,
 }
 
 /// The kinds of named types.
 #[derive(Clone, Debug, PartialEq, Eq, Hash, PartialOrd, Ord)]
-pub enum Form {
+pub enum NamedKind {
     /// One of a list of labels.
-    Enum(Labels),
+    Enum(EnumLabels),
     /// The values of this base type. The catalog holds the constraints, and the binder applies them.
     Domain(Type),
     /// A built-in type with its modifier, or -1.
@@ -54,17 +54,17 @@ impl NamedType {
     /// The type whose values represent those of this one.
     pub fn stored(&self) -> &Type {
         match &self.form {
-            Form::Enum(_) => &Type::Bytea,
-            Form::Domain(base) | Form::Collated(base, _) => base.stored(),
-            Form::Base(base, _) => &base.stored,
+            NamedKind::Enum(_) => &Type::Bytea,
+            NamedKind::Domain(base) | NamedKind::Collated(base, _) => base.stored(),
+            NamedKind::Base(base, _) => &base.stored,
         }
     }
 
     pub(crate) fn category(&self) -> Category {
         match &self.form {
-            Form::Enum(_) => Category::UserDefined,
-            Form::Domain(base) | Form::Collated(base, _) => base.category(),
-            Form::Base(base, _) => match base.category {
+            NamedKind::Enum(_) => Category::UserDefined,
+            NamedKind::Domain(base) | NamedKind::Collated(base, _) => base.category(),
+            NamedKind::Base(base, _) => match base.category {
                 'D' => Category::DateTime,
                 'N' => Category::Numeric,
                 'S' => Category::String,
@@ -75,54 +75,54 @@ impl NamedType {
 
     pub(crate) fn type_len(&self) -> i16 {
         match &self.form {
-            Form::Enum(_) => 4,
-            Form::Domain(base) | Form::Collated(base, _) => base.type_len(),
-            Form::Base(base, _) => base.length,
+            NamedKind::Enum(_) => 4,
+            NamedKind::Domain(base) | NamedKind::Collated(base, _) => base.type_len(),
+            NamedKind::Base(base, _) => base.length,
         }
     }
 
     pub(crate) fn sql_name(&self) -> String {
         match &self.form {
-            Form::Base(base, _) => base.spelled(-1),
-            Form::Collated(base, _) => base.sql_name(),
-            Form::Enum(_) | Form::Domain(_) => crate::identifier::quote_ident(&self.name),
+            NamedKind::Base(base, _) => base.spelled(-1),
+            NamedKind::Collated(base, _) => base.sql_name(),
+            NamedKind::Enum(_) | NamedKind::Domain(_) => crate::identifier::quote_ident(&self.name),
         }
     }
 
     pub(crate) fn parse(&self, text: &str, ctx: &TypeContext) -> Result<Value> {
         match &self.form {
-            Form::Enum(labels) => self.label(labels, text),
-            Form::Domain(base) | Form::Collated(base, _) => Value::parse(text, base, ctx),
-            Form::Base(base, typmod) => base.parse(text, *typmod, ctx),
+            NamedKind::Enum(labels) => self.label(labels, text),
+            NamedKind::Domain(base) | NamedKind::Collated(base, _) => Value::parse(text, base, ctx),
+            NamedKind::Base(base, typmod) => base.parse(text, *typmod, ctx),
         }
     }
 
     pub(crate) fn write_text(&self, value: &Value, ctx: &TypeContext, out: &mut String) {
         match &self.form {
-            Form::Enum(labels) => out.push_str(labels.text_of(value)),
-            Form::Domain(base) | Form::Collated(base, _) => value.write_text(base, ctx, out),
-            Form::Base(base, _) => (base.write)(value, ctx, out),
+            NamedKind::Enum(labels) => out.push_str(labels.text_of(value)),
+            NamedKind::Domain(base) | NamedKind::Collated(base, _) => value.write_text(base, ctx, out),
+            NamedKind::Base(base, _) => (base.write)(value, ctx, out),
         }
     }
 
     pub(crate) fn encode(&self, value: &Value, out: &mut Vec<u8>) {
         match &self.form {
-            Form::Enum(labels) => out.extend_from_slice(labels.text_of(value).as_bytes()),
-            Form::Domain(base) | Form::Collated(base, _) => binary::encode(value, base, out),
-            Form::Base(base, _) => (base.send)(value, out),
+            NamedKind::Enum(labels) => out.extend_from_slice(labels.text_of(value).as_bytes()),
+            NamedKind::Domain(base) | NamedKind::Collated(base, _) => binary::encode(value, base, out),
+            NamedKind::Base(base, _) => (base.send)(value, out),
         }
     }
 
     pub(crate) fn decode(&self, bytes: &[u8]) -> Result<Value> {
         match &self.form {
-            Form::Enum(labels) => self.label(labels, binary::utf8(bytes)?),
-            Form::Domain(base) | Form::Collated(base, _) => binary::decode(bytes, base),
-            Form::Base(base, typmod) => base.decode(bytes, *typmod),
+            NamedKind::Enum(labels) => self.label(labels, binary::utf8(bytes)?),
+            NamedKind::Domain(base) | NamedKind::Collated(base, _) => binary::decode(bytes, base),
+            NamedKind::Base(base, typmod) => base.decode(bytes, *typmod),
         }
     }
 
-    fn label(&self, labels: &Labels, text: &str) -> Result<Value> {
-        labels.find(text).map(Label::value).ok_or_else(|| {
+    fn label(&self, labels: &EnumLabels, text: &str) -> Result<Value> {
+        labels.find(text).map(EnumLabel::value).ok_or_else(|| {
             let message = format!("invalid input value for enum {}: \"{text}\"", self.sql_name());
             Error::new(SqlState::INVALID_TEXT_REPRESENTATION, message)
         })
@@ -133,7 +133,7 @@ impl Type {
     /// The type below all domains and collations.
     pub fn base(&self) -> &Type {
         match self.form() {
-            Some(Form::Domain(base) | Form::Collated(base, _)) => base.base(),
+            Some(NamedKind::Domain(base) | NamedKind::Collated(base, _)) => base.base(),
             _ => self,
         }
     }
@@ -154,8 +154,8 @@ impl Type {
     /// The collation that was declared for the type, its domain or its elements.
     pub fn collation(&self) -> Option<Collation> {
         match (self, self.form()) {
-            (_, Some(Form::Collated(_, collation))) => Some(*collation),
-            (_, Some(Form::Domain(base))) => base.collation(),
+            (_, Some(NamedKind::Collated(_, collation))) => Some(*collation),
+            (_, Some(NamedKind::Domain(base))) => base.collation(),
             (Type::Array(element), _) => element.collation(),
             _ => None,
         }
@@ -164,17 +164,17 @@ impl Type {
     /// The type with this collation instead of its own.
     pub fn collated(&self, collation: Collation) -> Type {
         let (oid, array_oid, name) = (self.oid(), self.array_oid(), self.internal_name());
-        let form = Form::Collated(self.uncollated().clone(), collation);
+        let form = NamedKind::Collated(self.uncollated().clone(), collation);
         Type::Named(std::sync::Arc::new(NamedType { oid, array_oid, name, form }))
     }
 
     /// The type without a collation of its own; that of a domain stays.
     pub fn uncollated(&self) -> &Type {
-        if let Some(Form::Collated(base, _)) = self.form() { base } else { self }
+        if let Some(NamedKind::Collated(base, _)) = self.form() { base } else { self }
     }
 
     /// The form of a named type.
-    pub fn form(&self) -> Option<&Form> {
+    pub fn form(&self) -> Option<&NamedKind> {
         match self {
             Type::Named(named) => Some(&named.form),
             _ => None,
@@ -184,15 +184,15 @@ impl Type {
     /// The declaration of a built-in type that has no variant of its own.
     pub fn base_type(&self) -> Option<&'static BaseType> {
         match self.form() {
-            Some(Form::Base(base, _)) => Some(base),
+            Some(NamedKind::Base(base, _)) => Some(base),
             _ => None,
         }
     }
 
     /// The labels of an enum, or of a domain over one.
-    pub fn labels(&self) -> Option<&Labels> {
+    pub fn labels(&self) -> Option<&EnumLabels> {
         match self.base().form() {
-            Some(Form::Enum(labels)) => Some(labels),
+            Some(NamedKind::Enum(labels)) => Some(labels),
             _ => None,
         }
     }

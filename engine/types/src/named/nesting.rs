@@ -1,6 +1,6 @@
 //! Types within types: elements of arrays, fields of rows and the base types of domains.
 
-use super::Form;
+use super::NamedKind;
 use crate::Type;
 use crate::error::{Error, Result, SqlState};
 use crate::oid::Oid;
@@ -15,7 +15,7 @@ const MAX_PARTS: usize = 10_000;
 impl Type {
     fn parts(&self) -> impl Iterator<Item = &Type> {
         let (only, fields) = match (self, self.form()) {
-            (_, Some(Form::Domain(base) | Form::Collated(base, _))) => (Some(base), &[][..]),
+            (_, Some(NamedKind::Domain(base) | NamedKind::Collated(base, _))) => (Some(base), &[][..]),
             (Type::Array(element), _) => (Some(&**element), &[][..]),
             (Type::Row(row), _) => (None, &row.fields[..]),
             _ => (None, &[][..]),
@@ -25,18 +25,18 @@ impl Type {
 
     /// Whether the type is a domain, with or without a collation of its own.
     pub fn is_domain(&self) -> bool {
-        matches!(self.uncollated().form(), Some(Form::Domain(_)))
+        matches!(self.uncollated().form(), Some(NamedKind::Domain(_)))
     }
 
     /// The OIDs of the domains that the type is or contains; one may come twice.
     pub fn domains(&self) -> Vec<Oid> {
-        let own = matches!(self.form(), Some(Form::Domain(_))).then(|| self.oid());
+        let own = matches!(self.form(), Some(NamedKind::Domain(_))).then(|| self.oid());
         self.parts().flat_map(Type::domains).chain(own).collect()
     }
 
     /// Whether the type is or contains a domain.
     pub fn has_domain(&self) -> bool {
-        matches!(self.form(), Some(Form::Domain(_))) || self.parts().any(Type::has_domain)
+        matches!(self.form(), Some(NamedKind::Domain(_))) || self.parts().any(Type::has_domain)
     }
 
     /// Whether the type is or contains the one with this OID.

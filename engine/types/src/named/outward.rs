@@ -1,6 +1,6 @@
 //! Values of named types as programs that embed the engine get and give them: as text, also inside arrays and rows.
 
-use super::Form;
+use super::NamedKind;
 use crate::error::{Error, Result, SqlState};
 use crate::{Type, TypeContext, Value};
 use std::sync::Arc;
@@ -27,7 +27,7 @@ impl Type {
 
     /// A value of [`Type::outward`], or a text, as one of this type. An array of numbers also serves as a vector.
     pub fn import(&self, value: &Value, ctx: &TypeContext) -> Result<Value> {
-        if let Some(Form::Domain(base) | Form::Collated(base, _)) = self.form() {
+        if let Some(NamedKind::Domain(base) | NamedKind::Collated(base, _)) = self.form() {
             return base.import(value, ctx);
         }
         Ok(match (self, value) {

@@ -22,7 +22,7 @@
 //! A class says how long its payload is, so columns that are not wanted are skipped without knowing their types, and an
 //! integer column that was widened reads old rows unchanged.
 
-use super::cursor::{Cursor, damaged, put_varint, put_varint128, unzigzag, unzigzag128, zigzag, zigzag128};
+use super::cursor::{ByteCursor, damaged, put_varint, put_varint128, unzigzag, unzigzag128, zigzag, zigzag128};
 use crate::error::Result;
 use crate::numeric::{View, magnitude_bytes};
 use crate::{Array, Interval, Json, Numeric, Text, Type, Value};
@@ -256,7 +256,7 @@ fn write_element(value: &Value, out: &mut Vec<u8>) {
 ///
 /// SQLSTATE XX001 if the bytes are not a row of these types.
 pub fn decode_row(bytes: &[u8], wanted: &[(u32, usize, Type)], out: &mut [Value]) -> Result<()> {
-    let mut cursor = Cursor(bytes);
+    let mut cursor = ByteCursor(bytes);
     if cursor.byte()? != VERSION {
         return super::wide::decode_envelope(bytes, wanted, &|_| true, out);
     }
@@ -312,7 +312,7 @@ pub fn same_columns(one: &[u8], other: &[u8], ids: &[u32]) -> Result<bool> {
 
 /// A row whose columns are looked at as bytes.
 pub struct EncodedRow<'a> {
-    cursor: Cursor<'a>,
+    cursor: ByteCursor<'a>,
     next: u64,
     /// The column that was passed last.
     last: Option<(u64, &'a [u8])>,
@@ -322,7 +322,7 @@ pub struct EncodedRow<'a> {
 impl<'a> EncodedRow<'a> {
     /// XX001 if the bytes are no [plain](is_plain) row.
     pub fn new(bytes: &'a [u8]) -> Result<EncodedRow<'a>> {
-        let mut cursor = Cursor(bytes);
+        let mut cursor = ByteCursor(bytes);
         if cursor.byte()? != VERSION {
             return Err(damaged());
         }
@@ -347,7 +347,7 @@ impl<'a> EncodedRow<'a> {
 }
 
 #[inline]
-pub(super) fn skip_payload(class: u8, cursor: &mut Cursor<'_>) -> Result<()> {
+pub(super) fn skip_payload(class: u8, cursor: &mut ByteCursor<'_>) -> Result<()> {
     match class {
         NULL => {}
         INT => skip_varint(cursor)?,
@@ -366,18 +366,18 @@ pub(super) fn skip_payload(class: u8, cursor: &mut Cursor<'_>) -> Result<()> {
     Ok(())
 }
 
-fn drop_bytes(cursor: &mut Cursor<'_>, length: usize) -> Result<()> {
+fn drop_bytes(cursor: &mut ByteCursor<'_>, length: usize) -> Result<()> {
     cursor.take(length).map(|_| ())
 }
 
 #[inline]
-fn skip_varint(cursor: &mut Cursor<'_>) -> Result<()> {
+fn skip_varint(cursor: &mut ByteCursor<'_>) -> Result<()> {
     while cursor.byte()? >= 0x80 {}
     Ok(())
 }
 
 #[inline]
-pub(super) fn read_payload(class: u8, ty: &Type, cursor: &mut Cursor<'_>, depth: u8) -> Result<Value> {
+pub(super) fn read_payload(class: u8, ty: &Type, cursor: &mut ByteCursor<'_>, depth: u8) -> Result<Value> {
     let ty = ty.stored();
     match class {
         INT => read_int(unzigzag(cursor.varint()?), ty),
@@ -420,7 +420,7 @@ fn read_int(number: i64, ty: &Type) -> Result<Value> {
     })
 }
 
-fn read_sixteen(cursor: &mut Cursor<'_>, ty: &Type) -> Result<Value> {
+fn read_sixteen(cursor: &mut ByteCursor<'_>, ty: &Type) -> Result<Value> {
     match ty {
         Type::Uuid => Ok(Value::Uuid(cursor.array()?)),
         Type::Interval(_) => {
@@ -432,7 +432,7 @@ fn read_sixteen(cursor: &mut Cursor<'_>, ty: &Type) -> Result<Value> {
     }
 }
 
-fn read_number(cursor: &mut Cursor<'_>, ty: &Type) -> Result<Value> {
+fn read_number(cursor: &mut ByteCursor<'_>, ty: &Type) -> Result<Value> {
     let scale = u16::try_from(cursor.varint()?).map_err(|_| damaged())?;
     let mut short = *cursor;
     let coefficient = match short.varint() {
@@ -470,7 +470,7 @@ pub(super) fn read_bytes(bytes: &[u8], ty: &Type, depth: u8) -> Result<Value> {
 }
 
 fn read_padded(bytes: &[u8]) -> Result<Text> {
-    let mut cursor = Cursor(bytes);
+    let mut cursor = ByteCursor(bytes);
     let blanks = usize::try_from(cursor.varint()?).map_err(|_| damaged())?;
     let kept = utf8(cursor.0)?;
     if blanks == 0 {
@@ -487,7 +487,7 @@ fn read_padded(bytes: &[u8]) -> Result<Text> {
 }
 
 fn read_wide_number(bytes: &[u8]) -> Result<Numeric> {
-    let mut cursor = Cursor(bytes);
+    let mut cursor = ByteCursor(bytes);
     match cursor.byte()? {
         0 => Ok(Numeric::NAN),
         1 => Ok(Numeric::INFINITY),
@@ -502,7 +502,7 @@ fn read_wide_number(bytes: &[u8]) -> Result<Numeric> {
 }
 
 fn read_array(bytes: &[u8], ty: &Type, depth: u8) -> Result<Array> {
-    let mut cursor = Cursor(bytes);
+    let mut cursor = ByteCursor(bytes);
     let stored = read_type(&mut cursor)?;
     let element = declared_or(ty.element(), &stored);
     let count = cursor.varint()?;
@@ -530,7 +530,7 @@ fn read_record(bytes: &[u8], ty: &Type, depth: u8) -> Result<Vec<Value>> {
         Type::Row(row) if row.oids.is_some() => &row.fields[..],
         _ => &[],
     };
-    let mut cursor = Cursor(bytes);
+    let mut cursor = ByteCursor(bytes);
     let mut values = Vec::new();
     while !cursor.0.is_empty() {
         let stored = read_type(&mut cursor)?;
@@ -541,12 +541,12 @@ fn read_record(bytes: &[u8], ty: &Type, depth: u8) -> Result<Vec<Value>> {
     Ok(values)
 }
 
-fn read_type(cursor: &mut Cursor<'_>) -> Result<Type> {
+fn read_type(cursor: &mut ByteCursor<'_>) -> Result<Type> {
     let oid = u32::try_from(cursor.varint()?).map_err(|_| damaged())?;
     Type::from_oid(oid, -1).ok_or_else(damaged)
 }
 
-fn read_element(cursor: &mut Cursor<'_>, ty: &Type, depth: u8) -> Result<Value> {
+fn read_element(cursor: &mut ByteCursor<'_>, ty: &Type, depth: u8) -> Result<Value> {
     if depth >= MAX_DEPTH {
         return Err(damaged());
     }

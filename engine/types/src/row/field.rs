@@ -2,7 +2,7 @@
 //! column are decoded together, and only for the rows that still matter.
 
 use super::codec::{BYTES, EIGHT, FOUR, INT, NULL, NUMBER, SIXTEEN, VERSION, read_payload};
-use super::cursor::{Cursor, damaged, unzigzag};
+use super::cursor::{ByteCursor, damaged, unzigzag};
 use crate::error::Result;
 use crate::{Type, Value};
 
@@ -11,12 +11,12 @@ const HIGH_BITS: u64 = 0x8080_8080_8080_8080;
 
 /// The class of a field, and the offset of its payload in a buffer of rows.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
-pub struct Field(u32);
+pub struct FieldLocation(u32);
 
 /// Finds the columns `ids`, which ascend, in a row that will begin at `base` in its buffer. Sets the `fields` of those that the row
 /// has, and returns how many of its bytes hold them. `None` if the row is damaged or the buffer too large.
 #[inline]
-pub fn locate_fields(row: &[u8], base: usize, ids: &[u32], fields: &mut [Field]) -> Option<usize> {
+pub fn locate_fields(row: &[u8], base: usize, ids: &[u32], fields: &mut [FieldLocation]) -> Option<usize> {
     if row.first() != Some(&VERSION) || (base + row.len()) >> (u32::BITS - CLASS_BITS) > 0 {
         return None;
     }
@@ -29,7 +29,7 @@ pub fn locate_fields(row: &[u8], base: usize, ids: &[u32], fields: &mut [Field])
             wanted += 1;
         }
         if ids.get(wanted).is_some_and(|want| u64::from(*want) == id) {
-            *fields.get_mut(wanted)? = Field(((base + payload) as u32) << CLASS_BITS | u32::from(class));
+            *fields.get_mut(wanted)? = FieldLocation(((base + payload) as u32) << CLASS_BITS | u32::from(class));
             wanted += 1;
         }
         at = if class == INT {
@@ -46,14 +46,14 @@ pub fn locate_fields(row: &[u8], base: usize, ids: &[u32], fields: &mut [Field])
 }
 
 /// The offset that marks a row whose columns differ from those of the others.
-const IRREGULAR: u32 = u32::MAX;
+const IRREGULAR_OFFSET: u32 = u32::MAX;
 
 /// Like [`locate_fields`], for all rows of a buffer, which end at `ends`. `fields` has the fields of one row after the
 /// other, all absent at first.
 ///
 /// Within a row, each offset depends on the length before it. So the rows are scanned together, field by field, as
 /// long as they have the same columns, which lets the CPU work on many at once. The other rows are scanned one by one.
-pub fn locate_in_rows(rows: &[u8], ends: &[u32], ids: &[u32], fields: &mut [Field]) -> Option<()> {
+pub fn locate_in_rows(rows: &[u8], ends: &[u32], ids: &[u32], fields: &mut [FieldLocation]) -> Option<()> {
     if ids.is_empty() {
         return Some(());
     }
@@ -61,7 +61,8 @@ pub fn locate_in_rows(rows: &[u8], ends: &[u32], ids: &[u32], fields: &mut [Fiel
         return None;
     }
     let starts = || std::iter::once(0).chain(ends.iter().copied()).take(ends.len());
-    let behind_version = |start: u32| if rows.get(start as usize) == Some(&VERSION) { start + 1 } else { IRREGULAR };
+    let behind_version =
+        |start: u32| if rows.get(start as usize) == Some(&VERSION) { start + 1 } else { IRREGULAR_OFFSET };
     let mut places: Vec<u32> = starts().map(behind_version).collect();
     let (mut next, mut wanted) = (0, 0);
     while wanted < ids.len()
@@ -73,7 +74,7 @@ pub fn locate_in_rows(rows: &[u8], ends: &[u32], ids: &[u32], fields: &mut [Fiel
         wanted += ids[wanted..].iter().take_while(|want| **want < id).count();
         if ids.get(wanted) == Some(&id) {
             for (of_row, place) in fields.chunks_exact_mut(ids.len()).zip(&places) {
-                of_row[wanted] = Field(place.wrapping_add(1) << CLASS_BITS | u32::from(class));
+                of_row[wanted] = FieldLocation(place.wrapping_add(1) << CLASS_BITS | u32::from(class));
             }
             wanted += 1;
         }
@@ -86,7 +87,7 @@ pub fn locate_in_rows(rows: &[u8], ends: &[u32], ids: &[u32], fields: &mut [Fiel
     }
     for (((start, end), place), of_row) in starts().zip(ends).zip(places).zip(fields.chunks_exact_mut(ids.len())) {
         if place > *end || (place < *end && wanted < ids.len()) {
-            of_row.fill(Field::ABSENT);
+            of_row.fill(FieldLocation::ABSENT);
             locate_fields(rows.get(start as usize..*end as usize)?, start as usize, ids, of_row)?;
         }
     }
@@ -99,7 +100,7 @@ fn pass_field(rows: &[u8], ends: &[u32], head: u8, places: &mut [u32], skip: imp
     for (place, end) in places.iter_mut().zip(ends) {
         let is_regular = *place < *end && rows.get(*place as usize) == Some(&head);
         let behind = if is_regular { skip(*place as usize + 1) } else { None };
-        *place = behind.and_then(|behind| u32::try_from(behind).ok()).unwrap_or(IRREGULAR);
+        *place = behind.and_then(|behind| u32::try_from(behind).ok()).unwrap_or(IRREGULAR_OFFSET);
     }
 }
 
@@ -125,10 +126,10 @@ fn fixed_size(class: u8) -> Option<usize> {
     }
 }
 
-/// The typed readers answer `None` for a field of another class; [`Field::value`] reads all.
-impl Field {
+/// The typed readers answer `None` for a field of another class; [`FieldLocation::value`] reads all.
+impl FieldLocation {
     /// The row does not have the column.
-    pub const ABSENT: Field = Field(7);
+    pub const ABSENT: FieldLocation = FieldLocation(7);
 
     #[inline]
     fn class(self) -> u8 {
@@ -186,7 +187,7 @@ impl Field {
     /// XX001 if the bytes are not a value of this type.
     pub fn value(self, rows: &[u8], ty: &Type) -> Result<Value> {
         let payload = rows.get((self.0 >> CLASS_BITS) as usize..).ok_or_else(damaged)?;
-        read_payload(self.class(), ty, &mut Cursor(payload), 0)
+        read_payload(self.class(), ty, &mut ByteCursor(payload), 0)
     }
 }
 
@@ -199,7 +200,7 @@ fn short_varint(bytes: &[u8], at: usize) -> Option<(u64, usize)> {
 
 #[inline(never)]
 fn long_varint(bytes: &[u8], at: usize) -> Option<(u64, usize)> {
-    let mut cursor = Cursor(bytes.get(at..)?);
+    let mut cursor = ByteCursor(bytes.get(at..)?);
     let value = cursor.varint().ok()?;
     Some((value, bytes.len() - cursor.0.len()))
 }
@@ -253,12 +254,12 @@ mod tests {
                 };
                 let (values, start) = (row.iter().enumerate().map(value).collect::<Vec<_>>(), rows.len());
                 encode_row([0, 1, 3, 4, 40].into_iter().zip(&values), &mut rows);
-                let mut fields = vec![Field::ABSENT; ids.len()];
+                let mut fields = vec![FieldLocation::ABSENT; ids.len()];
                 locate_fields(&rows[start..], start, &ids, &mut fields).unwrap();
                 alone.extend(fields);
                 ends.push(rows.len() as u32);
             }
-            let mut together = vec![Field::ABSENT; alone.len()];
+            let mut together = vec![FieldLocation::ABSENT; alone.len()];
             locate_in_rows(&rows, &ends, &ids, &mut together).unwrap();
             prop_assert_eq!(together, alone);
         }
@@ -279,10 +280,10 @@ mod tests {
             ];
             let mut rows = vec![9; 5];
             encode_row(values.iter().map(|(id, value)| (*id, value)), &mut rows);
-            let (ids, mut fields) = ([0, 1, 3, 40, 41, 50], [Field::ABSENT; 6]);
+            let (ids, mut fields) = ([0, 1, 3, 40, 41, 50], [FieldLocation::ABSENT; 6]);
             prop_assert_eq!(locate_fields(&rows[5..], 5, &ids, &mut fields), Some(rows.len() - 5));
             prop_assert_eq!(fields[0].integer(&rows), Some(number));
-            prop_assert_eq!([fields[1], fields[5]], [Field::ABSENT; 2]);
+            prop_assert_eq!([fields[1], fields[5]], [FieldLocation::ABSENT; 2]);
             prop_assert_eq!(fields[2].decimal(&rows), Some((number, 2)));
             prop_assert_eq!(fields[3].bytes(&rows), Some(text.as_bytes()));
             prop_assert_eq!(fields[4].word(&rows), Some(number));

@@ -19,7 +19,7 @@
 //! A descending column is the same with all its bits inverted. Keys of cluster versions up to 4 hold no shapes, so arrays with
 //! the same elements share one.
 
-use super::cursor::{Cursor, damaged};
+use super::cursor::{ByteCursor, damaged};
 use super::key_number;
 use crate::error::Result;
 use crate::named::base::range;
@@ -198,11 +198,11 @@ pub fn decode_key(key: &mut &[u8], ty: &Type, descending: bool) -> Result<Value>
     if descending {
         let mut length = 0;
         let inverted = invert_column(key, &mut length)?;
-        let value = decode(&mut Cursor(&inverted), ty, 0)?;
+        let value = decode(&mut ByteCursor(&inverted), ty, 0)?;
         *key = &key[length..];
         return Ok(value);
     }
-    let mut cursor = Cursor(key);
+    let mut cursor = ByteCursor(key);
     let value = decode(&mut cursor, ty, 0)?;
     *key = cursor.0;
     Ok(value)
@@ -216,7 +216,7 @@ pub fn skip_key(key: &mut &[u8], descending: bool) -> Result<()> {
         *key = &key[length..];
         return Ok(());
     }
-    let mut cursor = Cursor(key);
+    let mut cursor = ByteCursor(key);
     skip(&mut cursor, 0)?;
     *key = cursor.0;
     Ok(())
@@ -225,7 +225,7 @@ pub fn skip_key(key: &mut &[u8], descending: bool) -> Result<()> {
 /// The bytes of a descending column as ascending ones, and their number.
 fn invert_column(key: &[u8], length: &mut usize) -> Result<Vec<u8>> {
     let inverted: Vec<u8> = key.iter().map(|byte| !byte).collect();
-    let mut cursor = Cursor(&inverted);
+    let mut cursor = ByteCursor(&inverted);
     skip(&mut cursor, 0)?;
     *length = inverted.len() - cursor.0.len();
     Ok(inverted)
@@ -242,7 +242,7 @@ pub fn is_exact_in_key(ty: &Type) -> bool {
     }
 }
 
-fn decode(cursor: &mut Cursor<'_>, ty: &Type, depth: u8) -> Result<Value> {
+fn decode(cursor: &mut ByteCursor<'_>, ty: &Type, depth: u8) -> Result<Value> {
     if cursor.0.first() == Some(&NULL) {
         cursor.byte()?;
         return Ok(Value::Null);
@@ -299,12 +299,12 @@ fn narrow<T: TryFrom<i64>>(value: i64) -> Result<T> {
     T::try_from(value).map_err(|_| damaged())
 }
 
-fn expect(cursor: &mut Cursor<'_>, tag: u8) -> Result<()> {
+fn expect(cursor: &mut ByteCursor<'_>, tag: u8) -> Result<()> {
     if cursor.byte()? == tag { Ok(()) } else { Err(damaged()) }
 }
 
 /// Reads an integer.
-pub(super) fn int(cursor: &mut Cursor<'_>) -> Result<i64> {
+pub(super) fn int(cursor: &mut ByteCursor<'_>) -> Result<i64> {
     let tag = cursor.byte()?;
     let (length, fill) = match tag {
         0x20..=0x8f => return Ok(i64::from(tag) - i64::from(ZERO)),
@@ -317,26 +317,26 @@ pub(super) fn int(cursor: &mut Cursor<'_>) -> Result<i64> {
     Ok(i64::from_be_bytes(wide))
 }
 
-fn float8(cursor: &mut Cursor<'_>) -> Result<f64> {
+fn float8(cursor: &mut ByteCursor<'_>) -> Result<f64> {
     expect(cursor, FLOAT8)?;
     let bits = u64::from_be_bytes(cursor.array()?);
     Ok(f64::from_bits(if bits >> 63 == 1 { bits & (u64::MAX >> 1) } else { !bits }))
 }
 
-fn float4(cursor: &mut Cursor<'_>) -> Result<f32> {
+fn float4(cursor: &mut ByteCursor<'_>) -> Result<f32> {
     expect(cursor, FLOAT4)?;
     let bits = u32::from_be_bytes(cursor.array()?);
     Ok(f32::from_bits(if bits >> 31 == 1 { bits & (u32::MAX >> 1) } else { !bits }))
 }
 
-fn interval(cursor: &mut Cursor<'_>) -> Result<Interval> {
+fn interval(cursor: &mut ByteCursor<'_>) -> Result<Interval> {
     expect(cursor, INTERVAL)?;
     let length = (u128::from_be_bytes(cursor.array()?) ^ 1 << 127) as i128;
     Interval::from_comparable(length).ok_or_else(damaged)
 }
 
 /// The bytes up to the terminator, unescaped.
-fn bytes(cursor: &mut Cursor<'_>, tag: u8) -> Result<Vec<u8>> {
+fn bytes(cursor: &mut ByteCursor<'_>, tag: u8) -> Result<Vec<u8>> {
     expect(cursor, tag)?;
     let mut out = Vec::new();
     loop {
@@ -350,7 +350,7 @@ fn bytes(cursor: &mut Cursor<'_>, tag: u8) -> Result<Vec<u8>> {
     }
 }
 
-fn text(cursor: &mut Cursor<'_>) -> Result<Text> {
+fn text(cursor: &mut ByteCursor<'_>) -> Result<Text> {
     // A text holds no byte 0, so it ends at the first.
     let zero = cursor.0.iter().position(|byte| *byte == 0).ok_or_else(damaged)?;
     let field = cursor.take(zero)?;
@@ -372,7 +372,7 @@ fn padded(text: Text, length: Option<u32>) -> Text {
     padded.into()
 }
 
-fn list(cursor: &mut Cursor<'_>, ty: &Type, depth: u8) -> Result<Value> {
+fn list(cursor: &mut ByteCursor<'_>, ty: &Type, depth: u8) -> Result<Value> {
     expect(cursor, LIST)?;
     let element = ty.element().ok_or_else(damaged)?;
     let mut values = Vec::new();
@@ -390,7 +390,7 @@ fn list(cursor: &mut Cursor<'_>, ty: &Type, depth: u8) -> Result<Value> {
 }
 
 /// Reads the end of a list, and the shape if one follows.
-fn shape(cursor: &mut Cursor<'_>) -> Result<Option<Vec<Dimension>>> {
+fn shape(cursor: &mut ByteCursor<'_>) -> Result<Option<Vec<Dimension>>> {
     if cursor.byte()? == END {
         return Ok(None);
     }
@@ -403,7 +403,7 @@ fn shape(cursor: &mut Cursor<'_>) -> Result<Option<Vec<Dimension>>> {
         .map(Some)
 }
 
-fn json(cursor: &mut Cursor<'_>, depth: u8) -> Result<Json> {
+fn json(cursor: &mut ByteCursor<'_>, depth: u8) -> Result<Json> {
     if depth > 200 {
         return Err(damaged());
     }
@@ -425,7 +425,7 @@ fn json(cursor: &mut Cursor<'_>, depth: u8) -> Result<Json> {
 }
 
 /// Skips an ascending column of any type.
-fn skip(cursor: &mut Cursor<'_>, depth: u8) -> Result<()> {
+fn skip(cursor: &mut ByteCursor<'_>, depth: u8) -> Result<()> {
     let tag = *cursor.0.first().ok_or_else(damaged)?;
     match tag {
         0x18..=0x97 => {
@@ -456,11 +456,11 @@ fn skip(cursor: &mut Cursor<'_>, depth: u8) -> Result<()> {
     Ok(())
 }
 
-fn skip_fixed(cursor: &mut Cursor<'_>, length: usize) -> Result<()> {
+fn skip_fixed(cursor: &mut ByteCursor<'_>, length: usize) -> Result<()> {
     cursor.take(length).map(|_| ())
 }
 
-fn skip_bytes(cursor: &mut Cursor<'_>) -> Result<()> {
+fn skip_bytes(cursor: &mut ByteCursor<'_>) -> Result<()> {
     loop {
         let zero = cursor.0.iter().position(|byte| *byte == 0).ok_or_else(damaged)?;
         cursor.take(zero)?;

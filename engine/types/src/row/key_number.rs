@@ -11,7 +11,7 @@
 //! Equal numbers have equal digits, so their scales do not show; the order of the exponents, then of the digits, is the
 //! order of the magnitudes.
 
-use super::cursor::{Cursor, damaged};
+use super::cursor::{ByteCursor, damaged};
 use super::key::{int, put_int};
 use crate::Numeric;
 use crate::error::Result;
@@ -82,7 +82,7 @@ fn encode_digits(negative: bool, digits: &[u8], scale: u16, out: &mut Vec<u8>) {
 }
 
 /// Reads a number. With a scale (of the column's type) it is filled up with zeros to that, otherwise it has none.
-pub(super) fn decode(cursor: &mut Cursor<'_>, typmod: Option<(u16, i16)>) -> Result<Numeric> {
+pub(super) fn decode(cursor: &mut ByteCursor<'_>, typmod: Option<(u16, i16)>) -> Result<Numeric> {
     let scale = typmod.map_or(0, |(_, scale)| scale.max(0) as u16);
     match cursor.byte()? {
         ZERO => Ok(Numeric::new(0, scale)),
@@ -93,14 +93,14 @@ pub(super) fn decode(cursor: &mut Cursor<'_>, typmod: Option<(u16, i16)>) -> Res
         NEGATIVE => {
             let length = negative_length(*cursor)?;
             let inverted: Vec<u8> = cursor.take(length)?.iter().map(|byte| !byte).collect();
-            Ok(finite(&mut Cursor(&inverted), scale)?.neg())
+            Ok(finite(&mut ByteCursor(&inverted), scale)?.neg())
         }
         _ => Err(damaged()),
     }
 }
 
 /// Skips a number.
-pub(super) fn skip(cursor: &mut Cursor<'_>) -> Result<()> {
+pub(super) fn skip(cursor: &mut ByteCursor<'_>) -> Result<()> {
     match cursor.byte()? {
         POSITIVE => {
             int(cursor)?;
@@ -117,16 +117,16 @@ pub(super) fn skip(cursor: &mut Cursor<'_>) -> Result<()> {
 }
 
 /// Bytes of a negative number after its first.
-fn negative_length(cursor: Cursor<'_>) -> Result<usize> {
+fn negative_length(cursor: ByteCursor<'_>) -> Result<usize> {
     let head: Vec<u8> = cursor.0.iter().take(9).map(|byte| !byte).collect();
-    let mut exponent = Cursor(&head);
+    let mut exponent = ByteCursor(&head);
     int(&mut exponent)?;
     let used = head.len() - exponent.0.len();
     let end = cursor.0[used..].iter().position(|byte| *byte == !END).ok_or_else(damaged)?;
     Ok(used + end + 1)
 }
 
-fn finite(cursor: &mut Cursor<'_>, least_scale: u16) -> Result<Numeric> {
+fn finite(cursor: &mut ByteCursor<'_>, least_scale: u16) -> Result<Numeric> {
     let exponent = int(cursor)?;
     let end = cursor.0.iter().position(|byte| *byte == END).ok_or_else(damaged)?;
     let pairs = cursor.take(end)?;

@@ -23,7 +23,7 @@ mod wide;
 
 pub use codec::{EncodedRow, RowWriter, decode_row, encode_row, is_plain, is_readable_as, same_columns};
 pub use compare::RowCompare;
-pub use field::{Field, locate_fields, locate_in_rows};
+pub use field::{FieldLocation, locate_fields, locate_in_rows};
 pub use key::{decode_key, encode_key, encode_key_with, has_shapes, is_exact_in_key, skip_key};
 pub use table_key::{TableKey, group_span};
 pub use wide::{InlineLimits, UNREAD, decode_needed, detach_values, is_unread, plain_row};

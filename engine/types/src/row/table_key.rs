@@ -11,7 +11,7 @@
 use quorate_storage::keys::{Span, USER_PREFIX};
 
 /// Length of a prefix.
-const LENGTH: usize = 9;
+const PREFIX_LENGTH: usize = 9;
 /// Set in the storage ID of a group, and in no table's OID.
 const GROUP_BIT: u32 = 1 << 31;
 
@@ -22,7 +22,7 @@ pub struct TableKey;
 impl TableKey {
     /// The prefix of all keys of an index.
     pub fn prefix(storage: u32, index: u32) -> Vec<u8> {
-        let mut key = Vec::with_capacity(LENGTH + 23);
+        let mut key = Vec::with_capacity(PREFIX_LENGTH + 23);
         key.push(USER_PREFIX);
         key.extend_from_slice(&storage.to_be_bytes());
         key.extend_from_slice(&index.to_be_bytes());
@@ -36,7 +36,7 @@ impl TableKey {
 
     /// All keys with a storage ID: those of one table, or of its whole group.
     pub fn table_span(storage: u32) -> Span {
-        Span::prefix(&TableKey::prefix(storage, 0)[..LENGTH - 4])
+        Span::prefix(&TableKey::prefix(storage, 0)[..PREFIX_LENGTH - 4])
     }
 
     /// Storage ID and index of a key, and the bytes of its columns; `None` if it is not a table's key.

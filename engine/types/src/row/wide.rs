@@ -1,4 +1,4 @@
-//! Rows whose large values lie apart, in the [`Envelope`] of the storage layer.
+//! Rows whose large values lie apart, in the [`LargeRow`] of the storage layer.
 //!
 //! The inline part of the envelope is a row without those columns. A large value is the payload of a field of class 5, without its
 //! length.
@@ -6,10 +6,10 @@
 //! Invariant: a value that is not attached is never taken for NULL. It is an error, or [`UNREAD`] where the caller asks for that.
 
 use super::codec::{BYTES, RowWriter, VERSION, decode_row, put_bytes, read_bytes, same_columns, skip_payload};
-use super::cursor::{Cursor, damaged};
+use super::cursor::{ByteCursor, damaged};
 use crate::error::{Error, Result, SqlState};
 use crate::{Type, Value};
-use quorate_storage::large_value::{Envelope, LargeValue, Reference};
+use quorate_storage::large_value::{LargeRow, LargeValue, LargeValueRef};
 use std::borrow::Cow;
 use std::collections::{BTreeMap, BinaryHeap};
 
@@ -38,7 +38,7 @@ pub struct InlineLimits {
 type Fields<'a> = BTreeMap<u32, (u8, &'a [u8])>;
 
 fn fields_of(row: &[u8]) -> Result<Fields<'_>> {
-    let mut cursor = Cursor(row.strip_prefix(&[VERSION]).ok_or_else(damaged)?);
+    let mut cursor = ByteCursor(row.strip_prefix(&[VERSION]).ok_or_else(damaged)?);
     let mut fields = Fields::new();
     let mut next = 0;
     while !cursor.0.is_empty() {
@@ -98,12 +98,12 @@ pub fn detach_values(
         fields.remove(&column);
         bytes -= length;
         let length = u32::try_from(length).map_err(|_| damaged())?;
-        values.insert(column, (Reference { column, length, token: new_token() }, Some(payload)));
+        values.insert(column, (LargeValueRef { column, length, token: new_token() }, Some(payload)));
     }
     if values.is_empty() {
         return Ok(None);
     }
-    Ok(Some(Envelope::encode(&row_of(fields)?, &Vec::from_iter(values.into_values()))))
+    Ok(Some(LargeRow::encode(&row_of(fields)?, &Vec::from_iter(values.into_values()))))
 }
 
 /// Any stored row as a plain one. It may lack the columns that are not wanted.
@@ -111,7 +111,7 @@ pub fn detach_values(
 /// # Errors
 /// XX001 if a wanted value is not attached.
 pub fn plain_row<'a>(row: &'a [u8], is_wanted: &dyn Fn(u32) -> bool) -> Result<Cow<'a, [u8]>> {
-    let Some(envelope) = Envelope::parse(row) else { return Ok(Cow::Borrowed(row)) };
+    let Some(envelope) = LargeRow::parse(row) else { return Ok(Cow::Borrowed(row)) };
     let mut wanted = envelope.values().filter(|(reference, _)| is_wanted(reference.column)).peekable();
     if wanted.peek().is_none() {
         return Ok(Cow::Borrowed(envelope.inline));
@@ -143,7 +143,7 @@ pub(super) fn decode_envelope(
     is_needed: &dyn Fn(u32) -> bool,
     out: &mut [Value],
 ) -> Result<()> {
-    let envelope = Envelope::parse(row).ok_or_else(damaged)?;
+    let envelope = LargeRow::parse(row).ok_or_else(damaged)?;
     decode_row(inline_part(row)?, wanted, out)?;
     for (reference, value) in envelope.values() {
         let Ok(at) = wanted.binary_search_by_key(&reference.column, |(id, ..)| *id) else { continue };
@@ -162,7 +162,7 @@ pub(super) fn same_in_envelopes(one: &[u8], other: &[u8], ids: &[u32]) -> Result
 
 /// The plain row in any stored one.
 fn inline_part(row: &[u8]) -> Result<&[u8]> {
-    let inline = Envelope::parse(row).map_or(row, |envelope| envelope.inline);
+    let inline = LargeRow::parse(row).map_or(row, |envelope| envelope.inline);
     if let [VERSION, ..] = inline { Ok(inline) } else { Err(damaged()) }
 }
 

@@ -11,9 +11,9 @@ mod query;
 mod query_text;
 mod vector;
 
-pub use query::{MAX_DISTANCE, Node, Op, Operand, Partial, Query, Term};
+pub use query::{MAX_DISTANCE, PartialQuery, QueryNode, QueryOp, QueryOperand, QueryTerm, TsQuery};
 pub use query_text::parse_query;
-pub use vector::{Lexeme, MAX_PLACE, MAX_POSITIONS, Position, VectorBuilder, lexemes};
+pub use vector::{Lexeme, MAX_PLACE, MAX_POSITIONS, VectorBuilder, WordPosition, lexemes};
 pub(crate) use vector::{parse_vector, receive_vector, write_vector};
 
 use crate::oid::Oid;
@@ -59,31 +59,31 @@ pub const CONFIGURATIONS: [&str; 29] = [
 
 /// A text search configuration, by its index in [`CONFIGURATIONS`].
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
-pub struct Configuration(pub usize);
+pub struct TsConfiguration(pub usize);
 
-impl Configuration {
-    pub const SIMPLE: Configuration = Configuration(0);
-    pub const ENGLISH: Configuration = Configuration(7);
+impl TsConfiguration {
+    pub const SIMPLE: TsConfiguration = TsConfiguration(0);
+    pub const ENGLISH: TsConfiguration = TsConfiguration(7);
 
     /// All configurations.
-    pub fn all() -> impl Iterator<Item = Configuration> {
-        (0..CONFIGURATIONS.len()).map(Configuration)
+    pub fn all() -> impl Iterator<Item = TsConfiguration> {
+        (0..CONFIGURATIONS.len()).map(TsConfiguration)
     }
 
     /// The configuration that a name in a string means.
-    pub fn named(name: &str) -> Option<Configuration> {
+    pub fn named(name: &str) -> Option<TsConfiguration> {
         let name = bare(name);
-        CONFIGURATIONS.iter().position(|known| known.eq_ignore_ascii_case(name)).map(Configuration)
+        CONFIGURATIONS.iter().position(|known| known.eq_ignore_ascii_case(name)).map(TsConfiguration)
     }
 
     /// The configuration whose dictionary has this name.
-    pub fn of_dictionary(name: &str) -> Option<Configuration> {
-        Configuration::all().find(|known| known.dictionary_name().eq_ignore_ascii_case(bare(name)))
+    pub fn of_dictionary(name: &str) -> Option<TsConfiguration> {
+        TsConfiguration::all().find(|known| known.dictionary_name().eq_ignore_ascii_case(bare(name)))
     }
 
     /// The configuration with this OID, or whose dictionary has it.
-    pub fn from_oid(oid: Oid) -> Option<Configuration> {
-        Configuration::all().find(|known| known.oid() == oid || known.dictionary_oid() == oid)
+    pub fn from_oid(oid: Oid) -> Option<TsConfiguration> {
+        TsConfiguration::all().find(|known| known.oid() == oid || known.dictionary_oid() == oid)
     }
 
     pub fn name(self) -> &'static str {
@@ -92,17 +92,17 @@ impl Configuration {
 
     /// The OID in `pg_ts_config`.
     pub fn oid(self) -> Oid {
-        if self == Configuration::SIMPLE { 3_748 } else { 13_700 + self.0 as Oid }
+        if self == TsConfiguration::SIMPLE { 3_748 } else { 13_700 + self.0 as Oid }
     }
 
     /// The name in `pg_ts_dict`.
     pub fn dictionary_name(self) -> String {
-        if self == Configuration::SIMPLE { "simple".to_owned() } else { format!("{}_stem", self.name()) }
+        if self == TsConfiguration::SIMPLE { "simple".to_owned() } else { format!("{}_stem", self.name()) }
     }
 
     /// The OID in `pg_ts_dict`.
     pub fn dictionary_oid(self) -> Oid {
-        if self == Configuration::SIMPLE { 3_765 } else { 13_750 + self.0 as Oid }
+        if self == TsConfiguration::SIMPLE { 3_765 } else { 13_750 + self.0 as Oid }
     }
 }
 

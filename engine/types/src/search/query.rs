@@ -18,7 +18,7 @@ const MAX_ITEMS: usize = 1 << 16;
 
 /// A word of a query.
 #[derive(Clone, Debug, PartialEq, Eq)]
-pub struct Term {
+pub struct QueryTerm {
     pub text: Text,
     /// One bit for each weight that may match; 0 for all.
     pub weights: u8,
@@ -26,7 +26,7 @@ pub struct Term {
     pub prefix: bool,
 }
 
-impl Term {
+impl QueryTerm {
     pub fn matches_word(&self, word: &str) -> bool {
         if self.prefix { word.starts_with(self.text.as_str()) } else { word == self.text.as_str() }
     }
@@ -38,102 +38,102 @@ impl Term {
 
 /// A binary operator.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
-pub enum Op {
+pub enum QueryOp {
     Or,
     And,
     /// The right side follows the left one at this distance.
     Phrase(u16),
 }
 
-impl Op {
+impl QueryOp {
     pub(super) fn precedence(self) -> u8 {
         match self {
-            Op::Or => 1,
-            Op::And => 2,
-            Op::Phrase(_) => 3,
+            QueryOp::Or => 1,
+            QueryOp::And => 2,
+            QueryOp::Phrase(_) => 3,
         }
     }
 }
 
 #[derive(Clone, Debug, PartialEq, Eq)]
 enum Item {
-    Term(Term),
+    Term(QueryTerm),
     Not,
     /// With the number of items of its right side.
-    Binary(Op, usize),
+    Binary(QueryOp, usize),
 }
 
 /// A query; it may be empty.
 #[derive(Clone, Debug, Default, PartialEq, Eq)]
-pub struct Query(Vec<Item>);
+pub struct TsQuery(Vec<Item>);
 
 /// A subtree, which is never empty.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
-pub struct Operand<'a>(&'a [Item]);
+pub struct QueryOperand<'a>(&'a [Item]);
 
 /// The root of a subtree.
-pub enum Node<'a> {
-    Term(&'a Term),
-    Not(Operand<'a>),
-    Binary(Operand<'a>, Op, Operand<'a>),
+pub enum QueryNode<'a> {
+    Term(&'a QueryTerm),
+    Not(QueryOperand<'a>),
+    Binary(QueryOperand<'a>, QueryOp, QueryOperand<'a>),
 }
 
-impl<'a> Operand<'a> {
-    pub fn node(self) -> Node<'a> {
+impl<'a> QueryOperand<'a> {
+    pub fn node(self) -> QueryNode<'a> {
         let (below, root) = self.0.split_at(self.0.len() - 1);
         match &root[0] {
-            Item::Term(term) => Node::Term(term),
-            Item::Not => Node::Not(Operand(below)),
+            Item::Term(term) => QueryNode::Term(term),
+            Item::Not => QueryNode::Not(QueryOperand(below)),
             Item::Binary(op, right) => {
                 let (left, right) = below.split_at(below.len() - right);
-                Node::Binary(Operand(left), *op, Operand(right))
+                QueryNode::Binary(QueryOperand(left), *op, QueryOperand(right))
             }
         }
     }
 
     fn write(self, around: u8, out: &mut String) {
         stack::deeper(|| match self.node() {
-            Node::Term(term) => {
+            QueryNode::Term(term) => {
                 write_word(&term.text, out);
                 out.push_str(if term.prefix || term.weights != 0 { ":" } else { "" });
                 out.push_str(if term.prefix { "*" } else { "" });
                 out.extend("ABCD".chars().zip([8, 4, 2, 1]).filter(|(_, bit)| term.weights & bit != 0).map(|it| it.0));
             }
-            Node::Not(input) => {
+            QueryNode::Not(input) => {
                 out.push('!');
                 input.write(4, out);
             }
-            Node::Binary(left, op, right) => {
+            QueryNode::Binary(left, op, right) => {
                 let own = op.precedence();
                 out.push_str(if own < around { "( " } else { "" });
                 left.write(own, out);
                 match op {
-                    Op::Or => out.push_str(" | "),
-                    Op::And => out.push_str(" & "),
-                    Op::Phrase(1) => out.push_str(" <-> "),
-                    Op::Phrase(distance) => out.push_str(&format!(" <{distance}> ")),
+                    QueryOp::Or => out.push_str(" | "),
+                    QueryOp::And => out.push_str(" & "),
+                    QueryOp::Phrase(1) => out.push_str(" <-> "),
+                    QueryOp::Phrase(distance) => out.push_str(&format!(" <{distance}> ")),
                 }
                 // Phrases are not associative.
-                right.write(own + u8::from(matches!(op, Op::Phrase(_))), out);
+                right.write(own + u8::from(matches!(op, QueryOp::Phrase(_))), out);
                 out.push_str(if own < around { " )" } else { "" });
             }
         });
     }
 }
 
-impl Query {
+impl TsQuery {
     /// The query of one word.
-    pub fn term(term: Term) -> Result<Query> {
+    pub fn term(term: QueryTerm) -> Result<TsQuery> {
         if term.text.len() > MAX_WORD {
             let message = format!("word is too long in tsquery: \"{}\"", term.text.as_str());
             return Err(Error::new(SqlState::PROGRAM_LIMIT_EXCEEDED, message));
         }
-        Ok(Query(vec![Item::Term(term)]))
+        Ok(TsQuery(vec![Item::Term(term)]))
     }
 
     /// The whole tree, unless the query is empty.
-    pub fn root(&self) -> Option<Operand<'_>> {
-        (!self.0.is_empty()).then_some(Operand(&self.0))
+    pub fn root(&self) -> Option<QueryOperand<'_>> {
+        (!self.0.is_empty()).then_some(QueryOperand(&self.0))
     }
 
     /// The number of words and operators.
@@ -142,12 +142,12 @@ impl Query {
     }
 
     /// The words from left to right.
-    pub fn terms(&self) -> impl Iterator<Item = &Term> {
+    pub fn terms(&self) -> impl Iterator<Item = &QueryTerm> {
         self.0.iter().filter_map(|item| if let Item::Term(term) = item { Some(term) } else { None })
     }
 
     /// The opposite; an empty query stays so.
-    pub fn negated(mut self) -> Result<Query> {
+    pub fn negated(mut self) -> Result<TsQuery> {
         if self.0.is_empty() {
             return Ok(self);
         }
@@ -156,7 +156,7 @@ impl Query {
     }
 
     /// Both queries under an operator; if one is empty, the other.
-    pub fn join(mut self, op: Op, right: Query) -> Result<Query> {
+    pub fn join(mut self, op: QueryOp, right: TsQuery) -> Result<TsQuery> {
         let length = right.0.len();
         let has_both = length > 0 && !self.0.is_empty();
         interrupt::spend(length)?;
@@ -165,7 +165,7 @@ impl Query {
         self.limited()
     }
 
-    fn limited(self) -> Result<Query> {
+    fn limited(self) -> Result<TsQuery> {
         if self.0.len() <= MAX_ITEMS {
             return Ok(self);
         }
@@ -174,14 +174,14 @@ impl Query {
     }
 
     /// The query in a stored value.
-    pub fn of(value: &Value) -> Result<Query> {
+    pub fn of(value: &Value) -> Result<TsQuery> {
         let Value::Bytea(bytes) = value else { return Err(malformed()) };
-        Query::decode(bytes, bytes.get(8..).ok_or_else(malformed)?)
+        TsQuery::decode(bytes, bytes.get(8..).ok_or_else(malformed)?)
     }
 
     /// The query in the binary form of the protocol.
-    pub(crate) fn receive(bytes: &[u8]) -> Result<Query> {
-        Query::decode(bytes, bytes.get(4..).ok_or_else(malformed)?)
+    pub(crate) fn receive(bytes: &[u8]) -> Result<TsQuery> {
+        TsQuery::decode(bytes, bytes.get(4..).ok_or_else(malformed)?)
     }
 
     /// Appends the binary form of a stored value.
@@ -191,7 +191,7 @@ impl Query {
         }
     }
 
-    fn decode(mut head: &[u8], mut rest: &[u8]) -> Result<Query> {
+    fn decode(mut head: &[u8], mut rest: &[u8]) -> Result<TsQuery> {
         let count = u32::from_be_bytes(take(&mut head).ok_or_else(malformed)?);
         let items: Option<Vec<Item>> = (0..count).map(|_| take_item(&mut rest)).collect();
         let mut items = items.filter(|_| rest.is_empty()).ok_or_else(malformed)?;
@@ -209,7 +209,7 @@ impl Query {
             };
             sizes.push(below + 1);
         }
-        if sizes.len() > 1 { Err(malformed()) } else { Query(items).limited() }
+        if sizes.len() > 1 { Err(malformed()) } else { TsQuery(items).limited() }
     }
 
     /// The stored value.
@@ -224,9 +224,11 @@ impl Query {
                     bytes.push(0);
                 }
                 Item::Not => bytes.extend([2, 1]),
-                Item::Binary(Op::And, _) => bytes.extend([2, 2]),
-                Item::Binary(Op::Or, _) => bytes.extend([2, 3]),
-                Item::Binary(Op::Phrase(distance), _) => bytes.extend([2, 4].into_iter().chain(distance.to_be_bytes())),
+                Item::Binary(QueryOp::And, _) => bytes.extend([2, 2]),
+                Item::Binary(QueryOp::Or, _) => bytes.extend([2, 3]),
+                Item::Binary(QueryOp::Phrase(distance), _) => {
+                    bytes.extend([2, 4].into_iter().chain(distance.to_be_bytes()))
+                }
             }
         }
         Value::Bytea(bytes.into())
@@ -245,14 +247,14 @@ fn take_item(rest: &mut &[u8]) -> Option<Item> {
         [1, weights @ 0..16] => {
             let [prefix] = take::<1>(rest)?;
             let word = take_word(rest).filter(|word| (1..=MAX_WORD).contains(&word.len()))?;
-            Item::Term(Term { text: Text::new(word), weights, prefix: prefix != 0 })
+            Item::Term(QueryTerm { text: Text::new(word), weights, prefix: prefix != 0 })
         }
         [2, 1] => Item::Not,
-        [2, 2] => Item::Binary(Op::And, 0),
-        [2, 3] => Item::Binary(Op::Or, 0),
+        [2, 2] => Item::Binary(QueryOp::And, 0),
+        [2, 3] => Item::Binary(QueryOp::Or, 0),
         [2, 4] => {
             let distance = Some(u16::from_be_bytes(take(rest)?)).filter(|distance| *distance <= MAX_DISTANCE)?;
-            Item::Binary(Op::Phrase(distance), 0)
+            Item::Binary(QueryOp::Phrase(distance), 0)
         }
         _ => return None,
     })
@@ -261,40 +263,40 @@ fn take_item(rest: &mut &[u8]) -> Option<Item> {
 /// A query from which stop words are left out. The positions that they took at its ends widen the phrases that it
 /// becomes part of. The default is one stop word.
 #[derive(Clone, Debug, Default)]
-pub struct Partial {
-    pub query: Query,
+pub struct PartialQuery {
+    pub query: TsQuery,
     before: u16,
     after: u16,
 }
 
-impl From<Query> for Partial {
-    fn from(query: Query) -> Partial {
-        Partial { query, before: 0, after: 0 }
+impl From<TsQuery> for PartialQuery {
+    fn from(query: TsQuery) -> PartialQuery {
+        PartialQuery { query, before: 0, after: 0 }
     }
 }
 
-impl Partial {
-    pub fn negated(self) -> Result<Partial> {
-        Ok(Partial { query: self.query.negated()?, ..self })
+impl PartialQuery {
+    pub fn negated(self) -> Result<PartialQuery> {
+        Ok(PartialQuery { query: self.query.negated()?, ..self })
     }
 
-    pub fn join(self, op: Op, right: Partial) -> Result<Partial> {
+    pub fn join(self, op: QueryOp, right: PartialQuery) -> Result<PartialQuery> {
         let sum = |a: u16, b: u16, c: u16| (a + b + c).min(MAX_DISTANCE);
         let (op, before, after) = match (op, self.query.0.is_empty(), right.query.0.is_empty()) {
-            (Op::Phrase(distance), true, true) => {
+            (QueryOp::Phrase(distance), true, true) => {
                 let width = sum(self.before, distance, right.before);
                 (op, width, width)
             }
-            (Op::Phrase(distance), true, false) => (op, sum(self.before, distance, right.before), right.after),
-            (Op::Phrase(distance), false, true) => (op, self.before, sum(self.after, distance, right.after)),
-            (Op::Phrase(distance), false, false) => {
-                (Op::Phrase(sum(self.after, distance, right.before)), self.before, right.after)
+            (QueryOp::Phrase(distance), true, false) => (op, sum(self.before, distance, right.before), right.after),
+            (QueryOp::Phrase(distance), false, true) => (op, self.before, sum(self.after, distance, right.after)),
+            (QueryOp::Phrase(distance), false, false) => {
+                (QueryOp::Phrase(sum(self.after, distance, right.before)), self.before, right.after)
             }
             (_, true, true) => (op, self.before.max(right.before), self.before.max(right.before)),
             (_, true, false) => (op, right.before, right.after),
             (_, false, true) => (op, self.before, self.after),
             (_, false, false) => (op, 0, 0),
         };
-        Ok(Partial { query: self.query.join(op, right.query)?, before, after })
+        Ok(PartialQuery { query: self.query.join(op, right.query)?, before, after })
     }
 }

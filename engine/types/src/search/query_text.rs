@@ -1,6 +1,6 @@
 //! The text form of `tsquery`: words with `:*AB`, the operators `!`, `<->`, `<2>`, `&` and `|`, and parentheses.
 
-use super::{MAX_DISTANCE, Op, Partial, Position, Query, Term, read_word};
+use super::{MAX_DISTANCE, PartialQuery, QueryOp, QueryTerm, TsQuery, WordPosition, read_word};
 use crate::error::{Error, Result, SqlState};
 use crate::interrupt;
 
@@ -8,15 +8,15 @@ use crate::interrupt;
 enum Pending {
     Open,
     Not,
-    Binary(Partial, Op),
+    Binary(PartialQuery, QueryOp),
 }
 
 /// Reads a query. `expand` makes an operand of each word: the word itself, or its normal forms.
-pub fn parse_query(text: &str, expand: &mut dyn FnMut(Term) -> Result<Partial>) -> Result<Query> {
+pub fn parse_query(text: &str, expand: &mut dyn FnMut(QueryTerm) -> Result<PartialQuery>) -> Result<TsQuery> {
     let wrong = |what: &str| Error::new(SqlState::SYNTAX_ERROR, format!("{what} in tsquery: \"{text}\""));
     let (mut rest, mut pending) = (text.trim_start(), Vec::new());
     if rest.is_empty() {
-        return Ok(Query::default());
+        return Ok(TsQuery::default());
     }
     loop {
         interrupt::spend(1)?;
@@ -43,7 +43,7 @@ pub fn parse_query(text: &str, expand: &mut dyn FnMut(Term) -> Result<Partial>) 
 }
 
 /// Applies the pending operators that bind at least as tightly as `precedence`, up to the nearest parenthesis.
-fn reduce(pending: &mut Vec<Pending>, mut operand: Partial, precedence: u8) -> Result<Partial> {
+fn reduce(pending: &mut Vec<Pending>, mut operand: PartialQuery, precedence: u8) -> Result<PartialQuery> {
     loop {
         operand = match pending.pop() {
             Some(Pending::Not) => operand.negated()?,
@@ -56,30 +56,30 @@ fn reduce(pending: &mut Vec<Pending>, mut operand: Partial, precedence: u8) -> R
     }
 }
 
-fn read_term(rest: &mut &str) -> Option<Term> {
+fn read_term(rest: &mut &str) -> Option<QueryTerm> {
     if rest.starts_with(':') {
         return None;
     }
     let word = read_word(rest, |next| "!&|()<".contains(next))?;
-    let mut term = Term { text: word.into(), weights: 0, prefix: false };
+    let mut term = QueryTerm { text: word.into(), weights: 0, prefix: false };
     if let Some(flags) = rest.strip_prefix(':') {
-        *rest = flags.trim_start_matches(|next| next == '*' || Position::weight_of(next).is_some());
+        *rest = flags.trim_start_matches(|next| next == '*' || WordPosition::weight_of(next).is_some());
         let flags = &flags[..flags.len() - rest.len()];
         term.prefix = flags.contains('*');
-        term.weights = flags.chars().filter_map(Position::weight_of).fold(0, |bits, weight| bits | 1 << weight);
+        term.weights = flags.chars().filter_map(WordPosition::weight_of).fold(0, |bits, weight| bits | 1 << weight);
     }
     *rest = rest.trim_start();
     Some(term)
 }
 
-fn read_operator(rest: &mut &str) -> Result<Option<Op>> {
+fn read_operator(rest: &mut &str) -> Result<Option<QueryOp>> {
     let (op, after) = if let Some(after) = rest.strip_prefix(['&', '|']) {
-        (if rest.starts_with('&') { Op::And } else { Op::Or }, after)
+        (if rest.starts_with('&') { QueryOp::And } else { QueryOp::Or }, after)
     } else {
         match rest.strip_prefix('<').and_then(|inner| inner.split_once('>')) {
-            Some(("-", after)) => (Op::Phrase(1), after),
+            Some(("-", after)) => (QueryOp::Phrase(1), after),
             Some((digits, after)) if !digits.is_empty() && digits.bytes().all(|byte| byte.is_ascii_digit()) => {
-                (Op::phrase(digits.parse().unwrap_or(i64::MAX))?, after)
+                (QueryOp::phrase(digits.parse().unwrap_or(i64::MAX))?, after)
             }
             _ => return Ok(None),
         }
@@ -88,14 +88,16 @@ fn read_operator(rest: &mut &str) -> Result<Option<Op>> {
     Ok(Some(op))
 }
 
-impl Op {
+impl QueryOp {
     /// The phrase operator with a distance that a user gives.
-    pub fn phrase(distance: i64) -> Result<Op> {
-        u16::try_from(distance).ok().filter(|distance| *distance <= MAX_DISTANCE).map(Op::Phrase).ok_or_else(|| {
-            let message = format!(
-                "distance in phrase operator must be an integer value between zero and {MAX_DISTANCE} inclusive"
-            );
-            Error::new(SqlState::INVALID_PARAMETER_VALUE, message)
-        })
+    pub fn phrase(distance: i64) -> Result<QueryOp> {
+        u16::try_from(distance).ok().filter(|distance| *distance <= MAX_DISTANCE).map(QueryOp::Phrase).ok_or_else(
+            || {
+                let message = format!(
+                    "distance in phrase operator must be an integer value between zero and {MAX_DISTANCE} inclusive"
+                );
+                Error::new(SqlState::INVALID_PARAMETER_VALUE, message)
+            },
+        )
     }
 }

@@ -6,7 +6,7 @@
 
 use super::{MAX_WORD, read_word, take, take_word, write_word};
 use crate::binary::malformed;
-use crate::budget::Budget;
+use crate::budget::ValueBudget;
 use crate::error::{Error, Result, SqlState};
 use crate::{Text, Value};
 use std::fmt::Write;
@@ -19,12 +19,12 @@ const MAX_BYTES: usize = (1 << 20) - 1;
 
 /// The position of a word, from 1, with its weight in the upper two bits.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
-pub struct Position(u16);
+pub struct WordPosition(u16);
 
-impl Position {
+impl WordPosition {
     /// A position with the weight 0 (D) to 3 (A).
-    pub fn new(place: usize, weight: u8) -> Position {
-        Position(u16::from(weight) << 14 | place.min(usize::from(MAX_PLACE)) as u16)
+    pub fn new(place: usize, weight: u8) -> WordPosition {
+        WordPosition(u16::from(weight) << 14 | place.min(usize::from(MAX_PLACE)) as u16)
     }
 
     pub fn place(self) -> usize {
@@ -55,8 +55,8 @@ pub struct Lexeme<'a> {
 
 impl<'a> Lexeme<'a> {
     /// Ascending; none if the vector was stripped.
-    pub fn positions(self) -> impl ExactSizeIterator<Item = Position> + 'a {
-        self.positions.iter().map(|bytes| Position(u16::from_be_bytes(*bytes)))
+    pub fn positions(self) -> impl ExactSizeIterator<Item = WordPosition> + 'a {
+        self.positions.iter().map(|bytes| WordPosition(u16::from_be_bytes(*bytes)))
     }
 
     pub fn has_positions(self) -> bool {
@@ -81,12 +81,12 @@ pub fn lexemes(vector: &Value) -> impl Iterator<Item = Lexeme<'_>> {
 /// Collects words in any order and with repetitions.
 #[derive(Default)]
 pub struct VectorBuilder {
-    words: Vec<(Text, Option<Position>)>,
-    budget: Budget,
+    words: Vec<(Text, Option<WordPosition>)>,
+    budget: ValueBudget,
 }
 
 impl VectorBuilder {
-    pub fn push(&mut self, word: &str, position: Option<Position>) -> Result<()> {
+    pub fn push(&mut self, word: &str, position: Option<WordPosition>) -> Result<()> {
         if word.len() > MAX_WORD {
             let message = format!("word is too long ({} bytes, max {MAX_WORD} bytes)", word.len());
             return Err(Error::new(SqlState::PROGRAM_LIMIT_EXCEEDED, message));
@@ -97,17 +97,17 @@ impl VectorBuilder {
     }
 
     /// Adds a word at all these positions, or without one if there is none.
-    pub fn push_all(&mut self, word: &str, mut positions: impl Iterator<Item = Position>) -> Result<()> {
+    pub fn push_all(&mut self, word: &str, mut positions: impl Iterator<Item = WordPosition>) -> Result<()> {
         self.push(word, positions.next())?;
         positions.try_for_each(|position| self.push(word, Some(position)))
     }
 
     /// The vector, with at most `most` positions for a word. A position that is given twice has the greater weight.
     pub fn finish(mut self, most: usize) -> Result<Value> {
-        let order = |position: &Option<Position>| position.map(|it| (it.place(), 3 - it.weight()));
+        let order = |position: &Option<WordPosition>| position.map(|it| (it.place(), 3 - it.weight()));
         #[expect(clippy::disallowed_methods, reason = "a hot sort")]
         self.words.sort_unstable_by(|a, b| a.0.as_str().cmp(b.0.as_str()).then_with(|| order(&a.1).cmp(&order(&b.1))));
-        self.words.dedup_by(|a, b| a.0 == b.0 && a.1.map(Position::place) == b.1.map(Position::place));
+        self.words.dedup_by(|a, b| a.0 == b.0 && a.1.map(WordPosition::place) == b.1.map(WordPosition::place));
         let (mut bytes, mut count) = (vec![0; 4], 0u32);
         for same in self.words.chunk_by(|a, b| a.0 == b.0) {
             let positions = || same.iter().filter_map(|(_, position)| *position).take(most);
@@ -149,15 +149,15 @@ pub(crate) fn parse_vector(text: &str) -> Result<Value> {
     vector.finish(MAX_POSITIONS)
 }
 
-fn parse_position(written: &str) -> Option<Position> {
+fn parse_position(written: &str) -> Option<WordPosition> {
     let letter = written.trim_start_matches(|next: char| next.is_ascii_digit());
     let digits = Some(&written[..written.len() - letter.len()]).filter(|digits| !digits.is_empty())?;
     let weight = match letter {
         "" => 0,
         "*" => 3,
-        _ => Position::weight_of(letter.parse().ok()?)?,
+        _ => WordPosition::weight_of(letter.parse().ok()?)?,
     };
-    Some(Position::new(digits.parse().unwrap_or(usize::MAX), weight))
+    Some(WordPosition::new(digits.parse().unwrap_or(usize::MAX), weight))
 }
 
 pub(crate) fn write_vector(vector: &Value, out: &mut String) {

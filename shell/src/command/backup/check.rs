@@ -1,9 +1,9 @@
 //! `quorate check`: CHECK CLUSTER or CHECK TABLE, with an exit code.
 
-use super::super::Context;
-use super::super::cluster::{Answer, print_rows};
-use super::statement::Statement;
-use crate::client::Rows;
+use super::super::CommandContext;
+use super::super::cluster::{QueryAnswer, print_rows};
+use super::statement::StatementBuilder;
+use crate::client::RowCollector;
 use crate::exit::{Exit, Failure};
 use clap::Args;
 use quorate::sql::catalog::{parse_qualified, quote_ident};
@@ -28,18 +28,18 @@ pub struct CheckArgs {
     database: Option<String>,
     /// Output format
     #[arg(long, value_enum, default_value_t)]
-    format: Answer,
+    format: QueryAnswer,
 }
 
 /// Runs the command.
-pub fn run(context: &Context, args: &CheckArgs) -> Result<(), Failure> {
+pub fn run(context: &CommandContext, args: &CheckArgs) -> Result<(), Failure> {
     let name = |table: &String| match parse_qualified(table) {
         Some(parts) => Ok(parts.iter().map(|part| quote_ident(part)).collect::<Vec<_>>().join(".")),
         None => Err(Failure::new(Exit::Usage, format!("\"{table}\" is no name of a table"))),
     };
     let tables = args.table.iter().map(name).collect::<Result<Vec<_>, _>>()?;
     let sql = if tables.is_empty() { "CHECK CLUSTER".to_owned() } else { format!("CHECK TABLE {}", tables.join(", ")) };
-    let statement = Statement { label: "check", sql, database: args.database.clone(), relay: None };
+    let statement = StatementBuilder { label: "check", sql, database: args.database.clone(), relay: None };
     let findings = statement.run_at(context, &super::existing(Some(&args.target))?)?;
     let verdict = judge(&findings);
     print_rows("findings", findings, args.format, context)?;
@@ -47,7 +47,7 @@ pub fn run(context: &Context, args: &CheckArgs) -> Result<(), Failure> {
 }
 
 /// Fails if a finding is a difference, or something could not be checked.
-pub(super) fn judge(findings: &Rows) -> Result<(), Failure> {
+pub(super) fn judge(findings: &RowCollector) -> Result<(), Failure> {
     let with =
         |status| findings.rows.iter().filter(|row| row.get(2).and_then(Option::as_deref) == Some(status)).count();
     match (with("failed"), with("not checked")) {

@@ -1,12 +1,12 @@
 //! `quorate backup list`, `verify` and `expire`: this process opens the store itself.
 
-use super::super::cluster::{Answer, print_rows};
-use super::super::sql::Opened;
+use super::super::cluster::{QueryAnswer, print_rows};
+use super::super::sql::OpenedTarget;
 use super::super::units::counted;
-use super::super::{Context, runtime, units};
-use super::statement::Statement;
+use super::super::{CommandContext, runtime, units};
+use super::statement::StatementBuilder;
 use super::store::StoreFlags;
-use crate::client::{Address, Column, Kind, Rows, SqlError};
+use crate::client::{Address, Column, ColumnKind, RowCollector, SqlError};
 use crate::exit::{Exit, Failure};
 use clap::Args;
 use indicatif::HumanBytes;
@@ -30,7 +30,7 @@ pub(super) struct ListArgs {
     dest: String,
     /// Output format
     #[arg(long, value_enum, default_value_t)]
-    format: Answer,
+    format: QueryAnswer,
     #[command(flatten)]
     store: StoreFlags,
 }
@@ -63,10 +63,10 @@ fn failure(error: quorate::Error) -> Failure {
     SqlError::of_session(&error).into()
 }
 
-pub(super) fn list(context: &Context, args: &ListArgs) -> Result<(), Failure> {
+pub(super) fn list(context: &CommandContext, args: &ListArgs) -> Result<(), Failure> {
     let store = args.store.store(&args.dest, None)?;
     let windows = runtime()?.block_on(store.list()).map_err(failure)?;
-    let number = |name: &str| Column { kind: Kind::Number, ..Column::text(name) };
+    let number = |name: &str| Column { kind: ColumnKind::Number, ..Column::text(name) };
     let columns = vec![
         Column::text("source"),
         number("first_id"),
@@ -81,10 +81,10 @@ pub(super) fn list(context: &Context, args: &ListArgs) -> Result<(), Failure> {
         let ends = [it.first_id.to_string(), time(it.first_time), it.last_id.to_string(), time(it.last_time)];
         [it.source].into_iter().chain(ends).chain([it.layers.to_string(), it.bytes.to_string()]).map(Some).collect()
     };
-    print_rows("backups", Rows { columns, rows: windows.into_iter().map(row).collect() }, args.format, context)
+    print_rows("backups", RowCollector { columns, rows: windows.into_iter().map(row).collect() }, args.format, context)
 }
 
-pub(super) fn verify(context: &Context, args: &VerifyArgs) -> Result<(), Failure> {
+pub(super) fn verify(context: &CommandContext, args: &VerifyArgs) -> Result<(), Failure> {
     let (store, runtime, bar) = (args.store.store(&args.dest, None)?, runtime()?, context.bar("verify"));
     let found = runtime.block_on(store.verify(|done, total| {
         bar.set_length(total);
@@ -108,22 +108,22 @@ pub(super) fn verify(context: &Context, args: &VerifyArgs) -> Result<(), Failure
     Ok(())
 }
 
-fn restore_and_check(context: &Context, runtime: &Runtime, store: &Store, source: &str) -> Result<(), Failure> {
+fn restore_and_check(context: &CommandContext, runtime: &Runtime, store: &Store, source: &str) -> Result<(), Failure> {
     let sql = RestoreOptions::default().source(source).sql(store).map_err(failure)?;
     let folder = tempfile::tempdir()?;
-    let opened = Opened::open(runtime, &Address::Directory(folder.path().to_owned()))?;
+    let opened = OpenedTarget::open(runtime, &Address::Directory(folder.path().to_owned()))?;
     let run = |label, sql| {
-        let statement = Statement { label, sql, database: None, relay: None };
+        let statement = StatementBuilder { label, sql, database: None, relay: None };
         runtime.block_on(statement.run(context, opened.connector.as_ref()))
     };
     let findings = run("restore", sql).and_then(|_| run("check", "CHECK CLUSTER".to_owned()));
     opened.close(runtime)?;
     let findings = findings?;
     super::check::judge(&findings)
-        .or_else(|failure| print_rows("findings", findings, Answer::Table, context).and(Err(failure)))
+        .or_else(|failure| print_rows("findings", findings, QueryAnswer::Table, context).and(Err(failure)))
 }
 
-pub(super) fn expire(context: &Context, args: &ExpireArgs) -> Result<(), Failure> {
+pub(super) fn expire(context: &CommandContext, args: &ExpireArgs) -> Result<(), Failure> {
     let gone = runtime()?.block_on(args.store.store(&args.dest, None)?.expire(args.keep)).map_err(failure)?;
     context.note(&format!(
         "Deleted {} manifests and {} pieces: {}.",

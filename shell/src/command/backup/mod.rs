@@ -12,14 +12,14 @@ mod statement;
 mod store;
 
 use super::units::counted;
-use super::{Context, runtime, units};
+use super::{CommandContext, runtime, units};
 use crate::client::Address;
 use crate::exit::{Exit, Failure};
 use clap::{Args, Subcommand};
 use indicatif::HumanBytes;
 use quorate::SqlState;
 use quorate::backup::{BackupOptions, Store};
-use statement::{Statement, cell, count};
+use statement::{StatementBuilder, cell, count};
 use std::time::Duration;
 use store::StoreFlags;
 use tokio::time::Instant;
@@ -95,7 +95,7 @@ impl BackupArgs {
 }
 
 /// Runs `quorate backup`.
-pub fn run(context: &Context, args: &BackupArgs) -> Result<(), Failure> {
+pub fn run(context: &CommandContext, args: &BackupArgs) -> Result<(), Failure> {
     match &args.command {
         Some(Command::List(args)) => return inspect::list(context, args),
         Some(Command::Verify(args)) => return inspect::verify(context, args),
@@ -113,7 +113,7 @@ pub fn run(context: &Context, args: &BackupArgs) -> Result<(), Failure> {
     let store = if args.stop { args.store.named(dest, None)? } else { args.store.store(dest, relay.as_ref())? };
     let store = if args.shared { store.shared() } else { store };
     let run = |options: BackupOptions, relay| {
-        Statement { label: "backup", sql: options.sql(&store), database: None, relay }.run_at(context, &target)
+        StatementBuilder { label: "backup", sql: options.sql(&store), database: None, relay }.run_at(context, &target)
     };
     let began = Instant::now();
     let rows = run(args.options(), relay)?;

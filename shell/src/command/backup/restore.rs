@@ -1,8 +1,8 @@
 //! `quorate restore`: into a new directory, a directory that exists, or a running cluster.
 
 use super::super::units::counted;
-use super::super::{Context, local};
-use super::statement::{Statement, cell, count};
+use super::super::{CommandContext, local};
+use super::statement::{StatementBuilder, cell, count};
 use super::store::{self, StoreFlags};
 use crate::client::Address;
 use crate::exit::{Exit, Failure};
@@ -57,14 +57,14 @@ impl RestoreArgs {
 }
 
 /// Runs the command.
-pub fn run(context: &Context, args: &RestoreArgs) -> Result<(), Failure> {
+pub fn run(context: &CommandContext, args: &RestoreArgs) -> Result<(), Failure> {
     let target = Address::parse(Some(&args.target));
     let relay = store::relay(&target, &args.src, false).filter(|_| !args.shared);
     let store = args.store.store(&args.src, relay.as_ref())?;
     let sql = args.options().sql(&if args.shared { store.shared() } else { store });
     let sql = sql.map_err(|error| Failure::new(Exit::Usage, error.message()))?;
     let database = args.database.clone().filter(|_| args.table.is_some());
-    let (statement, began) = (Statement { label: "restore", sql, database, relay }, Instant::now());
+    let (statement, began) = (StatementBuilder { label: "restore", sql, database, relay }, Instant::now());
     let rows = local::undoing_creation(&target, || statement.run_at(context, &target))?;
     let time = Some(cell(&rows, "time")).filter(|time| !time.is_empty()).map(|time| format!("{time} "));
     let (tables, loaded) = (counted(count(&rows, "tables"), "table"), counted(count(&rows, "rows"), "row"));

@@ -1,9 +1,11 @@
 //! Runs one long statement: with a progress bar from `quorate.jobs`, ^C to cancel it, and the relay to a local
 //! directory.
 
-use super::super::sql::Opened;
-use super::super::{Context, runtime};
-use crate::client::{Address, Column, Connection, Connector, ErrorKind, Notice, Receive, Row, Rows, SqlError, fetch};
+use super::super::sql::OpenedTarget;
+use super::super::{CommandContext, runtime};
+use crate::client::{
+    Address, Column, Connection, Connector, ErrorKind, Notice, ResultReceiver, Row, RowCollector, SqlError, fetch,
+};
 use crate::exit::Failure;
 use crate::render::harmless;
 use indicatif::{HumanCount, ProgressBar};
@@ -14,11 +16,11 @@ use std::io;
 use std::time::Duration;
 
 /// Interval at which the progress is polled.
-const REFRESH: Duration = Duration::from_millis(400);
+const REFRESH_INTERVAL: Duration = Duration::from_millis(400);
 /// The most connections that are opened in search of one node.
-const ATTEMPTS: usize = 100;
+const MAX_ATTEMPTS: usize = 100;
 
-pub(super) struct Statement {
+pub(super) struct StatementBuilder {
     /// The word before the bar.
     pub label: &'static str,
     pub sql: String,
@@ -27,18 +29,22 @@ pub(super) struct Statement {
     pub relay: Option<RelayClient>,
 }
 
-impl Statement {
+impl StatementBuilder {
     /// Opens the target, runs the statement, and closes it.
-    pub(super) fn run_at(&self, context: &Context, target: &Address) -> Result<Rows, Failure> {
+    pub(super) fn run_at(&self, context: &CommandContext, target: &Address) -> Result<RowCollector, Failure> {
         let runtime = runtime()?;
-        let opened = Opened::open(&runtime, target)?;
+        let opened = OpenedTarget::open(&runtime, target)?;
         let done = runtime.block_on(self.run(context, opened.connector.as_ref()));
         let closed = opened.close(&runtime);
         let rows = done?;
         closed.map(|()| rows)
     }
 
-    pub(super) async fn run(&self, context: &Context, connector: &dyn Connector) -> Result<Rows, SqlError> {
+    pub(super) async fn run(
+        &self,
+        context: &CommandContext,
+        connector: &dyn Connector,
+    ) -> Result<RowCollector, SqlError> {
         let mut connection = connector.connect(self.database.as_deref()).await?;
         let second = match self.relay {
             Some(_) => Some(self.connect_beside(connector, connection.as_mut()).await?),
@@ -85,7 +91,7 @@ impl Statement {
         let node = node_of(first).await?;
         // These stay open meanwhile, or a balancer that counts connections would never come back to that node.
         let mut elsewhere: Vec<Box<dyn Connection>> = Vec::new();
-        while elsewhere.len() < ATTEMPTS {
+        while elsewhere.len() < MAX_ATTEMPTS {
             let mut second = connector.connect(self.database.as_deref()).await?;
             if node_of(second.as_mut()).await? == node {
                 for other in &mut elsewhere {
@@ -114,11 +120,11 @@ impl Statement {
         let sql = format!(
             "SELECT greatest(rows_read, rows_written), done, total, unit, error FROM quorate.jobs WHERE session = {session}"
         );
-        tokio::time::sleep(REFRESH).await;
+        tokio::time::sleep(REFRESH_INTERVAL).await;
         if !bar.is_hidden()
             && let Ok(mut connection) = connector.connect(self.database.as_deref()).await
         {
-            bar.enable_steady_tick(REFRESH);
+            bar.enable_steady_tick(REFRESH_INTERVAL);
             while let Ok(mut rows) = fetch(connection.as_mut(), &sql).await {
                 if let Some([rows, done, total, unit, error]) = rows.pop().as_deref() {
                     let number = |field: &Option<String>| field.as_ref().and_then(|it| it.parse().ok()).unwrap_or(0u64);
@@ -129,7 +135,7 @@ impl Statement {
                     let trouble = error.as_ref().map(|error| format!("trying again: {}", harmless(error)));
                     bar.set_message(trouble.unwrap_or_else(|| format!("{} rows{stage}", HumanCount(rows))));
                 }
-                tokio::time::sleep(REFRESH).await;
+                tokio::time::sleep(REFRESH_INTERVAL).await;
             }
         }
         pending().await
@@ -142,22 +148,22 @@ async fn node_of(connection: &mut dyn Connection) -> Result<Vec<Row>, SqlError> 
 }
 
 /// A field of the first row.
-pub(super) fn cell<'r>(rows: &'r Rows, column: &str) -> &'r str {
+pub(super) fn cell<'r>(rows: &'r RowCollector, column: &str) -> &'r str {
     let place = rows.columns.iter().position(|known| known.name == column);
     place.and_then(|place| rows.rows.first()?.get(place)?.as_deref()).unwrap_or_default()
 }
 
-pub(super) fn count(rows: &Rows, column: &str) -> u64 {
+pub(super) fn count(rows: &RowCollector, column: &str) -> u64 {
     cell(rows, column).parse().unwrap_or_default()
 }
 
 #[derive(Default)]
 struct Received {
-    rows: Rows,
+    rows: RowCollector,
     notices: Vec<Notice>,
 }
 
-impl Receive for Received {
+impl ResultReceiver for Received {
     fn columns(&mut self, columns: Vec<Column>) -> io::Result<()> {
         self.rows.columns(columns)
     }

@@ -1,14 +1,14 @@
 //! `quorate bench distance`: the round trips of typical statements, between three nodes of this process that are far apart.
 
-use super::super::local::Cluster;
-use super::super::relay::Geography;
-use super::super::{Context, runtime, units};
+use super::super::local::LocalCluster;
+use super::super::relay::NodeGeography;
+use super::super::{CommandContext, runtime, units};
 use super::steps::say;
 use crate::exit::{Exit, Failure};
 use clap::Args;
 use quorate::node::Node;
-use quorate_bench::distance::{self, CASES, Layout};
-use quorate_bench::target::{Connection, Embedded, Target, TargetError};
+use quorate_bench::distance::{self, CASES, LeaderLayout};
+use quorate_bench::target::{Connection, EmbeddedTarget, Target, TargetError};
 use std::io::Write;
 use std::sync::Arc;
 use std::time::Duration;
@@ -21,7 +21,7 @@ Examples:
 /// The round trips that can be measured: below, processing counts too much, and above, calls time out.
 const ROUND_TRIPS: std::ops::RangeInclusive<Duration> = Duration::from_millis(5)..=Duration::from_millis(300);
 /// Time limit for the replicas and the leaders to get to their places, and the pause between two looks.
-const SETTLING: (Duration, Duration) = (Duration::from_secs(60), Duration::from_millis(500));
+const SETTLE_TIMEOUT: (Duration, Duration) = (Duration::from_secs(60), Duration::from_millis(500));
 
 /// Round trips of typical statements, through a node that is far from all leaders.
 #[derive(Debug, Args)]
@@ -42,7 +42,7 @@ fn round_trip(text: &str) -> Result<Duration, String> {
 /// Three regions at equal distances. The clients are in the second one, which leads nothing.
 struct Triangle(Duration);
 
-impl Geography for Triangle {
+impl NodeGeography for Triangle {
     fn locality(&self, node: usize) -> String {
         format!("region=r{},tier={}", node + 1, if node == 1 { "clients" } else { "data" })
     }
@@ -52,7 +52,7 @@ impl Geography for Triangle {
     }
 }
 
-pub(super) fn run(context: &Context, args: &DistanceArgs) -> Result<(), Failure> {
+pub(super) fn run(context: &CommandContext, args: &DistanceArgs) -> Result<(), Failure> {
     if !CASES.iter().any(|case| case.name.contains(&args.only)) {
         let names = Vec::from_iter(CASES.iter().map(|case| case.name)).join("; ");
         return Err(Failure::new(Exit::Usage, format!("no case has \"{}\" in its name", args.only))
@@ -60,7 +60,7 @@ pub(super) fn run(context: &Context, args: &DistanceArgs) -> Result<(), Failure>
     }
     runtime()?.block_on(async {
         say(context, &format!("starting 3 nodes in memory, {} ms apart", args.round_trip.as_millis()));
-        let started = Cluster::start_spread(3, false, Arc::new(Triangle(args.round_trip))).await;
+        let started = LocalCluster::start_spread(3, false, Arc::new(Triangle(args.round_trip))).await;
         let cluster = started.map_err(|error| Failure::of_start(&error))?;
         let measured = measure(&cluster, args).await;
         measured.and(cluster.shutdown().await.map_err(|error| Failure::of_start(&error)))
@@ -72,21 +72,21 @@ fn failed(error: TargetError) -> Failure {
 }
 
 fn unsettled() -> Failure {
-    Failure::new(Exit::TimedOut, format!("the cluster has not settled within {:?}", SETTLING.0))
+    Failure::new(Exit::TimedOut, format!("the cluster has not settled within {:?}", SETTLE_TIMEOUT.0))
 }
 
-async fn measure(cluster: &Cluster, args: &DistanceArgs) -> Result<(), Failure> {
+async fn measure(cluster: &LocalCluster, args: &DistanceArgs) -> Result<(), Failure> {
     let nodes = cluster.nodes();
-    let target = Embedded::new(&nodes, "");
+    let target = EmbeddedTarget::new(&nodes, "");
     let (mut near, mut far) = (target.connect(0).await.map_err(failed)?, target.connect(1).await.map_err(failed)?);
-    if !cluster.settle(SETTLING.0).await {
+    if !cluster.settle(SETTLE_TIMEOUT.0).await {
         return Err(unsettled());
     }
     near.batch("SELECT quorate.set_cluster_setting('preferred_locality', 'tier=data')").await.map_err(failed)?;
     distance::load(near.as_mut()).await.map_err(failed)?;
     place(&nodes, near.as_mut(), &[]).await?;
     writeln!(std::io::stdout(), "{:<36}{:>9}{:>13}{:>6}", "", "ms", "round trips", "aim")?;
-    let (mut numbers, mut layout) = (0, Layout::Together);
+    let (mut numbers, mut layout) = (0, LeaderLayout::Together);
     for case in CASES.iter().filter(|case| case.name.contains(&args.only)) {
         if std::mem::replace(&mut layout, case.layout) != case.layout {
             let apart = distance::spread(near.as_mut()).await.map_err(failed)?;
@@ -103,7 +103,7 @@ async fn measure(cluster: &Cluster, args: &DistanceArgs) -> Result<(), Failure> 
 async fn place(nodes: &[Node], connection: &mut dyn Connection, apart: &[u64]) -> Result<(), Failure> {
     let placing = async {
         loop {
-            tokio::time::sleep(SETTLING.1).await;
+            tokio::time::sleep(SETTLE_TIMEOUT.1).await;
             let mut is_placed = true;
             for row in connection.query("SELECT range_id, lease_holder FROM quorate.ranges").await.map_err(failed)? {
                 let (range, leader) = (row[0].int().cast_unsigned(), row[1].int().cast_unsigned());
@@ -118,5 +118,5 @@ async fn place(nodes: &[Node], connection: &mut dyn Connection, apart: &[u64]) -
             }
         }
     };
-    tokio::time::timeout(SETTLING.0, placing).await.map_err(|_| unsettled())?
+    tokio::time::timeout(SETTLE_TIMEOUT.0, placing).await.map_err(|_| unsettled())?
 }

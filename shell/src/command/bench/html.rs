@@ -3,7 +3,7 @@
 use maud::{DOCTYPE, Markup, PreEscaped, html};
 use quorate::http::chart::{Line, STYLE, Unit, chart, grouped};
 use quorate_bench::target::Target;
-use quorate_bench::tpcc::{Condition, Kind, Live, LiveType, Report};
+use quorate_bench::tpcc::{ConsistencyCondition, LiveCounters, LiveType, Report, TransactionKind};
 use std::collections::BTreeMap;
 use std::convert::Infallible;
 use std::sync::atomic::Ordering::Relaxed;
@@ -11,11 +11,11 @@ use std::time::Duration;
 use tokio::time::Instant;
 
 /// Maximum number of points in a chart.
-const POINTS: u32 = 600;
+const MAX_POINTS: u32 = 600;
 
 /// The time series of a run.
 #[derive(Default)]
-pub(super) struct Record {
+pub(super) struct TimeSeries {
     /// Seconds since the begin, and the counters of each kind of transaction then.
     ticks: Vec<(f64, [Counters; 5])>,
     /// Commits by path; empty if the servers do not count them.
@@ -30,9 +30,9 @@ struct Counters {
     latency: u64,
 }
 
-impl Record {
+impl TimeSeries {
     /// Notes the counters of a run of about this `length`, until the future is dropped.
-    pub(super) async fn follow(&mut self, live: &Live, length: Duration) -> Infallible {
+    pub(super) async fn follow(&mut self, live: &LiveCounters, length: Duration) -> Infallible {
         let read = |of: &LiveType| Counters {
             committed: of.committed.load(Relaxed),
             retries: of.retries.load(Relaxed),
@@ -41,7 +41,7 @@ impl Record {
         let began = Instant::now();
         loop {
             self.ticks.push((began.elapsed().as_secs_f64(), live.types().each_ref().map(read)));
-            tokio::time::sleep((length / POINTS).max(Duration::from_millis(500))).await;
+            tokio::time::sleep((length / MAX_POINTS).max(Duration::from_millis(500))).await;
         }
     }
 
@@ -55,7 +55,7 @@ impl Record {
     }
 
     /// One line of a chart. `value` gets the seconds between two ticks and the counters of that interval.
-    fn line(&self, kind: Kind, value: impl Fn(f64, Counters) -> Option<f64>) -> Line {
+    fn line(&self, kind: TransactionKind, value: impl Fn(f64, Counters) -> Option<f64>) -> Line {
         let between = |pair: &[(f64, [Counters; 5])]| {
             let (before, after) = (pair[0].1[kind as usize], pair[1].1[kind as usize]);
             let (committed, retries) = (after.committed - before.committed, after.retries - before.retries);
@@ -67,10 +67,10 @@ impl Record {
     fn charts(&self) -> Markup {
         let end = Unit::Milliseconds.show(self.ticks.last().map_or(0.0, |tick| tick.0.round() * 1e3));
         let ends = ["begin of the ramp", end.as_str()];
-        let orders = [self.line(Kind::NewOrder, |seconds, it| Some(it.committed as f64 * 60.0 / seconds))];
+        let orders = [self.line(TransactionKind::NewOrder, |seconds, it| Some(it.committed as f64 * 60.0 / seconds))];
         let mean = |_, it: Counters| (it.committed > 0).then(|| it.latency as f64 / 1e3 / it.committed as f64);
-        let latencies = Kind::ALL.map(|kind| self.line(kind, mean));
-        let retries = Kind::ALL.map(|kind| self.line(kind, |seconds, it| Some(it.retries as f64 / seconds)));
+        let latencies = TransactionKind::ALL.map(|kind| self.line(kind, mean));
+        let retries = TransactionKind::ALL.map(|kind| self.line(kind, |seconds, it| Some(it.retries as f64 / seconds)));
         html! {
             section.card { h2 { "New orders a minute" } (chart(&orders, Unit::Count, ends)) }
             .charts.pair {
@@ -99,7 +99,7 @@ impl Record {
 }
 
 /// The whole page.
-pub(super) fn page(report: &Report, record: &Record, conditions: &[Condition]) -> String {
+pub(super) fn page(report: &Report, record: &TimeSeries, conditions: &[ConsistencyCondition]) -> String {
     let page = html! {
         (DOCTYPE)
         html lang="en" {
@@ -155,12 +155,12 @@ fn transactions(report: &Report) -> Markup {
     }
 }
 
-fn consistency(conditions: &[Condition]) -> Markup {
+fn consistency(conditions: &[ConsistencyCondition]) -> Markup {
     html! {
         section.card {
             h2 { "Consistency conditions" }
             @if conditions.is_empty() { p.empty { "Not checked in this step: run " code { "quorate bench tpcc check" } "." } }
-            .scroll { table { @for Condition { clause, rule, violations } in conditions {
+            .scroll { table { @for ConsistencyCondition { clause, rule, violations } in conditions {
                 tr {
                     td.dim { (clause) } td.wraps { (rule) }
                     td.n { @if *violations == 0 { span.badge.ok { "holds" } } @else { span.badge.bad { (violations) " violations" } } }

@@ -7,11 +7,11 @@ mod scale;
 mod steps;
 mod target;
 
-use super::{Context, runtime, units};
+use super::{CommandContext, runtime, units};
 use crate::exit::Failure;
 use clap::{Args, Subcommand, ValueEnum};
-use quorate_bench::target::{Isolation, Protocol};
-use quorate_bench::tpcc::{Layout, Options, Pace};
+use quorate_bench::target::{Isolation, QueryProtocol};
+use quorate_bench::tpcc::{Options, SchemaLayout, TerminalPacing};
 use std::path::PathBuf;
 use std::time::Duration;
 
@@ -89,13 +89,13 @@ struct TpccArgs {
     ramp: Duration,
     /// none, spec, or a factor of the specification's keying and think times
     #[arg(long, default_value = "none", value_parser = pace)]
-    pace: Pace,
+    pace: TerminalPacing,
     /// serializable, repeatable-read or read-committed
     #[arg(long, default_value = "serializable")]
     isolation: Isolation,
     /// prepared, extended or simple (with --url)
     #[arg(long, default_value = "prepared")]
-    protocol: Protocol,
+    protocol: QueryProtocol,
     #[arg(long, default_value_t = 1)]
     seed: u64,
     /// Connections that load
@@ -122,8 +122,8 @@ struct TpccArgs {
 }
 
 impl TpccArgs {
-    fn layout(&self) -> Layout {
-        if self.partitioned { Layout::Partitioned } else { Layout::Plain }
+    fn layout(&self) -> SchemaLayout {
+        if self.partitioned { SchemaLayout::Partitioned } else { SchemaLayout::Plain }
     }
 
     fn options(&self) -> Options {
@@ -142,26 +142,26 @@ impl TpccArgs {
     }
 }
 
-fn pace(text: &str) -> Result<Pace, String> {
+fn pace(text: &str) -> Result<TerminalPacing, String> {
     match text {
-        "none" => Ok(Pace::None),
-        "spec" => Ok(Pace::Factor(1.0)),
+        "none" => Ok(TerminalPacing::None),
+        "spec" => Ok(TerminalPacing::Factor(1.0)),
         other => match other.parse::<f64>() {
-            Ok(factor) if factor.is_finite() && factor >= 0.0 => Ok(Pace::Factor(factor)),
+            Ok(factor) if factor.is_finite() && factor >= 0.0 => Ok(TerminalPacing::Factor(factor)),
             _ => Err("none, spec, or a factor such as 0.1".to_owned()),
         },
     }
 }
 
 /// Runs a benchmark.
-pub fn run(context: &Context, args: BenchArgs) -> Result<(), Failure> {
+pub fn run(context: &CommandContext, args: BenchArgs) -> Result<(), Failure> {
     let args = match args.what {
         What::Tpcc(args) => args,
         What::Distance(args) => return distance::run(context, &args),
         What::Scale(args) => return scale::run(context, &args),
     };
     let runtime = runtime()?;
-    let prepared = target::Prepared::open(context, &runtime, &args)?;
+    let prepared = target::PreparedTarget::open(context, &runtime, &args)?;
     let done = runtime.block_on(steps::run(context, &args, &prepared.target));
     done.and(prepared.close(&runtime))
 }
@@ -172,9 +172,9 @@ mod tests {
 
     #[test]
     fn paces_are_factors_of_the_specification() {
-        assert_eq!(pace("none"), Ok(Pace::None));
-        assert_eq!(pace("spec"), Ok(Pace::Factor(1.0)));
-        assert_eq!(pace("0.1"), Ok(Pace::Factor(0.1)));
+        assert_eq!(pace("none"), Ok(TerminalPacing::None));
+        assert_eq!(pace("spec"), Ok(TerminalPacing::Factor(1.0)));
+        assert_eq!(pace("0.1"), Ok(TerminalPacing::Factor(0.1)));
         assert!(pace("-1").is_err() && pace("fast").is_err());
     }
 }

@@ -1,8 +1,8 @@
 //! The progress of a benchmark: a line that is redrawn on a terminal, or periodic lines in a log.
 
-use super::super::Context;
+use super::super::CommandContext;
 use indicatif::{ProgressBar, ProgressDrawTarget, ProgressStyle};
-use quorate_bench::tpcc::{Live, Options, Progress};
+use quorate_bench::tpcc::{LiveCounters, LoadProgress, Options};
 use std::sync::Arc;
 use std::sync::atomic::Ordering;
 use std::time::Duration;
@@ -13,13 +13,13 @@ use tokio::time::Instant;
 /// Seconds between lines of a log.
 const LOG_EVERY: u32 = 5;
 
-/// A display that ends with [`Shown::finish`].
-pub(super) struct Shown {
+/// A display that ends with [`ProgressDisplay::finish`].
+pub(super) struct ProgressDisplay {
     bar: ProgressBar,
     task: JoinHandle<()>,
 }
 
-impl Shown {
+impl ProgressDisplay {
     pub(super) fn finish(self) {
         self.task.abort();
         self.bar.finish_and_clear();
@@ -28,11 +28,11 @@ impl Shown {
 
 /// Draws or logs the text of `line` once a second, until finished.
 fn show(
-    context: &Context,
+    context: &CommandContext,
     template: &str,
     length: u64,
     mut line: impl FnMut(&ProgressBar) -> String + Send + 'static,
-) -> Shown {
+) -> ProgressDisplay {
     let people = context.terminal.stderr && !context.global.quiet;
     let target = if people { ProgressDrawTarget::stderr() } else { ProgressDrawTarget::hidden() };
     let style = ProgressStyle::with_template(template).unwrap_or_else(|_| ProgressStyle::default_bar());
@@ -49,11 +49,11 @@ fn show(
             tokio::time::sleep(Duration::from_secs(1)).await;
         }
     });
-    Shown { bar, task }
+    ProgressDisplay { bar, task }
 }
 
 /// Rows loaded.
-pub(super) fn loading(context: &Context, progress: Arc<Progress>) -> Shown {
+pub(super) fn loading(context: &CommandContext, progress: Arc<LoadProgress>) -> ProgressDisplay {
     let began = Instant::now();
     show(context, "load   {bar:30} {percent:>3}%   {msg}", 100, move |bar| {
         let (done, total) = progress.rows();
@@ -66,7 +66,7 @@ pub(super) fn loading(context: &Context, progress: Arc<Progress>) -> Shown {
 }
 
 /// Transactions of the last second.
-pub(super) fn running(context: &Context, options: &Options, live: Arc<Live>) -> Shown {
+pub(super) fn running(context: &CommandContext, options: &Options, live: Arc<LiveCounters>) -> ProgressDisplay {
     let began = Instant::now();
     let ramp = options.ramp;
     let length = (options.ramp + options.duration).as_secs().max(1);
@@ -94,7 +94,7 @@ pub(super) fn running(context: &Context, options: &Options, live: Arc<Live>) -> 
 }
 
 /// The newest line of `status`.
-pub(super) fn following(context: &Context, status: watch::Receiver<String>) -> Shown {
+pub(super) fn following(context: &CommandContext, status: watch::Receiver<String>) -> ProgressDisplay {
     show(context, "{spinner} {msg}", 1, move |bar| {
         bar.tick();
         status.borrow().clone()
@@ -102,7 +102,7 @@ pub(super) fn following(context: &Context, status: watch::Receiver<String>) -> S
 }
 
 /// The check.
-pub(super) fn checking(context: &Context) -> Shown {
+pub(super) fn checking(context: &CommandContext) -> ProgressDisplay {
     let began = Instant::now();
     show(context, "check  {spinner} {msg}", 1, move |bar| {
         bar.tick();

@@ -1,22 +1,25 @@
 //! The steps: load, run, check; and the report at the end.
 
-use super::super::Context;
-use super::html::{self, Record};
+use super::super::CommandContext;
+use super::html::{self, TimeSeries};
 use super::progress;
 use super::{Step, TpccArgs};
 use crate::exit::{Exit, Failure};
 use quorate_bench::target::{Target, TargetError};
-use quorate_bench::tpcc::{self, Condition, Counted, Layout, Live, Options, Progress, Report, Results};
+use quorate_bench::tpcc::{
+    self, ConsistencyCondition, LiveCounters, LoadProgress, Options, Report, RunResults, SchemaLayout,
+    TransactionCounts,
+};
 use std::io::Write;
 use std::sync::Arc;
 use tokio::time::Instant;
 
 /// Runs one step, or all.
-pub(super) async fn run(context: &Context, args: &TpccArgs, target: &Arc<dyn Target>) -> Result<(), Failure> {
+pub(super) async fn run(context: &CommandContext, args: &TpccArgs, target: &Arc<dyn Target>) -> Result<(), Failure> {
     let options = args.options();
     let all = args.step.is_none();
     let page = args.html.as_deref().map(|path| create(path, args)).transpose()?;
-    let mut record = Record::default();
+    let mut record = TimeSeries::default();
     if all || args.step == Some(Step::Init) {
         load(context, target, &options, args.layout()).await?;
     }
@@ -60,9 +63,14 @@ fn create(path: &std::path::Path, args: &TpccArgs) -> Result<std::fs::File, Fail
         .map_err(|error| Failure::new(Exit::Failed, format!("cannot write {}: {error}", path.display())))
 }
 
-async fn load(context: &Context, target: &Arc<dyn Target>, options: &Options, layout: Layout) -> Result<(), Failure> {
+async fn load(
+    context: &CommandContext,
+    target: &Arc<dyn Target>,
+    options: &Options,
+    layout: SchemaLayout,
+) -> Result<(), Failure> {
     let started = Instant::now();
-    let counted = Arc::new(Progress::default());
+    let counted = Arc::new(LoadProgress::default());
     let shown = progress::loading(context, counted.clone());
     let loaded = tpcc::load_as(target.clone(), options, layout, counted.clone()).await;
     shown.finish();
@@ -72,12 +80,12 @@ async fn load(context: &Context, target: &Arc<dyn Target>, options: &Options, la
 }
 
 async fn measure(
-    context: &Context,
+    context: &CommandContext,
     target: &Arc<dyn Target>,
     (options, procedures): (&Options, bool),
-    record: Option<&mut Record>,
-) -> Result<Results, Failure> {
-    let live = Arc::new(Live::default());
+    record: Option<&mut TimeSeries>,
+) -> Result<RunResults, Failure> {
+    let live = Arc::new(LiveCounters::default());
     let shown = progress::running(context, options, live.clone());
     let stop = live.clone();
     // After an interrupt, the measurements so far are reported.
@@ -109,7 +117,10 @@ async fn measure(
     results.map_err(failure)
 }
 
-async fn check(context: &Context, target: &Arc<dyn Target>) -> Result<(Vec<Condition>, Counted), Failure> {
+async fn check(
+    context: &CommandContext,
+    target: &Arc<dyn Target>,
+) -> Result<(Vec<ConsistencyCondition>, TransactionCounts), Failure> {
     let started = Instant::now();
     let shown = progress::checking(context);
     let checked = tpcc::check(target.as_ref()).await;
@@ -129,15 +140,15 @@ fn report(args: &TpccArgs, report: &Report) -> Result<(), Failure> {
     if report.pass { Ok(()) } else { Err(Failure::told(Exit::CheckFailed)) }
 }
 
-fn verdict(args: &TpccArgs, conditions: &[Condition]) -> Result<(), Failure> {
-    let broken: Vec<&Condition> = conditions.iter().filter(|condition| condition.violations != 0).collect();
+fn verdict(args: &TpccArgs, conditions: &[ConsistencyCondition]) -> Result<(), Failure> {
+    let broken: Vec<&ConsistencyCondition> = conditions.iter().filter(|condition| condition.violations != 0).collect();
     let mut out = std::io::stdout().lock();
     if args.json {
         let list: Vec<_> =
             conditions.iter().map(|it| serde_json::json!({"clause": it.clause, "violations": it.violations})).collect();
         writeln!(out, "{}", serde_json::json!({"schema": 1, "pass": broken.is_empty(), "conditions": list}))?;
     } else {
-        for Condition { clause, rule, violations } in conditions {
+        for ConsistencyCondition { clause, rule, violations } in conditions {
             let state = if *violations == 0 { "ok".to_owned() } else { format!("{violations} violations") };
             writeln!(out, "  {clause:<10} {state:<16} {rule}")?;
         }
@@ -151,7 +162,7 @@ pub(super) fn failure(error: TargetError) -> Failure {
     Failure::new(exit, error.to_string())
 }
 
-pub(super) fn say(context: &Context, text: &str) {
+pub(super) fn say(context: &CommandContext, text: &str) {
     if !context.global.quiet {
         eprintln!("{text}");
     }

@@ -1,12 +1,14 @@
 //! The target of a benchmark: servers by URL, or nodes that this process starts.
 
-use super::super::Context;
-use super::super::local::{Cluster, Keep};
+use super::super::CommandContext;
+use super::super::local::{DataLocation, LocalCluster};
 use super::steps::say;
 use super::{Step, TpccArgs};
 use crate::client::{RemoteConnector, is_url};
 use crate::exit::{Exit, Failure};
-use quorate_bench::target::{Dial, Dialled, Embedded, Postgres, Protocol, Secured, Target, TargetError};
+use quorate_bench::target::{
+    DialedConnection, EmbeddedTarget, PostgresTarget, QueryProtocol, Target, TargetDialer, TargetError, TlsTarget,
+};
 use std::path::{Path, PathBuf};
 use std::sync::Arc;
 use std::time::Duration;
@@ -14,20 +16,24 @@ use tokio::runtime::Runtime;
 use tokio::time::Instant;
 
 /// Time limit for the nodes of this process to replicate all ranges.
-const SETTLING: Duration = Duration::from_secs(30);
+const SETTLE_TIMEOUT: Duration = Duration::from_secs(30);
 
 /// A target that is ready.
-pub(super) struct Prepared {
+pub(super) struct PreparedTarget {
     pub(super) target: Arc<dyn Target>,
-    cluster: Option<Cluster>,
+    cluster: Option<LocalCluster>,
     /// Removed at the end.
     temporary: Option<PathBuf>,
 }
 
-impl Prepared {
-    pub(super) fn open(context: &Context, runtime: &Runtime, args: &TpccArgs) -> Result<Prepared, Failure> {
+impl PreparedTarget {
+    pub(super) fn open(
+        context: &CommandContext,
+        runtime: &Runtime,
+        args: &TpccArgs,
+    ) -> Result<PreparedTarget, Failure> {
         if !args.url.is_empty() {
-            return Ok(Prepared { target: servers(&args.url, args.protocol)?, cluster: None, temporary: None });
+            return Ok(PreparedTarget { target: servers(&args.url, args.protocol)?, cluster: None, temporary: None });
         }
         if args.dir.is_none() && matches!(args.step, Some(Step::Run | Step::Check)) {
             return Err(Failure::new(Exit::Usage, "a step alone needs data that were loaded before")
@@ -35,20 +41,20 @@ impl Prepared {
         }
         let temporary = (args.dir.is_none() && !args.memory).then(temporary_directory);
         let keep = match args.dir.as_ref().or(temporary.as_ref()) {
-            Some(directory) => Keep::Directory(made(directory)?),
-            None => Keep::Memory,
+            Some(directory) => DataLocation::Directory(made(directory)?),
+            None => DataLocation::Memory,
         };
         let count = usize::try_from(args.nodes).unwrap_or(1);
-        let started = runtime.block_on(Cluster::start(count, &keep, false));
+        let started = runtime.block_on(LocalCluster::start(count, &keep, false));
         let cluster = started.map_err(|error| Failure::of_start(&error))?;
         let settled = runtime.block_on(settle(context, &cluster));
-        let target = Arc::new(Embedded::new(&cluster.nodes(), description(count, args)));
-        let prepared = Prepared { target, cluster: Some(cluster), temporary };
+        let target = Arc::new(EmbeddedTarget::new(&cluster.nodes(), description(count, args)));
+        let prepared = PreparedTarget { target, cluster: Some(cluster), temporary };
         if settled {
             return Ok(prepared);
         }
         prepared.close(runtime)?;
-        let message = format!("the replicas of {count} nodes were not made within {SETTLING:?}");
+        let message = format!("the replicas of {count} nodes were not made within {SETTLE_TIMEOUT:?}");
         Err(Failure::new(Exit::TimedOut, message))
     }
 
@@ -67,29 +73,29 @@ impl Prepared {
 }
 
 /// Waits until all ranges are replicated, so that the measurement includes replication.
-async fn settle(context: &Context, cluster: &Cluster) -> bool {
+async fn settle(context: &CommandContext, cluster: &LocalCluster) -> bool {
     let voters = cluster.voters();
     if voters > 1 {
         say(context, &format!("waiting until every range has {voters} voters"));
     }
     let started = Instant::now();
-    let settled = cluster.settle(SETTLING).await;
+    let settled = cluster.settle(SETTLE_TIMEOUT).await;
     if settled && voters > 1 {
         say(context, &format!("every range has {voters} voters after {:.1} s", started.elapsed().as_secs_f64()));
     }
     settled
 }
 
-pub(super) fn servers(urls: &[String], protocol: Protocol) -> Result<Arc<dyn Target>, Failure> {
+pub(super) fn servers(urls: &[String], protocol: QueryProtocol) -> Result<Arc<dyn Target>, Failure> {
     if !urls.iter().all(|url| is_url(url)) {
         return Err(Failure::new(Exit::Usage, "--url takes URLs").with_hint("postgres://USER@HOST:PORT/DATABASE"));
     }
-    let servers = Postgres { urls: urls.to_vec(), protocol };
+    let servers = PostgresTarget { urls: urls.to_vec(), protocol };
     let parsed: Vec<_> = urls.iter().map(|url| RemoteConnector::parse(url, &super::super::variable)).collect();
     // Use TLS only if the URL demands it: its cost would distort runs on loopback.
     Ok(if parsed.iter().flatten().any(RemoteConnector::requires_tls) {
         let all = parsed.into_iter().collect::<Result<_, _>>().map_err(|why| Failure::new(Exit::Usage, why))?;
-        Arc::new(Secured { servers, dial: Box::new(InTurn(all)) })
+        Arc::new(TlsTarget { servers, dial: Box::new(InTurn(all)) })
     } else {
         Arc::new(servers)
     })
@@ -99,8 +105,8 @@ pub(super) fn servers(urls: &[String], protocol: Protocol) -> Result<Arc<dyn Tar
 struct InTurn(Vec<RemoteConnector>);
 
 #[async_trait::async_trait]
-impl Dial for InTurn {
-    async fn dial(&self, index: usize) -> Result<Dialled, TargetError> {
+impl TargetDialer for InTurn {
+    async fn dial(&self, index: usize) -> Result<DialedConnection, TargetError> {
         self.0[index % self.0.len()].dial().await.map_err(|error| TargetError::new("08001", error.message))
     }
 }

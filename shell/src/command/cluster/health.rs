@@ -1,7 +1,7 @@
 //! `quorate cluster status`: the nodes and ranges of a cluster, summed up in a few sentences.
 
-use super::{Answer, query};
-use crate::client::{Connection, Rows};
+use super::{QueryAnswer, query};
+use crate::client::{Connection, RowCollector};
 use crate::exit::Failure;
 use crate::render::harmless;
 use indicatif::HumanDuration;
@@ -10,7 +10,7 @@ use serde_json::json;
 use std::io::{self, Write};
 use std::time::Duration;
 
-pub(super) async fn status(connection: &mut dyn Connection, format: Answer) -> Result<(), Failure> {
+pub(super) async fn status(connection: &mut dyn Connection, format: QueryAnswer) -> Result<(), Failure> {
     let nodes = query(connection, "SHOW NODES").await?;
     let ranges = query(connection, "SHOW RANGES").await?;
     // Older servers have no such table.
@@ -35,8 +35,8 @@ pub(super) async fn status(connection: &mut dyn Connection, format: Answer) -> R
     text += &backups;
     let mut out = io::stdout().lock();
     match format {
-        Answer::Table | Answer::Csv => writeln!(out, "{text}")?,
-        Answer::Json | Answer::Jsonl => writeln!(
+        QueryAnswer::Table | QueryAnswer::Csv => writeln!(out, "{text}")?,
+        QueryAnswer::Json | QueryAnswer::Jsonl => writeln!(
             out,
             "{}",
             json!({
@@ -102,18 +102,18 @@ async fn number(connection: &mut dyn Connection, sql: &str) -> Option<u16> {
 }
 
 /// The number of nodes whose release supports a newer cluster version than `version`.
-fn upgraded(nodes: &Rows, version: u16) -> usize {
+fn upgraded(nodes: &RowCollector, version: u16) -> usize {
     let known = |row| field(nodes, row, "max_cluster_version").and_then(|known| known.parse::<u16>().ok());
     nodes.rows.iter().filter(|row| holds(nodes, row) || known(row).is_some_and(|known| known > version)).count()
 }
 
 /// Whether the node of a row holds an upgrade. It then names the held version as its newest.
-fn holds(nodes: &Rows, row: &crate::client::Row) -> bool {
+fn holds(nodes: &RowCollector, row: &crate::client::Row) -> bool {
     field(nodes, row, "version").is_some_and(|release| release.ends_with("(held)"))
 }
 
 /// Computes the cluster's health from the rows of SHOW NODES and SHOW RANGES.
-pub(super) fn health_of(nodes: &Rows, ranges: &Rows, factor: usize) -> Health {
+pub(super) fn health_of(nodes: &RowCollector, ranges: &RowCollector, factor: usize) -> Health {
     let member = |row| {
         let id = field(nodes, row, "node_id").and_then(|id| id.parse().ok());
         (id.unwrap_or_default(), field(nodes, row, "status") == Some("live"))
@@ -131,7 +131,7 @@ pub(super) fn health_of(nodes: &Rows, ranges: &Rows, factor: usize) -> Health {
     Health::of(&nodes.rows.iter().map(member).collect::<Vec<_>>(), ranges.rows.iter().map(range), factor)
 }
 
-pub(super) fn field<'a>(rows: &Rows, row: &'a crate::client::Row, name: &str) -> Option<&'a str> {
+pub(super) fn field<'a>(rows: &RowCollector, row: &'a crate::client::Row, name: &str) -> Option<&'a str> {
     let at = rows.columns.iter().position(|column| column.name == name)?;
     row.get(at)?.as_deref()
 }
@@ -141,8 +141,8 @@ mod tests {
     use super::*;
     use crate::client::Column;
 
-    fn rows(columns: &[&str], rows: &[&[&str]]) -> Rows {
-        Rows {
+    fn rows(columns: &[&str], rows: &[&[&str]]) -> RowCollector {
+        RowCollector {
             columns: columns.iter().copied().map(Column::text).collect(),
             rows: rows
                 .iter()

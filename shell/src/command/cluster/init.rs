@@ -1,6 +1,6 @@
 //! `quorate cluster secret` and `init`: a cluster from a list of names and a shared secret.
 
-use crate::command::{Context, runtime, units, variable};
+use crate::command::{CommandContext, runtime, units, variable};
 use crate::exit::{Exit, Failure};
 use crate::render::harmless;
 use clap::Args;
@@ -46,7 +46,7 @@ pub(super) fn print_secret() -> Result<(), Failure> {
     Ok(writeln!(io::stdout().lock(), "{}", MemberList::new_secret())?)
 }
 
-pub(super) fn run(context: &Context, args: &InitArgs) -> Result<(), Failure> {
+pub(super) fn run(context: &CommandContext, args: &InitArgs) -> Result<(), Failure> {
     let list = member_list(&args.members, &args.cluster_secret)?;
     let password = args.root_password_file.as_deref().map(password_in).transpose()?;
     let password = password.or_else(|| variable("QUORATE_ROOT_PASSWORD"));

@@ -1,21 +1,21 @@
 //! Taking nodes out of service: `drain` temporarily, `decommission` and `remove` permanently.
 
 use super::health::field;
-use super::{Context, query};
-use crate::client::{Connection, ErrorKind, Rows, SqlError, fetch};
+use super::{CommandContext, query};
+use crate::client::{Connection, ErrorKind, RowCollector, SqlError, fetch};
 use crate::exit::Failure;
 use std::time::Duration;
 use tokio::time::{Instant, sleep};
 
 /// Interval at which the node's state is polled.
-const POLL: Duration = Duration::from_millis(500);
+const POLL_INTERVAL: Duration = Duration::from_millis(500);
 /// After this long without progress, the user is told what may be the reason.
-const STUCK: Duration = Duration::from_secs(30);
+const STUCK_THRESHOLD: Duration = Duration::from_secs(30);
 /// Time limit for a drained node to stop. An embedded node stops only when its program stops it.
-const STOPPING: Duration = Duration::from_secs(30);
+const STOP_TIMEOUT: Duration = Duration::from_secs(30);
 
 /// A node's row of `quorate.nodes`.
-struct NodeRow(Rows);
+struct NodeRow(RowCollector);
 
 impl NodeRow {
     async fn read(connection: &mut dyn Connection, node: u64) -> Result<NodeRow, SqlError> {
@@ -35,7 +35,7 @@ impl NodeRow {
     }
 }
 
-pub(super) async fn drain(connection: &mut dyn Connection, node: u64, context: &Context) -> Result<(), Failure> {
+pub(super) async fn drain(connection: &mut dyn Connection, node: u64, context: &CommandContext) -> Result<(), Failure> {
     fetch(connection, &format!("SELECT quorate.drain_node({node})")).await?;
     context.note(&format!("node {node} finishes its transactions, hands over what it leads, and stops"));
     match stops(connection, node).await {
@@ -50,12 +50,12 @@ pub(super) async fn drain(connection: &mut dyn Connection, node: u64, context: &
 
 /// Waits for a drained node; whether it has stopped in time.
 async fn stops(connection: &mut dyn Connection, node: u64) -> Result<bool, SqlError> {
-    let deadline = Instant::now() + STOPPING;
+    let deadline = Instant::now() + STOP_TIMEOUT;
     while Instant::now() < deadline {
         if !NodeRow::read(connection, node).await?.is_live() {
             return Ok(true);
         }
-        sleep(POLL).await;
+        sleep(POLL_INTERVAL).await;
     }
     Ok(false)
 }
@@ -64,7 +64,7 @@ pub(super) async fn decommission(
     connection: &mut dyn Connection,
     node: u64,
     wait: bool,
-    context: &Context,
+    context: &CommandContext,
 ) -> Result<(), Failure> {
     fetch(connection, &format!("SELECT quorate.decommission_node({node})")).await?;
     let (began, first) = (Instant::now(), NodeRow::read(connection, node).await?);
@@ -76,12 +76,12 @@ pub(super) async fn decommission(
     }
     let (mut left, mut told) = (all, began);
     while left > 0 {
-        sleep(POLL).await;
+        sleep(POLL_INTERVAL).await;
         let row = NodeRow::read(connection, node).await?;
         if row.number("ranges") != left {
             (left, told) = (row.number("ranges"), Instant::now());
             context.note(&format!("node {node} has {left} replicas{}", estimate(&first, &row, began.elapsed())));
-        } else if told.elapsed() >= STUCK {
+        } else if told.elapsed() >= STUCK_THRESHOLD {
             told = Instant::now();
             context.note("no replica has moved for a while: a large one is being copied, or the other nodes are down");
         }
@@ -117,13 +117,21 @@ fn estimate(first: &NodeRow, now: &NodeRow, elapsed: Duration) -> String {
     format!(", {} MiB; about {seconds} s left", now.number("size_mb"))
 }
 
-pub(super) async fn recommission(connection: &mut dyn Connection, node: u64, context: &Context) -> Result<(), Failure> {
+pub(super) async fn recommission(
+    connection: &mut dyn Connection,
+    node: u64,
+    context: &CommandContext,
+) -> Result<(), Failure> {
     fetch(connection, &format!("SELECT quorate.recommission_node({node})")).await?;
     context.note(&format!("node {node} stays"));
     Ok(())
 }
 
-pub(super) async fn remove(connection: &mut dyn Connection, node: u64, context: &Context) -> Result<(), Failure> {
+pub(super) async fn remove(
+    connection: &mut dyn Connection,
+    node: u64,
+    context: &CommandContext,
+) -> Result<(), Failure> {
     fetch(connection, &format!("SELECT quorate.remove_node({node})")).await?;
     context
         .note(&format!("node {node} is no member any more; once its process has ended, its directory can be deleted"));

@@ -13,9 +13,9 @@ mod top;
 
 pub(super) use init::member_list;
 
-use super::sql::Opened;
-use super::{Context, runtime};
-use crate::client::{Address, Column, Connection, Kind, LocalNode, Rows, SqlError, fetch};
+use super::sql::OpenedTarget;
+use super::{CommandContext, runtime};
+use crate::client::{Address, Column, ColumnKind, Connection, LocalNode, RowCollector, SqlError, fetch};
 use crate::exit::{Exit, Failure};
 use crate::render::{Format, Palette, Style, write_result};
 use clap::{Args, Subcommand, ValueEnum};
@@ -177,11 +177,11 @@ struct Query {
     target: String,
     /// Output format
     #[arg(long, value_enum, default_value_t)]
-    format: Answer,
+    format: QueryAnswer,
 }
 
 #[derive(Clone, Copy, Debug, Default, PartialEq, Eq, ValueEnum)]
-pub(super) enum Answer {
+pub(super) enum QueryAnswer {
     #[default]
     Table,
     Json,
@@ -200,7 +200,7 @@ fn literal(text: &str) -> String {
 }
 
 /// Runs the command through one node.
-pub fn run(context: &Context, args: ClusterArgs) -> Result<(), Failure> {
+pub fn run(context: &CommandContext, args: ClusterArgs) -> Result<(), Failure> {
     let what = match args.command {
         Command::Ask(what) => what,
         Command::Secret => return init::print_secret(),
@@ -247,18 +247,23 @@ impl What {
 }
 
 /// Connects to a running node. Unlike `quorate sql`, this never opens a directory itself.
-fn open(runtime: &Runtime, text: &str) -> Result<Opened, Failure> {
+fn open(runtime: &Runtime, text: &str) -> Result<OpenedTarget, Failure> {
     match Address::parse(Some(text)) {
         Address::Directory(path) => match LocalNode::find(&path) {
-            Some(place) => Opened::at(&place),
+            Some(place) => OpenedTarget::at(&place),
             None => Err(Failure::new(Exit::NoConnection, format!("no node is running in {}", path.display()))
                 .with_hint(format!("Start it with: quorate start {}", path.display()))),
         },
-        address => Opened::open(runtime, &address),
+        address => OpenedTarget::open(runtime, &address),
     }
 }
 
-async fn ask(connection: &mut dyn Connection, what: &What, format: Answer, context: &Context) -> Result<(), Failure> {
+async fn ask(
+    connection: &mut dyn Connection,
+    what: &What,
+    format: QueryAnswer,
+    context: &CommandContext,
+) -> Result<(), Failure> {
     match what {
         What::Status(_) => health::status(connection, format).await,
         What::Top { once, .. } => top::run(connection, *once, format, context).await,
@@ -291,11 +296,11 @@ async fn ask(connection: &mut dyn Connection, what: &What, format: Answer, conte
     }
 }
 
-async fn query(connection: &mut dyn Connection, sql: &str) -> Result<Rows, SqlError> {
-    let mut rows = Rows::default();
+async fn query(connection: &mut dyn Connection, sql: &str) -> Result<RowCollector, SqlError> {
+    let mut rows = RowCollector::default();
     match connection.run(&crate::repl::qualified(sql), &mut rows).await? {
-        crate::client::Flow::Done => Ok(rows),
-        crate::client::Flow::CopyIn => Err(SqlError::usage("the server wants data")),
+        crate::client::ExpectedInput::Done => Ok(rows),
+        crate::client::ExpectedInput::CopyIn => Err(SqlError::usage("the server wants data")),
     }
 }
 
@@ -303,27 +308,32 @@ async fn list(
     connection: &mut dyn Connection,
     name: &str,
     sql: &str,
-    format: Answer,
-    context: &Context,
+    format: QueryAnswer,
+    context: &CommandContext,
 ) -> Result<(), Failure> {
     print_rows(name, query(connection, sql).await?, format, context)
 }
 
-pub(super) fn print_rows(name: &str, rows: Rows, format: Answer, context: &Context) -> Result<(), Failure> {
+pub(super) fn print_rows(
+    name: &str,
+    rows: RowCollector,
+    format: QueryAnswer,
+    context: &CommandContext,
+) -> Result<(), Failure> {
     let mut out = io::stdout().lock();
     let style = |format| Style { format, palette: Palette::plain(), max_rows: None, width: None };
     match format {
-        Answer::Json => {
+        QueryAnswer::Json => {
             let objects: Vec<Value> = rows.rows.iter().map(|row| object(&rows.columns, row)).collect();
             writeln!(out, "{}", json!({"schema": 1, name: objects}))?;
         }
-        Answer::Table if context.terminal.stdout => {
+        QueryAnswer::Table if context.terminal.stdout => {
             let palette = Palette::new(context.terminal.color_stdout());
             write_result(&Style { palette, ..style(Format::Box) }, rows.columns, rows.rows, &mut out)?;
         }
-        Answer::Table => drop(write_result(&style(Format::Table), rows.columns, rows.rows, &mut out)?),
-        Answer::Jsonl => drop(write_result(&style(Format::Jsonl), rows.columns, rows.rows, &mut out)?),
-        Answer::Csv => drop(write_result(&style(Format::Csv), rows.columns, rows.rows, &mut out)?),
+        QueryAnswer::Table => drop(write_result(&style(Format::Table), rows.columns, rows.rows, &mut out)?),
+        QueryAnswer::Jsonl => drop(write_result(&style(Format::Jsonl), rows.columns, rows.rows, &mut out)?),
+        QueryAnswer::Csv => drop(write_result(&style(Format::Csv), rows.columns, rows.rows, &mut out)?),
     }
     Ok(())
 }
@@ -332,9 +342,11 @@ fn object(columns: &[Column], row: &crate::client::Row) -> Value {
     let fields = columns.iter().zip(row).map(|(column, cell)| {
         let value = match (cell.as_deref(), column.kind) {
             (None, _) => Value::Null,
-            (Some(text), Kind::Bool) => Value::Bool(text == "t"),
-            (Some(text), Kind::Number | Kind::Json) => serde_json::from_str(text).unwrap_or_else(|_| text.into()),
-            (Some(text), Kind::Text) => text.into(),
+            (Some(text), ColumnKind::Bool) => Value::Bool(text == "t"),
+            (Some(text), ColumnKind::Number | ColumnKind::Json) => {
+                serde_json::from_str(text).unwrap_or_else(|_| text.into())
+            }
+            (Some(text), ColumnKind::Text) => text.into(),
         };
         (column.name.clone(), value)
     });
@@ -350,27 +362,29 @@ fn ca_of(directory: &Path) -> Result<String, Failure> {
     })
 }
 
-fn print_ca(certificate: &str, format: Answer) -> Result<(), Failure> {
+fn print_ca(certificate: &str, format: QueryAnswer) -> Result<(), Failure> {
     let mut out = io::stdout().lock();
     match format {
-        Answer::Json | Answer::Jsonl => writeln!(out, "{}", json!({"schema": 1, "certificate": certificate}))?,
-        Answer::Table | Answer::Csv => writeln!(out, "{}", certificate.trim_end())?,
+        QueryAnswer::Json | QueryAnswer::Jsonl => {
+            writeln!(out, "{}", json!({"schema": 1, "certificate": certificate}))?
+        }
+        QueryAnswer::Table | QueryAnswer::Csv => writeln!(out, "{}", certificate.trim_end())?,
     }
     Ok(())
 }
 
-async fn create(connection: &mut dyn Connection, format: Answer) -> Result<(), Failure> {
+async fn create(connection: &mut dyn Connection, format: QueryAnswer) -> Result<(), Failure> {
     let rows = fetch(connection, "SELECT quorate.create_join_token()").await?;
     let token = rows.first().and_then(|row| row.first()).cloned().flatten().unwrap_or_default();
     let mut out = io::stdout().lock();
     match format {
-        Answer::Json | Answer::Jsonl => writeln!(out, "{}", json!({"schema": 1, "token": token}))?,
-        Answer::Table | Answer::Csv => writeln!(out, "{token}")?,
+        QueryAnswer::Json | QueryAnswer::Jsonl => writeln!(out, "{}", json!({"schema": 1, "token": token}))?,
+        QueryAnswer::Table | QueryAnswer::Csv => writeln!(out, "{token}")?,
     }
     Ok(())
 }
 
-async fn finalize(connection: &mut dyn Connection, format: Answer) -> Result<(), Failure> {
+async fn finalize(connection: &mut dyn Connection, format: QueryAnswer) -> Result<(), Failure> {
     let done = fetch(connection, "SELECT quorate.set_cluster_setting('cluster_version', 'newest')").await;
     let failed_with = |state| done.as_ref().is_err_and(|error| error.sqlstate.as_deref() == Some(state));
     // Servers before 0.5.0 do not know the setting.
@@ -387,10 +401,12 @@ async fn finalize(connection: &mut dyn Connection, format: Answer) -> Result<(),
     let version = rows.into_iter().flatten().next().flatten().unwrap_or_default();
     let mut out = io::stdout().lock();
     match format {
-        Answer::Json | Answer::Jsonl => {
+        QueryAnswer::Json | QueryAnswer::Jsonl => {
             writeln!(out, "{}", json!({"schema": 1, "cluster_version": version.parse::<u16>().ok()}))?;
         }
-        Answer::Table | Answer::Csv => writeln!(out, "The upgrade is final. The cluster has version {version}.")?,
+        QueryAnswer::Table | QueryAnswer::Csv => {
+            writeln!(out, "The upgrade is final. The cluster has version {version}.")?
+        }
     }
     Ok(())
 }

@@ -3,8 +3,8 @@
 //! While a node misses other members, it keeps what it knows in `DIR/quorate.outage`. A command that was given the
 //! directory falls back on that file. One that was given a URL gets the same facts as the DETAIL of its error.
 
-use super::{Answer, Context, What, print_rows};
-use crate::client::{Column, Kind, Rows};
+use super::{CommandContext, QueryAnswer, What, print_rows};
+use crate::client::{Column, ColumnKind, RowCollector};
 use crate::exit::{Exit, Failure};
 use quorate::node::{Node, Outage};
 use serde_json::json;
@@ -16,7 +16,7 @@ use tokio::time::sleep;
 
 const FILE: &str = "quorate.outage";
 /// Interval at which the node rewrites the file, and a command checks for it.
-const REFRESH: Duration = Duration::from_secs(1);
+const REFRESH_INTERVAL: Duration = Duration::from_secs(1);
 
 /// Advice for an operator whose nodes are missing.
 pub const ADVICE: &str = "Start them again. If their addresses have changed, restart with --peer ID=HOST:PORT. \
@@ -33,7 +33,7 @@ pub async fn publish(node: &Node, directory: &Path) -> Infallible {
                 Err(error) => tracing::debug!(%error, "the outage file was not written"),
             }
         }
-        sleep(REFRESH).await;
+        sleep(REFRESH_INTERVAL).await;
         outage = node.outage();
     }
 }
@@ -60,11 +60,11 @@ pub(super) async fn unless_unavailable(
     asked: impl Future<Output = Result<(), Failure>>,
     directory: &Path,
     what: &What,
-    context: &Context,
+    context: &CommandContext,
 ) -> Result<(), Failure> {
     let unavailable = async {
         loop {
-            sleep(REFRESH).await;
+            sleep(REFRESH_INTERVAL).await;
             if let Some(outage) = read(directory).filter(|outage| !outage.unavailable.is_empty()) {
                 return outage;
             }
@@ -84,8 +84,8 @@ pub(super) async fn unless_unavailable(
             print_rows("nodes", node_rows(&outage), format, context)?;
             context.note(&text);
         }
-        (_, Answer::Table | Answer::Csv) => writeln!(io::stdout(), "{text}")?,
-        (_, Answer::Json | Answer::Jsonl) => {
+        (_, QueryAnswer::Table | QueryAnswer::Csv) => writeln!(io::stdout(), "{text}")?,
+        (_, QueryAnswer::Json | QueryAnswer::Jsonl) => {
             let status = json!({
                 "schema": 1,
                 "healthy": false,
@@ -107,11 +107,14 @@ fn is_outage(failure: &Failure, outage: &Outage) -> bool {
     failure.exit == Exit::TimedOut || (failure.exit == Exit::NoConnection && live * 2 < outage.members.len())
 }
 
-fn node_rows(outage: &Outage) -> Rows {
-    let columns =
-        vec![Column { kind: Kind::Number, ..Column::text("node_id") }, Column::text("address"), Column::text("status")];
+fn node_rows(outage: &Outage) -> RowCollector {
+    let columns = vec![
+        Column { kind: ColumnKind::Number, ..Column::text("node_id") },
+        Column::text("address"),
+        Column::text("status"),
+    ];
     let rows = outage.members.iter().map(|(id, address, connected)| {
         [id.to_string(), address.clone(), if *connected { "live" } else { "down" }.to_owned()].map(Some).into()
     });
-    Rows { columns, rows: rows.collect() }
+    RowCollector { columns, rows: rows.collect() }
 }

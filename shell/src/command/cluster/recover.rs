@@ -13,7 +13,7 @@ Examples:
   quorate cluster recover ./n1 --with ./n4 --accept-data-loss    stop all nodes and copy their directories first";
 
 /// Maximum number of ids in a list; the rest are only counted.
-const LISTED: usize = 20;
+const MAX_LISTED_IDS: usize = 20;
 
 #[derive(Debug, Args)]
 #[command(before_help = EXAMPLES)]
@@ -69,7 +69,7 @@ fn describe(plan: &RecoveryPlan, out: &mut impl Write) -> io::Result<()> {
 }
 
 fn listed(prefix: char, ids: &[u64]) -> String {
-    let named = ids.iter().take(LISTED).map(|id| format!("{prefix}{id}"));
-    let more = (ids.len() > LISTED).then(|| format!("and {} more", ids.len() - LISTED));
+    let named = ids.iter().take(MAX_LISTED_IDS).map(|id| format!("{prefix}{id}"));
+    let more = (ids.len() > MAX_LISTED_IDS).then(|| format!("and {} more", ids.len() - MAX_LISTED_IDS));
     named.chain(more).collect::<Vec<_>>().join(", ")
 }

@@ -1,14 +1,14 @@
 //! `quorate cluster top`: health, load, sessions, statements and heat on one screen.
 
 use super::health::health_of;
-use super::{Answer, Context, print_rows, query};
+use super::{CommandContext, QueryAnswer, print_rows, query};
 use crate::client::Connection;
 use crate::exit::Failure;
 use crate::render::{Format, Palette, Style, write_result};
 use std::io::{self, Write as _};
 use std::time::Duration;
 
-const REFRESH: Duration = Duration::from_secs(2);
+const REFRESH_INTERVAL: Duration = Duration::from_secs(2);
 
 /// The parts of the screen: name in JSON, title, maximum rows on a screen of 50 lines, and query.
 const PARTS: [(&str, &str, usize, &str); 4] = [
@@ -54,10 +54,10 @@ const PARTS: [(&str, &str, usize, &str); 4] = [
 pub(super) async fn run(
     connection: &mut dyn Connection,
     once: bool,
-    format: Answer,
-    context: &Context,
+    format: QueryAnswer,
+    context: &CommandContext,
 ) -> Result<(), Failure> {
-    if format != Answer::Table {
+    if format != QueryAnswer::Table {
         for (name, _, rows, sql) in PARTS {
             print_rows(name, query(connection, &limited(sql, rows, 1_000)).await?, format, context)?;
         }
@@ -75,7 +75,7 @@ pub(super) async fn run(
             let lines: Vec<&str> = screen.lines().take(size.1 - 1).collect();
             // Lines are written over the former ones, and cut at the edge: clearing the screen first would flicker.
             writeln!(io::stdout(), "\x1b[H\x1b[?7l{}\x1b[?7h\x1b[J", lines.join("\x1b[K\n"))?;
-            tokio::time::sleep(REFRESH).await;
+            tokio::time::sleep(REFRESH_INTERVAL).await;
         }
     };
     tokio::select! {
@@ -90,7 +90,7 @@ fn limited(sql: &str, rows: usize, width: usize) -> String {
 
 async fn screen(
     connection: &mut dyn Connection,
-    context: &Context,
+    context: &CommandContext,
     (width, height): (usize, usize),
 ) -> Result<String, Failure> {
     let (nodes, ranges) = (query(connection, "SHOW NODES").await?, query(connection, "SHOW RANGES").await);

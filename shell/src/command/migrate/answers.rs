@@ -2,13 +2,13 @@
 //!
 //! Invariant: no answer of either side is assumed, and no value of a row is shown.
 
-use super::super::Context;
-use super::differences::{Cause, Differences};
-use super::progress::Progress;
-use super::source::Session;
-use super::sql::{Name, PUBLISHABLE, RELATIONS, identifier};
-use super::stop::Stop;
-use super::target::Target;
+use super::super::CommandContext;
+use super::differences::{DifferenceCause, Differences};
+use super::progress::ProgressDisplay;
+use super::source::SourceSession;
+use super::sql::{PUBLISHABLE, RELATIONS, RelationName, identifier};
+use super::stop::StopSignal;
+use super::target::TargetDatabase;
 use crate::client::SqlError;
 use crate::repl::literal;
 use std::collections::btree_map::Entry;
@@ -41,9 +41,9 @@ const WORDS: [(&str, &str); 12] = [
 type Changed = BTreeMap<&'static str, Vec<String>>;
 
 /// The target, and behind it a database with the collations that the target does not have yet.
-pub(super) struct Sides<'a>(pub(super) Vec<&'a mut Target>);
+pub(super) struct ComparedDatabases<'a>(pub(super) Vec<&'a mut TargetDatabase>);
 
-impl Sides<'_> {
+impl ComparedDatabases<'_> {
     async fn rows<const N: usize>(&mut self, sql: &str) -> Result<Vec<[String; N]>, SqlError> {
         let mut answer = Ok(Vec::new());
         for side in &mut self.0 {
@@ -65,25 +65,27 @@ struct Collation {
 }
 
 pub(super) async fn check(
-    context: &Context,
-    source: &mut Session,
-    sides: &mut Sides<'_>,
-    tables: &BTreeSet<Name>,
+    context: &CommandContext,
+    source: &mut SourceSession,
+    sides: &mut ComparedDatabases<'_>,
+    tables: &BTreeSet<RelationName>,
     differences: &mut Differences,
-) -> Result<(), Stop> {
+) -> Result<(), StopSignal> {
     let sql = format!(
         "SELECT n.nspname, c.relname, a.attname, a.attcollation::regcollation FROM pg_attribute a, {RELATIONS} \
          AND {PUBLISHABLE} AND a.attrelid = c.oid AND a.attnum > 0 AND NOT a.attisdropped AND a.attcollation <> 0"
     );
-    let (mut texts, mut collations) = (BTreeMap::<Name, Vec<(String, String)>>::new(), BTreeMap::new());
+    let (mut texts, mut collations) = (BTreeMap::<RelationName, Vec<(String, String)>>::new(), BTreeMap::new());
     for [schema, name, column, collation] in source.rows(&sql).await? {
-        let Some(table) = Some(Name::new(schema, name)).filter(|table| tables.contains(table)) else { continue };
+        let Some(table) = Some(RelationName::new(schema, name)).filter(|table| tables.contains(table)) else {
+            continue;
+        };
         if let Entry::Vacant(entry) = collations.entry(collation.clone()) {
             entry.insert(compare_collation(source, sides, &collation).await?);
         }
         texts.entry(table).or_default().push((column, collation));
     }
-    let mut progress = Progress::new(context, "text");
+    let mut progress = ProgressDisplay::new(context, "text");
     for (done, (table, columns)) in texts.iter().enumerate() {
         progress.show(done as u64, texts.len() as u64, &format!("{done} of {} tables; {table}", texts.len()));
         let mut searched = Vec::new();
@@ -91,27 +93,31 @@ pub(super) async fn check(
             let (Collation { letters, has_language }, subject) = (&collations[name], table.column(column));
             // The next row would have such a letter.
             if let Some(letter) = letters.chars().find(char::is_ascii) {
-                differences.add(Cause::Case, subject.clone(), &letter.to_string());
-            } else if !letters.is_empty() && !differences.is_agreed(Cause::Case, &subject) {
+                differences.add(DifferenceCause::Case, subject.clone(), &letter.to_string());
+            } else if !letters.is_empty() && !differences.is_agreed(DifferenceCause::Case, &subject) {
                 searched.push((column.as_str(), format!("[{letters}]")));
             }
             if *has_language
-                && !differences.is_agreed(Cause::Order, &subject)
+                && !differences.is_agreed(DifferenceCause::Order, &subject)
                 && !sorts_alike(source, sides, table, column, name).await?
             {
-                differences.add(Cause::Order, subject, "");
+                differences.add(DifferenceCause::Order, subject, "");
             }
         }
         for ((column, _), [letter]) in searched.iter().zip(find(source, table, &searched).await?) {
             if !letter.is_empty() {
-                differences.add(Cause::Case, table.column(column), &letter);
+                differences.add(DifferenceCause::Case, table.column(column), &letter);
             }
         }
     }
     check_stems(source, sides, tables, differences).await
 }
 
-async fn compare_collation(source: &mut Session, sides: &mut Sides<'_>, name: &str) -> Result<Collation, Stop> {
+async fn compare_collation(
+    source: &mut SourceSession,
+    sides: &mut ComparedDatabases<'_>,
+    name: &str,
+) -> Result<Collation, StopSignal> {
     let sql = format!("SELECT 'a' < 'B' COLLATE {name}");
     let has_language = source.row(&sql).await? == ["t"] || sides.rows(&sql).await? == [["t"]];
     let mut letters = String::new();
@@ -136,7 +142,11 @@ async fn compare_collation(source: &mut Session, sides: &mut Sides<'_>, name: &s
 }
 
 /// For each column a match of its pattern, or an empty text. The table is read once.
-async fn find(source: &mut Session, table: &Name, columns: &[(&str, String)]) -> Result<Vec<[String; 1]>, Stop> {
+async fn find(
+    source: &mut SourceSession,
+    table: &RelationName,
+    columns: &[(&str, String)],
+) -> Result<Vec<[String; 1]>, StopSignal> {
     if columns.is_empty() {
         return Ok(Vec::new());
     }
@@ -149,12 +159,12 @@ async fn find(source: &mut Session, table: &Name, columns: &[(&str, String)]) ->
 }
 
 async fn sorts_alike(
-    source: &mut Session,
-    sides: &mut Sides<'_>,
-    table: &Name,
+    source: &mut SourceSession,
+    sides: &mut ComparedDatabases<'_>,
+    table: &RelationName,
     column: &str,
     collation: &str,
-) -> Result<bool, Stop> {
+) -> Result<bool, StopSignal> {
     let sorted =
         |from: String| format!("SELECT v FROM {from} AS t (v) ORDER BY v COLLATE {collation}, v COLLATE \"C\"");
     let (column, table) = (identifier(column), table.sql());
@@ -172,11 +182,11 @@ async fn sorts_alike(
 
 /// Finds the columns and indexes that hold stems of a language in which the sides differ.
 async fn check_stems(
-    source: &mut Session,
-    sides: &mut Sides<'_>,
-    tables: &BTreeSet<Name>,
+    source: &mut SourceSession,
+    sides: &mut ComparedDatabases<'_>,
+    tables: &BTreeSet<RelationName>,
     differences: &mut Differences,
-) -> Result<(), Stop> {
+) -> Result<(), StopSignal> {
     let sql = format!(
         "SELECT n.nspname, c.relname, u.name, ARRAY(SELECT cfgname FROM pg_ts_config \
            WHERE oid < 16384 AND strpos(replace(u.code, 'pg_catalog.', ''), quote_literal(cfgname)) > 0), u.is_column \
@@ -191,30 +201,34 @@ async fn check_stems(
          {RELATIONS} AND c.oid = u.id"
     );
     let mut searched = source.rows::<5>(&sql).await?;
-    searched.retain(|[schema, table, ..]| tables.contains(&Name::new(schema.clone(), table.clone())));
+    searched.retain(|[schema, table, ..]| tables.contains(&RelationName::new(schema.clone(), table.clone())));
     if searched.is_empty() {
         return Ok(());
     }
     let changed = changed_stems(source, sides).await?;
     let [default] = source.row("SELECT get_current_ts_config()").await?;
     for [schema, table, name, named, is_column] in searched {
-        let table = Name::new(schema, table);
+        let table = RelationName::new(schema, table);
         let mut used = BTreeSet::from_iter(named.split(['{', ',', '}']).filter(|it| changed.contains_key(it)));
-        if named == "{}" && !differences.is_agreed(Cause::Stems, &table.column(&name)) {
+        if named == "{}" && !differences.is_agreed(DifferenceCause::Stems, &table.column(&name)) {
             used.extend(changed.keys().copied().filter(|language| *language == default || is_column != "t"));
             if is_column == "t" {
                 used.extend(languages_seen(source, &table, &name, &changed).await?);
             }
         }
         if !used.is_empty() {
-            differences.add(Cause::Stems, table.column(&name), &format!("in {}", Vec::from_iter(used).join(", ")));
+            differences.add(
+                DifferenceCause::Stems,
+                table.column(&name),
+                &format!("in {}", Vec::from_iter(used).join(", ")),
+            );
         }
     }
     Ok(())
 }
 
 /// The languages in which the sides differ, each with stems that only the source makes.
-async fn changed_stems(source: &mut Session, sides: &mut Sides<'_>) -> Result<Changed, Stop> {
+async fn changed_stems(source: &mut SourceSession, sides: &mut ComparedDatabases<'_>) -> Result<Changed, StopSignal> {
     let mut changed = Changed::new();
     for (language, words) in WORDS {
         let sql = format!(
@@ -237,11 +251,11 @@ async fn changed_stems(source: &mut Session, sides: &mut Sides<'_>) -> Result<Ch
 /// A vector does not say by which configuration it was made. A language shows by one of its changed stems, or by a stem
 /// that it makes of the row's other columns and the default configuration does not.
 async fn languages_seen(
-    source: &mut Session,
-    table: &Name,
+    source: &mut SourceSession,
+    table: &RelationName,
     column: &str,
     changed: &Changed,
-) -> Result<Vec<&'static str>, Stop> {
+) -> Result<Vec<&'static str>, StopSignal> {
     let patterns = Vec::from_iter(changed.values().map(|stems| (column, stems.join("|"))));
     let mut seen = Vec::new();
     for (language, [stem]) in changed.keys().zip(find(source, table, &patterns).await?) {

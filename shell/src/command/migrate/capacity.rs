@@ -1,10 +1,10 @@
 //! Compares the sizes of the source's tables with the memory and the disks of the target. Both sides are estimates.
 
-use super::report::{Level, Report};
-use super::source::Source;
-use super::sql::{Name, PUBLISHABLE, RELATIONS, number};
-use super::stop::{Stop, is_passing};
-use super::target::Target;
+use super::report::{MigrationReport, ReportLevel};
+use super::source::SourceDatabase;
+use super::sql::{PUBLISHABLE, RELATIONS, RelationName, number};
+use super::stop::{StopSignal, is_passing};
+use super::target::TargetDatabase;
 use indicatif::HumanBytes;
 use std::collections::BTreeSet;
 
@@ -24,16 +24,16 @@ const CAPACITY: &str = "SELECT min(share_bytes) FILTER (WHERE part = 'transactio
 
 /// Reports the tables whose first copy, which is one transaction, may not fit.
 pub(super) async fn check(
-    source: &mut Source,
-    target: &mut Target,
-    tables: &BTreeSet<Name>,
-    report: &mut Report,
-) -> Result<(), Stop> {
+    source: &mut SourceDatabase,
+    target: &mut TargetDatabase,
+    tables: &BTreeSet<RelationName>,
+    report: &mut MigrationReport,
+) -> Result<(), StopSignal> {
     let [memory, has_disk, version, free] = match target.row(CAPACITY).await {
         Ok(row) => row,
         Err(error) if is_passing(&error) => return Err(error.into()),
         Err(error) => {
-            report.add(Level::Note, format!("the target's memory and disks are unknown: {}", error.message), []);
+            report.add(ReportLevel::Note, format!("the target's memory and disks are unknown: {}", error.message), []);
             return Ok(());
         }
     };
@@ -45,7 +45,7 @@ pub(super) async fn check(
     );
     let (mut total, mut largest) = (0u64, 0);
     for [schema, name, bytes, keys] in source.session.rows(&sql).await? {
-        let (table, bytes) = (Name::new(schema, name), number(&bytes));
+        let (table, bytes) = (RelationName::new(schema, name), number(&bytes));
         if !tables.contains(&table) {
             continue;
         }
@@ -57,13 +57,17 @@ pub(super) async fn check(
                 "these tables stop the move if they do not fit into --txn-memory, which is {}",
                 HumanBytes(memory)
             );
-            report.add(Level::Loss, text, [format!("{table}: about {}", HumanBytes(needed))]);
+            report.add(ReportLevel::Loss, text, [format!("{table}: about {}", HumanBytes(needed))]);
         }
     }
     let needed = total.saturating_add(largest.saturating_mul(2));
     if free > 0 && needed > free {
         let (needed, free) = (HumanBytes(needed), HumanBytes(free));
-        report.add(Level::Note, format!("the copy may need {needed} of disk, and a node has only {free} free"), []);
+        report.add(
+            ReportLevel::Note,
+            format!("the copy may need {needed} of disk, and a node has only {free} free"),
+            [],
+        );
     }
     Ok(())
 }

@@ -1,9 +1,9 @@
 //! The findings that the source's catalog and settings give.
 
 use super::super::units::counted;
-use super::report::{Level, Report};
-use super::source::Source;
-use super::sql::{Name, PUBLISHABLE, RELATIONS, UNLOGGED, identifier, number};
+use super::report::{MigrationReport, ReportLevel};
+use super::source::SourceDatabase;
+use super::sql::{PUBLISHABLE, RELATIONS, RelationName, UNLOGGED, identifier, number};
 use crate::render::quoted;
 use quorate_pgclient::Error;
 use std::collections::{BTreeMap, BTreeSet};
@@ -13,13 +13,13 @@ const MAX_ROW: u64 = 7 << 20;
 /// PostgreSQL's best compression leaves a 255th, so a value that is stored in fewer bytes fits into a row.
 const SURELY_SMALL: u64 = MAX_ROW / 256;
 /// Slots and senders that a subscription needs during its first copy.
-const CONNECTIONS: u64 = 2;
+const NEEDED_CONNECTIONS: u64 = 2;
 /// Types that Quorate hashes as PostgreSQL does, by the input type of their operator class.
 const HASHED_ALIKE: &str = "'bool', 'int2', 'int4', 'int8', 'numeric', 'float4', 'float8', 'text', 'bpchar', \
     'citext', 'bytea', 'date', 'time', 'timestamp', 'timestamptz', 'uuid'";
 
 /// The settings and rights that the subscription needs.
-pub(super) async fn server(source: &mut Source, report: &mut Report) -> Result<(), Error> {
+pub(super) async fn server(source: &mut SourceDatabase, report: &mut MigrationReport) -> Result<(), Error> {
     let sql = "SELECT current_setting('wal_level'), pg_is_in_recovery(), \
         current_setting('max_replication_slots')::int - (SELECT count(*) FROM pg_replication_slots), \
         current_setting('max_wal_senders')::int - (SELECT count(*) FROM pg_stat_replication), \
@@ -28,72 +28,77 @@ pub(super) async fn server(source: &mut Source, report: &mut Report) -> Result<(
     let [level, is_standby, slots, senders, may_create, database, kept, encoding] = source.session.row(sql).await?;
     let user = quoted(source.user());
     if is_standby == "t" {
-        report.add(Level::Blocker, "the source is a standby; name its primary", []);
+        report.add(ReportLevel::Blocker, "the source is a standby; name its primary", []);
     }
     if level != "logical" {
         let text = format!("wal_level is {level}; type this at the source, and restart it");
-        report.add(Level::Blocker, text, ["ALTER SYSTEM SET wal_level = logical;".to_owned()]);
+        report.add(ReportLevel::Blocker, text, ["ALTER SYSTEM SET wal_level = logical;".to_owned()]);
     }
     for (setting, free) in [("max_replication_slots", &slots), ("max_wal_senders", &senders)] {
-        if number(free) < CONNECTIONS {
-            let text = format!("{setting} leaves {free} free, and a move needs {CONNECTIONS}; raise it and restart");
-            report.add(Level::Blocker, text, []);
+        if number(free) < NEEDED_CONNECTIONS {
+            let text =
+                format!("{setting} leaves {free} free, and a move needs {NEEDED_CONNECTIONS}; raise it and restart");
+            report.add(ReportLevel::Blocker, text, []);
         }
     }
     if may_create != "t" {
         let remedy = format!("GRANT CREATE ON DATABASE {} TO {user};", quoted(&database));
-        report.add(Level::Blocker, format!("{user} may not create a publication"), [remedy]);
+        report.add(ReportLevel::Blocker, format!("{user} may not create a publication"), [remedy]);
     }
     match source.try_replication().await {
         Err(error) if error.is_lost() => return Err(error),
         Err(error) => {
             let remedy = (error.sqlstate == "42501").then(|| format!("ALTER ROLE {user} REPLICATION;"));
-            report.add(Level::Blocker, format!("the source refuses a connection for replication: {error}"), remedy);
+            report.add(
+                ReportLevel::Blocker,
+                format!("the source refuses a connection for replication: {error}"),
+                remedy,
+            );
         }
         Ok(()) => {}
     }
     if kept != "-1" {
         let text = format!("max_slot_wal_keep_size is {kept}: a move that falls further behind has to begin anew");
-        report.add(Level::Note, text, []);
+        report.add(ReportLevel::Note, text, []);
     }
     match encoding.as_str() {
         "UTF8" => {}
         "SQL_ASCII" => {
-            report.add(Level::Loss, "the encoding is SQL_ASCII: a text that is not UTF-8 stops the move", [])
+            report.add(ReportLevel::Loss, "the encoding is SQL_ASCII: a text that is not UTF-8 stops the move", [])
         }
-        other => report.add(Level::Note, format!("text is converted from {other} to UTF-8"), []),
+        other => report.add(ReportLevel::Note, format!("text is converted from {other} to UTF-8"), []),
     }
     let sql = "SELECT gid FROM pg_prepared_xacts ORDER BY prepared";
     let prepared = source.session.rows(sql).await?.into_iter().map(|[name]| name);
-    report.list(Level::Note, "the copy begins only when these prepared transactions have ended", prepared);
+    report.list(ReportLevel::Note, "the copy begins only when these prepared transactions have ended", prepared);
     Ok(())
 }
 
 /// The things that have no place in a publication.
-pub(super) async fn unpublished(source: &mut Source, report: &mut Report) -> Result<(), Error> {
+pub(super) async fn unpublished(source: &mut SourceDatabase, report: &mut MigrationReport) -> Result<(), Error> {
     for (level, text, condition) in [
-        (Level::Loss, "unlogged tables arrive without their rows", UNLOGGED),
-        (Level::Loss, "foreign tables do not move", "c.relkind = 'f'"),
-        (Level::Note, "materialized views are not copied, but refreshed at the target", "c.relkind = 'm'"),
+        (ReportLevel::Loss, "unlogged tables arrive without their rows", UNLOGGED),
+        (ReportLevel::Loss, "foreign tables do not move", "c.relkind = 'f'"),
+        (ReportLevel::Note, "materialized views are not copied, but refreshed at the target", "c.relkind = 'm'"),
         (
-            Level::Note,
+            ReportLevel::Note,
             "triggers of these tables fire for replicas too: not during the move, but at the source on the way back",
             "c.oid IN (SELECT tgrelid FROM pg_trigger WHERE tgenabled IN ('A', 'R'))",
         ),
-        (Level::Blocker, "the role may not read these sequences", UNREADABLE_SEQUENCE),
+        (ReportLevel::Blocker, "the role may not read these sequences", UNREADABLE_SEQUENCE),
     ] {
         report.list(level, text, source.session.names::<Vec<_>>(condition).await?);
     }
     let [objects] = source.session.row("SELECT count(*) FROM pg_largeobject_metadata").await?;
     if number(&objects) > 0 {
         let text = format!("large objects do not move, and the source has {objects}; keep them in bytea columns");
-        report.add(Level::Loss, text, []);
+        report.add(ReportLevel::Loss, text, []);
     }
     let sql = "SELECT 'publication', pubname FROM pg_publication WHERE pubname <> 'quorate_migrate' \
         UNION ALL SELECT 'subscription', subname \
         FROM pg_subscription JOIN pg_database d ON d.oid = subdbid WHERE datname = current_database() ORDER BY 1, 2";
     let others = source.session.rows(sql).await?.into_iter().map(|[kind, name]| format!("{kind} {}", quoted(&name)));
-    report.list(Level::Loss, "publications and subscriptions do not move; create them again afterwards", others);
+    report.list(ReportLevel::Loss, "publications and subscriptions do not move; create them again afterwards", others);
     Ok(())
 }
 
@@ -102,7 +107,7 @@ const UNREADABLE_SEQUENCE: &str = "CASE WHEN c.relkind = 'S' THEN \
 
 /// An amount of `money` is stored in the smallest unit of `lc_monetary`. Both sides are read in cents, so the comparison
 /// cannot notice another unit.
-pub(super) async fn money(source: &mut Source, report: &mut Report) -> Result<(), Error> {
+pub(super) async fn money(source: &mut SourceDatabase, report: &mut MigrationReport) -> Result<(), Error> {
     let [decimals] = source.session.row("SET LOCAL lc_monetary TO DEFAULT; SELECT scale(0::money::numeric)").await?;
     if decimals != "2" {
         let condition = "c.relkind IN ('r', 'c') AND EXISTS (SELECT FROM pg_attribute a JOIN pg_type t \
@@ -110,13 +115,17 @@ pub(super) async fn money(source: &mut Source, report: &mut Report) -> Result<()
         let text = format!(
             "money has {decimals} decimals at the source and 2 at the target, so amounts change; make these numeric"
         );
-        report.list(Level::Loss, &text, source.session.names::<Vec<_>>(condition).await?);
+        report.list(ReportLevel::Loss, &text, source.session.names::<Vec<_>>(condition).await?);
     }
     Ok(())
 }
 
 /// The reasons for which one of `tables` must not be published. Returns whether the role can read them all.
-pub(super) async fn tables(source: &mut Source, tables: &BTreeSet<Name>, report: &mut Report) -> Result<bool, Error> {
+pub(super) async fn tables(
+    source: &mut SourceDatabase,
+    tables: &BTreeSet<RelationName>,
+    report: &mut MigrationReport,
+) -> Result<bool, Error> {
     let mut is_readable = true;
     for (text, condition) in [
         (
@@ -130,9 +139,9 @@ pub(super) async fn tables(source: &mut Source, tables: &BTreeSet<Name>, report:
         ),
         ("row security would hide rows of these tables; use a role with BYPASSRLS", "row_security_active(c.oid)"),
     ] {
-        let found: BTreeSet<Name> = source.session.names(&format!("{PUBLISHABLE} AND {condition}")).await?;
+        let found: BTreeSet<RelationName> = source.session.names(&format!("{PUBLISHABLE} AND {condition}")).await?;
         is_readable &= found.is_disjoint(tables);
-        report.list(Level::Blocker, text, found.intersection(tables));
+        report.list(ReportLevel::Blocker, text, found.intersection(tables));
     }
     // An identity is a unique index that is checked at once, over whole columns without NULL.
     let sql = format!(
@@ -145,13 +154,13 @@ pub(super) async fn tables(source: &mut Source, tables: &BTreeSet<Name>, report:
            AND CASE c.relreplident WHEN 'd' THEN i.indisprimary WHEN 'i' THEN i.indisreplident END) ORDER BY 1, 2"
     );
     let remedies = source.session.rows(&sql).await?.into_iter().filter_map(|[schema, name, index]: [String; 3]| {
-        let table = Some(Name::new(schema, name)).filter(|table| tables.contains(table))?;
+        let table = Some(RelationName::new(schema, name)).filter(|table| tables.contains(table))?;
         let identity = if index.is_empty() { "FULL".to_owned() } else { format!("USING INDEX {}", quoted(&index)) };
         Some(format!("ALTER TABLE {table} REPLICA IDENTITY {identity};"))
     });
     let text =
         "once published, tables without a replica identity would refuse UPDATE and DELETE; type this at the source";
-    report.list(Level::Blocker, text, remedies);
+    report.list(ReportLevel::Blocker, text, remedies);
     // Generated columns are not sent. From version 18 on the source then refuses the write, even with the identity FULL.
     let sql = format!(
         "SELECT n.nspname, c.relname, a.attname FROM pg_attribute a, {RELATIONS} AND {PUBLISHABLE} AND a.attrelid = c.oid \
@@ -161,44 +170,45 @@ pub(super) async fn tables(source: &mut Source, tables: &BTreeSet<Name>, report:
         source.version >= 18
     );
     let found = source.session.rows(&sql).await?.into_iter().filter_map(|[schema, name, column]: [String; 3]| {
-        Some(Name::new(schema, name)).filter(|table| tables.contains(table)).map(|table| table.column(&column))
+        Some(RelationName::new(schema, name)).filter(|table| tables.contains(table)).map(|table| table.column(&column))
     });
     let text = "the source would not send these generated columns of replica identities, so UPDATE and DELETE would fail; \
         choose a unique index without them, with ALTER TABLE ... REPLICA IDENTITY USING INDEX";
-    report.list(Level::Blocker, text, found);
+    report.list(ReportLevel::Blocker, text, found);
     let condition = format!(
         "EXISTS (SELECT FROM pg_partitioned_table p, unnest(p.partclass::oid[]) AS key (class) \
          JOIN pg_opclass o ON o.oid = key.class JOIN pg_type t ON t.oid = o.opcintype \
          WHERE p.partrelid = c.oid AND p.partstrat = 'h' AND t.typname NOT IN ({HASHED_ALIKE}))"
     );
     let text = "the hash of these tables' keys would put rows into other partitions; move such a database with pg_dump";
-    report.list(Level::Blocker, text, source.session.names::<Vec<_>>(&condition).await?);
+    report.list(ReportLevel::Blocker, text, source.session.names::<Vec<_>>(&condition).await?);
     // A subscription writes to a partition as the one of its owners and its parents' whose rights all of them have.
     let condition = "c.relispartition AND (WITH owners AS (SELECT t.relowner AS id FROM pg_partition_ancestors(c.oid) a \
         JOIN pg_class t ON t.oid = a.relid JOIN pg_roles r ON r.oid = t.relowner WHERE NOT r.rolsuper) \
         SELECT bool_and(EXISTS (SELECT FROM owners o WHERE NOT pg_has_role(o.id, l.id, 'USAGE'))) FROM owners l)";
-    let found: BTreeSet<Name> = source.session.names(condition).await?;
+    let found: BTreeSet<RelationName> = source.session.names(condition).await?;
     let text = "these partitions and their parents have unrelated owners; give them one owner";
-    report.list(Level::Blocker, text, found.intersection(tables));
+    report.list(ReportLevel::Blocker, text, found.intersection(tables));
     Ok(is_readable)
 }
 
 /// Looks for rows that Quorate cannot store. This reads the tables that have values out of line, but unpacks only
 /// large values. Returns the tables that have none.
 pub(super) async fn large_rows(
-    source: &mut Source,
-    tables: &BTreeSet<Name>,
-    report: &mut Report,
-) -> Result<BTreeSet<Name>, Error> {
+    source: &mut SourceDatabase,
+    tables: &BTreeSet<RelationName>,
+    report: &mut MigrationReport,
+) -> Result<BTreeSet<RelationName>, Error> {
     let mut fitting = tables.clone();
     let sql = format!(
         "SELECT n.nspname, c.relname, a.attname, a.atttypid IN ('text'::regtype, 'varchar'::regtype, 'bytea'::regtype) \
          FROM pg_attribute a, {RELATIONS} AND {PUBLISHABLE} AND a.attrelid = c.oid AND a.attlen = -1 \
          AND NOT a.attisdropped AND pg_relation_size(nullif(c.reltoastrelid, 0)) >= {SURELY_SMALL}"
     );
-    let mut sizes: BTreeMap<Name, [Vec<String>; 2]> = BTreeMap::new();
+    let mut sizes: BTreeMap<RelationName, [Vec<String>; 2]> = BTreeMap::new();
     for [schema, name, column, is_plain] in source.session.rows(&sql).await? {
-        let (column, [known, estimated]) = (identifier(&column), sizes.entry(Name::new(schema, name)).or_default());
+        let (column, [known, estimated]) =
+            (identifier(&column), sizes.entry(RelationName::new(schema, name)).or_default());
         if is_plain == "t" {
             known.push(format!(" + coalesce(octet_length({column}), 0)"));
         } else {
@@ -217,8 +227,10 @@ pub(super) async fn large_rows(
         );
         let (level, text, rows) = match source.session.row::<2>(&sql).await?.map(|count| number(&count)) {
             [0, 0] => continue,
-            [0, rows] => (Level::Loss, "rows have more than 7 MiB as text, and stop the move if they do not fit", rows),
-            [rows, _] => (Level::Blocker, "rows have more than 7 MiB; divide their values", rows),
+            [0, rows] => {
+                (ReportLevel::Loss, "rows have more than 7 MiB as text, and stop the move if they do not fit", rows)
+            }
+            [rows, _] => (ReportLevel::Blocker, "rows have more than 7 MiB; divide their values", rows),
         };
         report.add(level, text, [format!("{table}: {}", counted(rows, "row"))]);
         fitting.remove(table);

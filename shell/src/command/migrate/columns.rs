@@ -2,8 +2,8 @@
 //!
 //! This file only says where to look. The verdict comes from trying the rows (`samples`) or comparing them (`compare`).
 
-use super::source::Session;
-use super::sql::{self, Name, PUBLISHABLE, RELATIONS, identifier};
+use super::source::SourceSession;
+use super::sql::{self, PUBLISHABLE, RELATIONS, RelationName, identifier};
 use quorate_pgclient::Error;
 use std::collections::{BTreeMap, BTreeSet};
 
@@ -67,7 +67,7 @@ impl Column {
 }
 
 /// The columns of all tables that can be published, in their order.
-pub(super) async fn read(source: &mut Session) -> Result<BTreeMap<Name, Vec<Column>>, Error> {
+pub(super) async fn read(source: &mut SourceSession) -> Result<BTreeMap<RelationName, Vec<Column>>, Error> {
     let sql = format!(
         "WITH RECURSIVE below (id, part, is_array) AS (SELECT oid, oid, false FROM pg_type UNION ALL \
            SELECT id, CASE typtype WHEN 'd' THEN typbasetype ELSE typelem END, is_array OR typtype <> 'd' \
@@ -88,12 +88,12 @@ pub(super) async fn read(source: &mut Session) -> Result<BTreeMap<Name, Vec<Colu
          AND a.attrelid = c.oid AND a.attnum > 0 AND NOT a.attisdropped ORDER BY c.oid, a.attnum"
     );
     let vectors: BTreeSet<[String; 3]> = source.rows(&sql::vector_columns()).await?.into_iter().collect();
-    let mut tables = BTreeMap::<Name, Vec<Column>>::new();
+    let mut tables = BTreeMap::<RelationName, Vec<Column>>::new();
     for [schema, table, name, is_generated, base, flags @ ..] in source.rows::<8>(&sql).await? {
         let has_vectors = vectors.contains(&[schema.clone(), table.clone(), name.clone()]);
         let ([is_array, is_long_key, feeds_code], is_generated) = (flags.map(|flag| flag == "t"), is_generated == "t");
         let column = Column { name, is_generated, has_vectors, base, is_array, is_long_key, feeds_code };
-        tables.entry(Name::new(schema, table)).or_default().push(column);
+        tables.entry(RelationName::new(schema, table)).or_default().push(column);
     }
     Ok(tables)
 }

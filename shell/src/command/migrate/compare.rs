@@ -1,18 +1,18 @@
 //! Compares tables by their number of rows and a checksum. Each side computes its own, so no row travels.
 
-use super::super::Context;
+use super::super::CommandContext;
 use super::super::units::counted;
 use super::columns::{self, Column};
-use super::differences::{Cause, Differences};
-use super::progress::Progress;
-use super::source::Session;
-use super::sql::{Name, identifier, number};
-use super::stop::Stop;
-use super::target::Target;
+use super::differences::{DifferenceCause, Differences};
+use super::progress::ProgressDisplay;
+use super::source::SourceSession;
+use super::sql::{RelationName, identifier, number};
+use super::stop::StopSignal;
+use super::target::TargetDatabase;
 use std::collections::BTreeSet;
 
 #[derive(Default)]
-pub(super) struct Compared {
+pub(super) struct Comparison {
     /// The rows of the source.
     pub(super) rows: u64,
     /// A line for each table that differs.
@@ -22,18 +22,18 @@ pub(super) struct Compared {
 /// Compares the source at the snapshot of its session with the target as of the ID `at`, except for the columns whose
 /// values are agreed to differ.
 pub(super) async fn tables(
-    context: &Context,
-    source: &mut Session,
-    target: &mut Target,
+    context: &CommandContext,
+    source: &mut SourceSession,
+    target: &mut TargetDatabase,
     at: u64,
-    tables: &BTreeSet<Name>,
+    tables: &BTreeSet<RelationName>,
     agreed: &Differences,
-) -> Result<Compared, Stop> {
+) -> Result<Comparison, StopSignal> {
     let columns = columns::read(source).await?;
-    let (mut compared, mut progress) = (Compared::default(), Progress::new(context, "compare"));
+    let (mut compared, mut progress) = (Comparison::default(), ProgressDisplay::new(context, "compare"));
     for (done, table) in tables.iter().enumerate() {
         progress.show(done as u64, tables.len() as u64, &format!("{done} of {} tables; {table}", tables.len()));
-        let is_compared = |column: &&Column| !agreed.is_agreed(Cause::Values, &table.column(&column.name));
+        let is_compared = |column: &&Column| !agreed.is_agreed(DifferenceCause::Values, &table.column(&column.name));
         let values = Vec::from_iter(columns.get(table).into_iter().flatten().filter(is_compared).map(value));
         let sql = format!("SELECT count(*), {} FROM ONLY {}", checksum(&values.join(", ")), table.sql());
         let past = format!("{sql} AS OF SYSTEM TIME {at}");
@@ -58,15 +58,16 @@ pub(super) async fn tables(
 
 /// Compares each column whose values may come out otherwise at the target, while neither side changes.
 pub(super) async fn delicate_columns(
-    context: &Context,
-    source: &mut Session,
-    target: &mut Target,
-    tables: &BTreeSet<Name>,
+    context: &CommandContext,
+    source: &mut SourceSession,
+    target: &mut TargetDatabase,
+    tables: &BTreeSet<RelationName>,
     differences: &mut Differences,
-) -> Result<(), Stop> {
-    let (all, mut progress) = (columns::read(source).await?, Progress::new(context, "compare"));
+) -> Result<(), StopSignal> {
+    let (all, mut progress) = (columns::read(source).await?, ProgressDisplay::new(context, "compare"));
     for (done, table) in tables.iter().enumerate() {
-        let is_open = |it: &&Column| it.is_delicate() && !differences.is_agreed(Cause::Values, &table.column(&it.name));
+        let is_open =
+            |it: &&Column| it.is_delicate() && !differences.is_agreed(DifferenceCause::Values, &table.column(&it.name));
         let columns = Vec::from_iter(all.get(table).into_iter().flatten().filter(is_open));
         if columns.is_empty() {
             continue;
@@ -81,7 +82,7 @@ pub(super) async fn delicate_columns(
         if expected.first() == found.first() {
             let pairs = columns.iter().zip(expected.iter().zip(&found).skip(1));
             for (column, _) in pairs.filter(|(_, (expected, found))| expected != found) {
-                differences.add(Cause::Values, table.column(&column.name), "");
+                differences.add(DifferenceCause::Values, table.column(&column.name), "");
             }
         }
     }

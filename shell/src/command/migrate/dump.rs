@@ -1,14 +1,14 @@
 //! The source's schema as pg_dump writes it, statement by statement.
 
-use super::source::Source;
+use super::source::SourceDatabase;
 use super::sql::identifier;
-use crate::repl::{Token, dumped_statements, outermost, up_to_first_string};
+use crate::repl::{TokenKind, dumped_statements, outermost, up_to_first_string};
 use sha2::{Digest, Sha256};
 use std::collections::BTreeMap;
 use std::process::{Command, Output, Stdio};
 
 /// Characters of a statement that a report shows.
-const SHOWN: usize = 110;
+const SHOWN_CHARS: usize = 110;
 
 const OPTIONS: [&str; 9] = [
     "--schema-only",
@@ -25,19 +25,19 @@ const OPTIONS: [&str; 9] = [
 ];
 
 /// A statement that builds a part of the schema.
-pub(super) struct Statement {
+pub(super) struct SchemaStatement {
     pub(super) sql: String,
     /// Whether `--finish` objects if it changes during the move.
     pub(super) is_watched: bool,
 }
 
-impl Statement {
+impl SchemaStatement {
     /// The statement's start, in one line. It ends before the first string, which may be a password.
     pub(super) fn shown(&self) -> String {
         let start = up_to_first_string(&self.sql);
         let line = start.split_whitespace().collect::<Vec<_>>().join(" ");
-        let shown: String = line.trim_end_matches(';').chars().take(SHOWN).collect();
-        let is_whole = start.len() == self.sql.len() && line.chars().count() <= SHOWN + 1;
+        let shown: String = line.trim_end_matches(';').chars().take(SHOWN_CHARS).collect();
+        let is_whole = start.len() == self.sql.len() && line.chars().count() <= SHOWN_CHARS + 1;
         if is_whole { shown } else { format!("{shown} ...") }
     }
 
@@ -58,7 +58,7 @@ impl Statement {
         let (mut renamed, mut done, mut is_role, mut was_role) = (String::new(), 0, false, false);
         for piece in outermost(sql) {
             let text = piece.text(sql);
-            if let Some(name) = names.get(&unquoted(text)).filter(|_| is_role && piece.token != Token::Text) {
+            if let Some(name) = names.get(&unquoted(text)).filter(|_| is_role && piece.token != TokenKind::Text) {
                 renamed.extend([&sql[done..piece.start], &identifier(name)]);
                 done = piece.end;
             }
@@ -102,12 +102,12 @@ pub(super) fn unquoted(text: &str) -> String {
 /// Takes out the statements that must wait until all rows have moved. Old rows may break a `NOT VALID` constraint, and a
 /// trigger that fires for replicas would repeat at the target what it has done at the source. They may change during
 /// the move, so the release takes them from a new dump.
-pub(super) fn take_late(statements: &mut Vec<Statement>) -> Vec<Statement> {
+pub(super) fn take_late(statements: &mut Vec<SchemaStatement>) -> Vec<SchemaStatement> {
     // A table's setting passes to its partitions, so all settings keep their order.
     const FIRINGS: [&str; 4] =
         [" ENABLE ALWAYS TRIGGER ", " ENABLE REPLICA TRIGGER ", " ENABLE TRIGGER ", " DISABLE TRIGGER "];
     let mut was_late = false;
-    let is_late = |Statement { sql, .. }: &mut Statement| {
+    let is_late = |SchemaStatement { sql, .. }: &mut SchemaStatement| {
         let sets_firing = FIRINGS.iter().any(|words| up_to_first_string(sql).contains(words));
         was_late = sql.starts_with("ALTER ") && (sets_firing || sql.ends_with(" NOT VALID;"))
             || was_late && sql.starts_with("COMMENT ON CONSTRAINT ");
@@ -117,13 +117,13 @@ pub(super) fn take_late(statements: &mut Vec<Statement>) -> Vec<Statement> {
 }
 
 /// Runs pg_dump. The error is a sentence for the user.
-pub(super) fn schema(source: &Source) -> impl Future<Output = Result<Vec<Statement>, String>> + use<> {
+pub(super) fn schema(source: &SourceDatabase) -> impl Future<Output = Result<Vec<SchemaStatement>, String>> + use<> {
     let ((conninfo, password), version) = (source.for_programs(), source.version);
     let task = tokio::task::spawn_blocking(move || run(&conninfo, password, version));
     async { task.await.map_err(|error| format!("pg_dump did not run: {error}"))? }
 }
 
-fn run(conninfo: &str, password: Option<String>, server: u32) -> Result<Vec<Statement>, String> {
+fn run(conninfo: &str, password: Option<String>, server: u32) -> Result<Vec<SchemaStatement>, String> {
     let needed = |why: String| format!("{why}; put a pg_dump of PostgreSQL {server} or later on PATH");
     let own = major(&output(Command::new("pg_dump").arg("--version")).map_err(needed)?).unwrap_or(0);
     if own < server {
@@ -135,8 +135,8 @@ fn run(conninfo: &str, password: Option<String>, server: u32) -> Result<Vec<Stat
     command.envs(password.map(|password| ("PGPASSWORD", password)));
     let dump = output(&mut command)?;
     let statement = |sql: &str| {
-        let statement = Statement { sql: sql.to_owned(), is_watched: true };
-        Statement { is_watched: !statement.is_setting(), ..statement }
+        let statement = SchemaStatement { sql: sql.to_owned(), is_watched: true };
+        SchemaStatement { is_watched: !statement.is_setting(), ..statement }
     };
     Ok(dumped_statements(&dump).ok_or("pg_dump's output ends inside a statement")?.into_iter().map(statement).collect())
 }
@@ -173,7 +173,7 @@ mod tests {
             "CREATE POLICY a ON a.a TO c, ?, d USING ((a IN (SELECT a FROM a)));",
             "CREATE VIEW a.a AS SELECT a FROM a;",
         ] {
-            let mut statement = Statement { sql: sql.replace('?', "a"), is_watched: true };
+            let mut statement = SchemaStatement { sql: sql.replace('?', "a"), is_watched: true };
             statement.rename_roles(&names);
             assert_eq!(statement.sql, sql.replace('?', "\"b\""));
         }
@@ -181,7 +181,7 @@ mod tests {
 
     #[test]
     fn a_statement_is_shown_without_its_strings() {
-        let shown = |sql: &str| Statement { sql: sql.to_owned(), is_watched: true }.shown();
+        let shown = |sql: &str| SchemaStatement { sql: sql.to_owned(), is_watched: true }.shown();
         assert_eq!(shown("ALTER TABLE ONLY \"it's\"\n    CLUSTER ON i;"), "ALTER TABLE ONLY \"it's\" CLUSTER ON i");
         let mapping = "CREATE USER MAPPING FOR a SERVER s OPTIONS (\n    password 'secret'\n);";
         assert_eq!(shown(mapping), "CREATE USER MAPPING FOR a SERVER s OPTIONS ( password ...");

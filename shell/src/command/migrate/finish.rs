@@ -6,18 +6,18 @@
 //! ```
 //! Until the release is stored, another run starts over. After it, another run only compares and removes.
 
-use super::super::Context;
+use super::super::CommandContext;
 use super::super::units::counted;
-use super::answers::{self, Sides};
+use super::answers::{self, ComparedDatabases};
 use super::differences::Differences;
-use super::progress::{Progress, await_marker};
-use super::report::{Level, Report, say};
-use super::source::{Session, Source};
-use super::sql::{Name, SEQUENCE, columns, number, some};
+use super::progress::{ProgressDisplay, await_marker};
+use super::report::{MigrationReport, ReportLevel, say};
+use super::source::{SourceDatabase, SourceSession};
+use super::sql::{RelationName, SEQUENCE, columns, number, some};
 use super::start::{expect_slot, has_publication, refresh_views};
-use super::state::{Fact, State};
-use super::stop::{Stop, is_passing};
-use super::target::Target;
+use super::state::{MigrationState, StateFact};
+use super::stop::{StopSignal, is_passing};
+use super::target::TargetDatabase;
 use super::{MigrateArgs, compare, dump, left_out, plan, remove, way_back, writers};
 use crate::client::SqlError;
 use crate::render::harmless;
@@ -28,27 +28,27 @@ use std::time::Duration;
 use tokio::time::{Instant, sleep_until};
 
 /// The time for which the locks are held without a waiting writer before the writers count as stopped.
-const QUIET: Duration = Duration::from_secs(1);
+const QUIET_TIME: Duration = Duration::from_secs(1);
 /// Sequences for one statement.
-const BATCH: usize = 250;
+const SEQUENCES_PER_STATEMENT: usize = 250;
 
 pub(super) async fn finish(
-    context: &Context,
+    context: &CommandContext,
     args: &MigrateArgs,
-    source: &mut Source,
-    target: &mut Target,
-) -> Result<(), Stop> {
+    source: &mut SourceDatabase,
+    target: &mut TargetDatabase,
+) -> Result<(), StopSignal> {
     let began = Instant::now();
     target.lock(context).await?;
-    let mut state = State::read(target, source).await?.ok_or_else(|| {
-        Stop::failed("no move to this target is under way", "It has not begun, or it is finished or given up.")
+    let mut state = MigrationState::read(target, source).await?.ok_or_else(|| {
+        StopSignal::failed("no move to this target is under way", "It has not begun, or it is finished or given up.")
     })?;
-    match state.get(Fact::Ended).map(String::as_str) {
+    match state.get(StateFact::Ended).map(String::as_str) {
         Some("finished") => {}
-        Some(_) => return Err(Stop::failed("this move is being given up", "Run --abandon again.")),
+        Some(_) => return Err(StopSignal::failed("this move is being given up", "Run --abandon again.")),
         None => {
             switch_and_compare(context, args, source, target, &mut state, began).await?;
-            state.add(target, Fact::Ended, ["finished".to_owned()]).await?;
+            state.add(target, StateFact::Ended, ["finished".to_owned()]).await?;
         }
     }
     let advice = way_back::prepare_source(source, &state).await?;
@@ -58,17 +58,17 @@ pub(super) async fn finish(
 }
 
 async fn switch_and_compare(
-    context: &Context,
+    context: &CommandContext,
     args: &MigrateArgs,
-    source: &mut Source,
-    target: &mut Target,
-    state: &mut State,
+    source: &mut SourceDatabase,
+    target: &mut TargetDatabase,
+    state: &mut MigrationState,
     began: Instant,
-) -> Result<(), Stop> {
-    let was_released = state.has(Fact::Released);
-    if was_released && args.way_back && !state.has(Fact::WayBack) {
+) -> Result<(), StopSignal> {
+    let was_released = state.has(StateFact::Released);
+    if was_released && args.way_back && !state.has(StateFact::WayBack) {
         let message = "writers may have started on the target, so a way back would have a gap";
-        return Err(Stop::failed(message, "Run --finish without --way-back."));
+        return Err(StopSignal::failed(message, "Run --finish without --way-back."));
     }
     has_publication(source, state).await?;
     let tables = source.published().await?;
@@ -80,7 +80,7 @@ async fn switch_and_compare(
             true => "Their writes do not reach the target any more. Stop them, and run --finish again.",
             false => "Stop them, and run --finish again. The target still follows the source.",
         };
-        Stop::check_failed(format!("writers are still active at the source: {writers}"), hint)
+        StopSignal::check_failed(format!("writers are still active at the source: {writers}"), hint)
     };
     if let Some(writers) = writers::find(&mut source.session).await? {
         return Err(still_active(writers));
@@ -113,7 +113,7 @@ async fn switch_and_compare(
             writers::find(&mut snapshot).await?.map_or(Ok(()), |writers| Err(still_active(writers)))
         };
         if let Err(stop) = detached.await {
-            if matches!(stop, Stop::Failed(_)) {
+            if matches!(stop, StopSignal::Failed(_)) {
                 follow_again(target, state).await?;
             }
             return Err(stop);
@@ -125,7 +125,7 @@ async fn switch_and_compare(
     compare_all(context, &mut snapshot, target, state, &tables).await?;
     if let Some(writers) = writers::find(&mut source.session).await? {
         let message = format!("the tables are equal, but writers wait at the source, and now go on: {writers}");
-        return Err(Stop::check_failed(
+        return Err(StopSignal::check_failed(
             message,
             "Their writes do not reach the target. Stop them, and run --finish again.",
         ));
@@ -142,15 +142,15 @@ async fn switch_and_compare(
 /// Fails unless all that is to move is copied and followed. Takes back the steps of a run that did not reach the release.
 async fn prepare(
     args: &MigrateArgs,
-    source: &mut Source,
-    target: &mut Target,
-    state: &mut State,
-    tables: &BTreeSet<Name>,
-) -> Result<(), Stop> {
+    source: &mut SourceDatabase,
+    target: &mut TargetDatabase,
+    state: &mut MigrationState,
+    tables: &BTreeSet<RelationName>,
+) -> Result<(), StopSignal> {
     let subscription = target.subscription().await?.filter(|it| it.tables_copied == it.tables || it.state == "stopped");
     let Some(subscription) = subscription else {
         let hint = "Writers can go on at the source. Run the command without --finish until the target follows.";
-        return Err(Stop::check_failed("the first copy is not complete", hint));
+        return Err(StopSignal::check_failed("the first copy is not complete", hint));
     };
     if subscription.state == "disabled" {
         follow_again(target, state).await?;
@@ -160,28 +160,28 @@ async fn prepare(
     // Without a change of a row, the subscription does not notice a new column.
     let present: BTreeSet<[String; 3]> = target.rows(&columns()).await?.into_iter().collect();
     let absent = source.session.rows(&columns()).await?.into_iter().filter(|column| !present.contains(column));
-    let absent = absent.map(|[schema, name, column]| (Name::new(schema, name), column));
+    let absent = absent.map(|[schema, name, column]| (RelationName::new(schema, name), column));
     let absent: Vec<String> =
         absent.filter(|(table, _)| tables.contains(table)).map(|(table, column)| table.column(&column)).collect();
     if !absent.is_empty() {
         let message = format!("the source has columns that the target lacks: {}", some(absent));
-        return Err(Stop::check_failed(message, "Add them at the target, with the same defaults."));
+        return Err(StopSignal::check_failed(message, "Add them at the target, with the same defaults."));
     }
     if args.way_back {
-        let mut report = Report::default();
-        way_back::check(source, tables, Level::Loss, &mut report).await?;
+        let mut report = MigrationReport::default();
+        way_back::check(source, tables, ReportLevel::Loss, &mut report).await?;
         report.print()?;
-        if report.count(Level::Loss) > 0 && !args.accept_losses {
+        if report.count(ReportLevel::Loss) > 0 && !args.accept_losses {
             let hint = "Remove the causes on both sides and add --accept-ddl, or add --accept-losses. \
                 The target still follows the source.";
-            return Err(Stop::check_failed("the source could not follow all changes of the target", hint));
+            return Err(StopSignal::check_failed("the source could not follow all changes of the target", hint));
         }
     }
     Ok(())
 }
 
 /// Takes back the steps towards a release that was not stored.
-pub(super) async fn follow_again(target: &mut Target, state: &mut State) -> Result<(), SqlError> {
+pub(super) async fn follow_again(target: &mut TargetDatabase, state: &mut MigrationState) -> Result<(), SqlError> {
     way_back::undo(target, state).await?;
     target.alter_subscription("ENABLE").await
 }
@@ -189,17 +189,17 @@ pub(super) async fn follow_again(target: &mut Target, state: &mut State) -> Resu
 /// Waits for the source's last commit, and looks for changes of its schema and for new differences. Returns the statements
 /// that have waited for the release.
 async fn drain(
-    context: &Context,
+    context: &CommandContext,
     args: &MigrateArgs,
-    source: &mut Source,
-    target: &mut Target,
-    state: &mut State,
-    tables: &BTreeSet<Name>,
-) -> Result<Vec<String>, Stop> {
-    let quiet_at = Instant::now() + QUIET;
+    source: &mut SourceDatabase,
+    target: &mut TargetDatabase,
+    state: &mut MigrationState,
+    tables: &BTreeSet<RelationName>,
+) -> Result<Vec<String>, StopSignal> {
+    let quiet_at = Instant::now() + QUIET_TIME;
     let schema = dump::schema(source);
-    await_marker(&mut Progress::new(context, "last commit"), source, target).await?;
-    let mut schema = schema.await.map_err(|why| Stop::failed(why, "The target still follows the source."))?;
+    await_marker(&mut ProgressDisplay::new(context, "last commit"), source, target).await?;
+    let mut schema = schema.await.map_err(|why| StopSignal::failed(why, "The target still follows the source."))?;
     if !args.accept_ddl {
         expect_same(state, &plan::fingerprints(source, &schema).await?)?;
     }
@@ -207,16 +207,17 @@ async fn drain(
     compare::delicate_columns(context, &mut source.session, target, tables, &mut differences).await?;
     // Answers are asked only to get the user's consent, and that reads the source's text while writers wait.
     if !args.accept_losses {
-        answers::check(context, &mut source.session, &mut Sides(vec![target]), tables, &mut differences).await?;
+        answers::check(context, &mut source.session, &mut ComparedDatabases(vec![target]), tables, &mut differences)
+            .await?;
     }
     differences.review(target, state, args.accept_losses).await?;
     sleep_until(quiet_at).await;
     Ok(dump::take_late(&mut schema).into_iter().map(|statement| statement.sql).collect())
 }
 
-fn expect_same(state: &State, fingerprints: &[String]) -> Result<(), Stop> {
+fn expect_same(state: &MigrationState, fingerprints: &[String]) -> Result<(), StopSignal> {
     let (then, now): (BTreeSet<&String>, BTreeSet<&String>) =
-        (state.all(Fact::Statement).collect(), fingerprints.iter().collect());
+        (state.all(StateFact::Statement).collect(), fingerprints.iter().collect());
     if then == now {
         return Ok(());
     }
@@ -224,22 +225,22 @@ fn expect_same(state: &State, fingerprints: &[String]) -> Result<(), Stop> {
         all.difference(other).filter_map(|it| it.split_once(' ')).map(|(_, start)| start.to_owned()).collect()
     };
     let (added, removed) = (starts(&now, &then), starts(&then, &now));
-    let mut report = Report::default();
-    report.list(Level::Blocker, "new or changed at the source", &added);
-    report.list(Level::Blocker, "changed or gone at the source", removed.difference(&added));
+    let mut report = MigrationReport::default();
+    report.list(ReportLevel::Blocker, "new or changed at the source", &added);
+    report.list(ReportLevel::Blocker, "changed or gone at the source", removed.difference(&added));
     report.print()?;
     let hint = "Make the same changes at the target, and add --accept-ddl. The target still follows the source.";
-    Err(Stop::check_failed("the source's schema has changed since the move began", hint))
+    Err(StopSignal::check_failed("the source's schema has changed since the move began", hint))
 }
 
 /// Makes the target independent of the source.
 async fn detach(
     args: &MigrateArgs,
-    source: &mut Source,
-    target: &mut Target,
-    state: &mut State,
-    tables: &BTreeSet<Name>,
-) -> Result<(), Stop> {
+    source: &mut SourceDatabase,
+    target: &mut TargetDatabase,
+    state: &mut MigrationState,
+    tables: &BTreeSet<RelationName>,
+) -> Result<(), StopSignal> {
     target.alter_subscription("DISABLE").await?;
     copy_sequences(source, target).await?;
     if args.way_back {
@@ -250,7 +251,7 @@ async fn detach(
 
 /// Completes the schema, and stores the ID of the target's last state without writers. A cursor keeps that state
 /// readable.
-async fn release(target: &mut Target, state: &mut State, late: &[String]) -> Result<(), Stop> {
+async fn release(target: &mut TargetDatabase, state: &mut MigrationState, late: &[String]) -> Result<(), StopSignal> {
     target.run("BEGIN").await?;
     let [id] = target.row(&format!("SELECT quorate.create_cursor({})", literal(&state.label()))).await?;
     for sql in late {
@@ -268,16 +269,16 @@ async fn release(target: &mut Target, state: &mut State, late: &[String]) -> Res
         }
         target.run("RELEASE late").await?;
     }
-    state.add(target, Fact::Released, [id]).await?;
+    state.add(target, StateFact::Released, [id]).await?;
     Ok(target.run("COMMIT").await?)
 }
 
-async fn copy_sequences(source: &mut Source, target: &mut Target) -> Result<(), Stop> {
-    let present: BTreeSet<Name> = target.names(SEQUENCE).await?;
-    let mut sequences: Vec<Name> = source.session.names(SEQUENCE).await?;
+async fn copy_sequences(source: &mut SourceDatabase, target: &mut TargetDatabase) -> Result<(), StopSignal> {
+    let present: BTreeSet<RelationName> = target.names(SEQUENCE).await?;
+    let mut sequences: Vec<RelationName> = source.session.names(SEQUENCE).await?;
     sequences.retain(|sequence| present.contains(sequence));
-    for batch in sequences.chunks(BATCH) {
-        let read = |sequence: &Name| {
+    for batch in sequences.chunks(SEQUENCES_PER_STATEMENT) {
+        let read = |sequence: &RelationName| {
             format!("SELECT {}, last_value, is_called FROM {}", literal(&sequence.sql()), sequence.sql())
         };
         let values = source.session.rows::<3>(&batch.iter().map(read).collect::<Vec<_>>().join(" UNION ALL ")).await?;
@@ -293,24 +294,27 @@ async fn copy_sequences(source: &mut Source, target: &mut Target) -> Result<(), 
 }
 
 async fn compare_all(
-    context: &Context,
-    snapshot: &mut Session,
-    target: &mut Target,
-    state: &State,
-    tables: &BTreeSet<Name>,
-) -> Result<(), Stop> {
-    let id = state.get(Fact::Released).map_or(0, |id| number(id));
+    context: &CommandContext,
+    snapshot: &mut SourceSession,
+    target: &mut TargetDatabase,
+    state: &MigrationState,
+    tables: &BTreeSet<RelationName>,
+) -> Result<(), StopSignal> {
+    let id = state.get(StateFact::Released).map_or(0, |id| number(id));
     let compared = compare::tables(context, snapshot, target, id, tables, &Differences::agreed_in(state)).await?;
     if compared.differences.is_empty() {
         let (tables, rows) = (counted(tables.len() as u64, "table"), counted(compared.rows, "row"));
         say(&format!("Compared {tables} with {rows}: all are equal."))?;
-        if state.has(Fact::LeftOut) {
-            say(&format!("Left at the source, as agreed: {}.", some(BTreeSet::from_iter(state.all(Fact::LeftOut)))))?;
+        if state.has(StateFact::LeftOut) {
+            say(&format!(
+                "Left at the source, as agreed: {}.",
+                some(BTreeSet::from_iter(state.all(StateFact::LeftOut)))
+            ))?;
         }
-        if state.has(Fact::Differs) {
+        if state.has(StateFact::Differs) {
             say(&format!(
                 "Different at the target, as agreed: {}.",
-                some(BTreeSet::from_iter(state.all(Fact::Differs)))
+                some(BTreeSet::from_iter(state.all(StateFact::Differs)))
             ))?;
         }
         return Ok(());
@@ -322,5 +326,5 @@ async fn compare_all(
         "The target was compared AS OF SYSTEM TIME {id}. Repair it, or return to the source; then run --abandon, \
          since the source keeps its log until then."
     );
-    Err(Stop::check_failed(message, hint))
+    Err(StopSignal::check_failed(message, hint))
 }

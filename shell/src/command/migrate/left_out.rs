@@ -1,20 +1,23 @@
 //! The data that stays at the source. The comparison does not see it, so the user agrees to each piece: with the
 //! report, or at `--finish` if it has appeared since.
 
-use super::report::{Level, Report};
-use super::source::Source;
-use super::sql::{Name, PUBLISHABLE, SEQUENCE, UNLOGGED};
-use super::state::{Fact, State};
-use super::stop::Stop;
-use super::target::Target;
+use super::report::{MigrationReport, ReportLevel};
+use super::source::SourceDatabase;
+use super::sql::{PUBLISHABLE, RelationName, SEQUENCE, UNLOGGED};
+use super::state::{MigrationState, StateFact};
+use super::stop::StopSignal;
+use super::target::TargetDatabase;
 use quorate_pgclient::Error;
 use std::collections::BTreeSet;
 
 /// A line for each piece. `moving` has the tables and sequences that do arrive.
-pub(super) async fn find(source: &mut Source, moving: &BTreeSet<Name>) -> Result<BTreeSet<String>, Error> {
+pub(super) async fn find(
+    source: &mut SourceDatabase,
+    moving: &BTreeSet<RelationName>,
+) -> Result<BTreeSet<String>, Error> {
     let mut found = BTreeSet::new();
     for (kind, condition) in [("table", PUBLISHABLE), ("unlogged table", UNLOGGED), ("sequence", SEQUENCE)] {
-        let names: BTreeSet<Name> = source.session.names(condition).await?;
+        let names: BTreeSet<RelationName> = source.session.names(condition).await?;
         found.extend(names.difference(moving).map(|name| format!("{kind} {name}")));
     }
     if source.session.row("SELECT EXISTS (SELECT FROM pg_largeobject_metadata)").await? == ["t"] {
@@ -24,34 +27,34 @@ pub(super) async fn find(source: &mut Source, moving: &BTreeSet<Name>) -> Result
 }
 
 /// Whether the user has agreed to lose a table that could be published.
-pub(super) fn has_table(state: &State, table: &Name) -> bool {
+pub(super) fn has_table(state: &MigrationState, table: &RelationName) -> bool {
     let line = format!("table {table}");
-    state.all(Fact::LeftOut).any(|other| *other == line)
+    state.all(StateFact::LeftOut).any(|other| *other == line)
 }
 
 /// Brings the state's list up to date. Fails if it would grow, unless the user accepts that.
 pub(super) async fn review(
-    source: &mut Source,
-    target: &mut Target,
-    state: &mut State,
-    published: &BTreeSet<Name>,
+    source: &mut SourceDatabase,
+    target: &mut TargetDatabase,
+    state: &mut MigrationState,
+    published: &BTreeSet<RelationName>,
     accepts_losses: bool,
-) -> Result<(), Stop> {
-    let mut moving: BTreeSet<Name> = target.names(SEQUENCE).await?;
+) -> Result<(), StopSignal> {
+    let mut moving: BTreeSet<RelationName> = target.names(SEQUENCE).await?;
     moving.extend(target.subscribed().await?.intersection(published).cloned());
-    let agreed: BTreeSet<String> = state.all(Fact::LeftOut).cloned().collect();
+    let agreed: BTreeSet<String> = state.all(StateFact::LeftOut).cloned().collect();
     let found = find(source, &moving).await?;
     if !accepts_losses && !found.is_subset(&agreed) {
-        let mut report = Report::default();
-        report.list(Level::Loss, "the move does not carry these", found.difference(&agreed));
+        let mut report = MigrationReport::default();
+        report.list(ReportLevel::Loss, "the move does not carry these", found.difference(&agreed));
         report.print()?;
         let hint = "Create or rename tables and sequences at the target, and run the command without --finish; \
             or add --accept-losses. The target still follows the source.";
-        return Err(Stop::check_failed("data that the report has not listed would stay at the source", hint));
+        return Err(StopSignal::check_failed("data that the report has not listed would stay at the source", hint));
     }
     if found != agreed {
-        state.forget(target, Fact::LeftOut).await?;
-        state.add(target, Fact::LeftOut, found).await?;
+        state.forget(target, StateFact::LeftOut).await?;
+        state.add(target, StateFact::LeftOut, found).await?;
     }
     Ok(())
 }

@@ -44,15 +44,15 @@ mod trial;
 mod way_back;
 mod writers;
 
-use super::sql::Opened;
-use super::{Context, local, runtime};
+use super::sql::OpenedTarget;
+use super::{CommandContext, local, runtime};
 use crate::client::{Address, Connector, RemoteConnector};
 use crate::exit::{Exit, Failure};
 use clap::Args;
-use source::Source;
+use source::SourceDatabase;
 use std::time::Duration;
-use stop::Stop;
-use target::Target;
+use stop::StopSignal;
+use target::TargetDatabase;
 use tokio::signal::unix::{SignalKind, signal};
 use tokio::time::Instant;
 
@@ -63,9 +63,9 @@ Examples:
   quorate migrate postgres://old/shop postgres://root@new/shop --finish    once writers have stopped";
 
 /// How long runs may fail one after the other on a lost connection.
-const PATIENCE: Duration = Duration::from_secs(60);
+const RECONNECT_TIMEOUT: Duration = Duration::from_secs(60);
 /// A run that has had both connections for this long ends such a series.
-const STEADY: Duration = Duration::from_secs(5);
+const STEADY_RUN_TIME: Duration = Duration::from_secs(5);
 const RETRY_PAUSE: Duration = Duration::from_secs(1);
 
 /// Move a running PostgreSQL database here. Can be interrupted and run again.
@@ -110,9 +110,9 @@ struct Destination<'a> {
 }
 
 /// Runs the command.
-pub(crate) fn run(context: &Context, args: &MigrateArgs) -> Result<(), Failure> {
+pub(crate) fn run(context: &CommandContext, args: &MigrateArgs) -> Result<(), Failure> {
     let runtime = runtime()?;
-    let mut source = runtime.block_on(Source::open(context, &args.source, args.source_for_nodes.as_deref()))?;
+    let mut source = runtime.block_on(SourceDatabase::open(context, &args.source, args.source_for_nodes.as_deref()))?;
     let Some(target) = &args.target else {
         return Ok(runtime.block_on(remove::abandon_source(context, &mut source))?);
     };
@@ -128,7 +128,7 @@ pub(crate) fn run(context: &Context, args: &MigrateArgs) -> Result<(), Failure> 
     // Only a refusal by the report leaves nothing in a new directory that another run needs.
     let mut late = Ok(());
     local::undoing_creation(&address, || {
-        let opened = Opened::open(&runtime, &address)?;
+        let opened = OpenedTarget::open(&runtime, &address)?;
         let database = database.unwrap_or_else(|| "postgres".to_owned());
         let destination = Destination { connector: opened.connector.as_ref(), database };
         let done = runtime.block_on(interruptible(context, args, &mut source, &destination));
@@ -147,9 +147,9 @@ pub(crate) fn run(context: &Context, args: &MigrateArgs) -> Result<(), Failure> 
 }
 
 async fn interruptible(
-    context: &Context,
+    context: &CommandContext,
     args: &MigrateArgs,
-    source: &mut Source,
+    source: &mut SourceDatabase,
     destination: &Destination<'_>,
 ) -> Result<(), Failure> {
     let (mut interrupt, mut terminate) = (signal(SignalKind::interrupt())?, signal(SignalKind::terminate())?);
@@ -163,12 +163,12 @@ async fn interruptible(
 
 /// Runs the step, and again from its start after a lost connection or an unknown outcome.
 async fn persist(
-    context: &Context,
+    context: &CommandContext,
     args: &MigrateArgs,
-    source: &mut Source,
+    source: &mut SourceDatabase,
     destination: &Destination<'_>,
 ) -> Result<(), Failure> {
-    let mut first = Some(Target::open(destination).await?);
+    let mut first = Some(TargetDatabase::open(destination).await?);
     let mut failing_since = None;
     loop {
         let mut connected = None;
@@ -177,7 +177,7 @@ async fn persist(
                 Some(target) => target,
                 None => {
                     source.reconnect().await?;
-                    Target::open(destination).await?
+                    TargetDatabase::open(destination).await?
                 }
             };
             connected = Some(Instant::now());
@@ -185,16 +185,16 @@ async fn persist(
         };
         let failure = match attempt.await {
             Ok(()) => return Ok(()),
-            Err(Stop::Failed(failure)) => return Err(failure),
-            Err(Stop::Again(failure)) => failure,
+            Err(StopSignal::Failed(failure)) => return Err(failure),
+            Err(StopSignal::Again(failure)) => failure,
         };
-        if connected.is_some_and(|since| since.elapsed() > STEADY) {
+        if connected.is_some_and(|since| since.elapsed() > STEADY_RUN_TIME) {
             failing_since = None;
         }
         if failing_since.is_none() {
             context.note(&format!("Trying again: {}", crate::render::harmless(&failure.message)));
         }
-        if failing_since.get_or_insert_with(Instant::now).elapsed() > PATIENCE {
+        if failing_since.get_or_insert_with(Instant::now).elapsed() > RECONNECT_TIMEOUT {
             return Err(failure);
         }
         tokio::time::sleep(RETRY_PAUSE).await;
@@ -202,12 +202,12 @@ async fn persist(
 }
 
 async fn step(
-    context: &Context,
+    context: &CommandContext,
     args: &MigrateArgs,
-    source: &mut Source,
-    target: &mut Target,
+    source: &mut SourceDatabase,
+    target: &mut TargetDatabase,
     destination: &Destination<'_>,
-) -> Result<(), Stop> {
+) -> Result<(), StopSignal> {
     if args.finish {
         finish::finish(context, args, source, target).await
     } else if args.abandon {

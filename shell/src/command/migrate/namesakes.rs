@@ -3,19 +3,19 @@
 //! The target's role stands in for the source's if it can do no more. Otherwise it would lend its rights to the source's
 //! views, routines and members, so the source's role moves under another name. A later move finds it there.
 
-use super::dump::Statement;
-use super::report::{Level, Report};
+use super::dump::SchemaStatement;
+use super::report::{MigrationReport, ReportLevel};
 use super::roles::{ATTRIBUTES, NARROW_CREATEROLE};
-use super::source::Source;
+use super::source::SourceDatabase;
 use super::sql::identifier;
-use super::stop::Stop;
-use super::target::Target;
+use super::stop::StopSignal;
+use super::target::TargetDatabase;
 use crate::render::quoted;
-use crate::repl::{Token, literal, pieces};
+use crate::repl::{TokenKind, literal, pieces};
 use std::collections::{BTreeMap, BTreeSet};
 
 /// The bytes of a name that leave room for a suffix.
-const STEM: usize = 50;
+const STEM_BYTES: usize = 50;
 /// CREATEROLE as PostgreSQL 15 has it, beside the attribute itself.
 const OVER_ALL_ROLES: &str = "CREATEROLE over all roles";
 
@@ -36,20 +36,20 @@ impl Powers {
 type Side = BTreeMap<String, Powers>;
 
 #[derive(Default)]
-pub(super) struct Namesakes {
+pub(super) struct NameClashes {
     target: Side,
     /// The new names, by the old ones.
     pub(super) renamed: BTreeMap<String, String>,
 }
 
-impl Namesakes {
+impl NameClashes {
     /// `has_options`: whether the target's memberships may have the options of PostgreSQL 16.
     pub(super) async fn find(
-        source: &mut Source,
-        target: &mut Target,
+        source: &mut SourceDatabase,
+        target: &mut TargetDatabase,
         has_options: bool,
-        report: &mut Report,
-    ) -> Result<Namesakes, Stop> {
+        report: &mut MigrationReport,
+    ) -> Result<NameClashes, StopSignal> {
         let is_narrow = format!("'{NARROW_CREATEROLE}=on' = ANY (rolconfig)");
         let mut there = side(target.rows(&attributes(&is_narrow)).await?);
         let is_newer = source.version >= 16;
@@ -57,7 +57,7 @@ impl Namesakes {
         add_memberships(&mut there, target.rows(&memberships(has_options)).await?);
         add_memberships(&mut here, source.session.rows(&memberships(is_newer)).await?);
 
-        let mut namesakes = Namesakes { target: there, renamed: BTreeMap::new() };
+        let mut namesakes = NameClashes { target: there, renamed: BTreeMap::new() };
         let reasons = namesakes.choose_names(&here);
         let lines = namesakes.renamed.iter().zip(reasons.values());
         let text = "these roles can do more at the target, so they move under new names, with which their clients must \
@@ -65,7 +65,7 @@ impl Namesakes {
         let line = |((old, new), why): ((&String, &String), _)| {
             format!("{} becomes {}: the target's {why}", quoted(old), quoted(new))
         };
-        report.list(Level::Loss, text, lines.map(line));
+        report.list(ReportLevel::Loss, text, lines.map(line));
 
         let sql = "SELECT DISTINCT r.rolname FROM pg_auth_members m JOIN pg_roles r ON r.oid = m.roleid \
             JOIN pg_roles u ON u.oid = m.member WHERE r.rolname ~ '^pg_' AND u.rolname !~ '^pg_'";
@@ -73,7 +73,7 @@ impl Namesakes {
             let why = here.get(&name).and_then(|powers| namesakes.excess(&name, powers, true));
             let text =
                 "these predefined roles would give their members more than at the source; revoke that at the target";
-            report.list(Level::Blocker, text, why.map(|why| format!("{name} {why}")));
+            report.list(ReportLevel::Blocker, text, why.map(|why| format!("{name} {why}")));
         }
         Ok(namesakes)
     }
@@ -103,7 +103,8 @@ impl Namesakes {
                 .find_map(|(name, powers)| Some((name, self.excess(name, powers, by_memberships)?)))
             {
                 reasons.entry(name.clone()).or_insert(why);
-                let (stem, attempt) = (&name[..name.floor_char_boundary(STEM)], attempts.entry(name).or_default());
+                let (stem, attempt) =
+                    (&name[..name.floor_char_boundary(STEM_BYTES)], attempts.entry(name).or_default());
                 let new = loop {
                     *attempt += 1;
                     let new = if *attempt == 1 { format!("{stem}_moved") } else { format!("{stem}_moved_{attempt}") };
@@ -142,14 +143,14 @@ impl Namesakes {
     }
 
     /// Puts the new names into the schema, and reports the strings that may still mean the old ones.
-    pub(super) fn apply(&self, schema: &mut [Statement], report: &mut Report) {
+    pub(super) fn apply(&self, schema: &mut [SchemaStatement], report: &mut MigrationReport) {
         if self.renamed.is_empty() {
             return;
         }
         for statement in schema {
             statement.rename_roles(&self.renamed);
             let sql = &statement.sql;
-            let strings = || pieces(sql).filter(|piece| piece.token == Token::Text).map(|piece| piece.text(sql));
+            let strings = || pieces(sql).filter(|piece| piece.token == TokenKind::Text).map(|piece| piece.text(sql));
             let has_word = |text: &str, name: &str| {
                 text.split(|c: char| !c.is_alphanumeric() && c != '_').any(|word| word == name)
             };
@@ -159,10 +160,10 @@ impl Namesakes {
             }
             let (level, text) = match ["CREATE POLICY ", "CREATE VIEW "].iter().any(|start| sql.starts_with(start)) {
                 true => (
-                    Level::Blocker,
+                    ReportLevel::Blocker,
                     "these would show other rows, since they have a renamed role in a string; rename the target's role, or the source's",
                 ),
-                false => (Level::Loss, "these have the old name of a renamed role in a string"),
+                false => (ReportLevel::Loss, "these have the old name of a renamed role in a string"),
             };
             report.add(level, text, [statement.shown()]);
         }

@@ -1,19 +1,19 @@
 //! Looks at both sides, changes neither, and says what a move would do.
 
-use super::super::Context;
-use super::super::local::Alone;
+use super::super::CommandContext;
+use super::super::local::SingleNode;
 use super::super::units::counted;
-use super::answers::{self, Sides};
+use super::answers::{self, ComparedDatabases};
 use super::differences::Differences;
-use super::dump::{self, Statement};
-use super::namesakes::Namesakes;
-use super::report::{Level, Report};
-use super::roles::{Roles, assignment};
-use super::source::{NAME, Source};
-use super::sql::{Name, PUBLISHABLE, RANGES_IN_A_LANGUAGE, RELATIONS, SEQUENCE, number, some};
-use super::stop::{Stop, is_passing};
-use super::target::Target;
-use super::trial::{Stage, Trial};
+use super::dump::{self, SchemaStatement};
+use super::namesakes::NameClashes;
+use super::report::{MigrationReport, ReportLevel};
+use super::roles::{SourceRoles, assignment};
+use super::source::{NAME, SourceDatabase};
+use super::sql::{PUBLISHABLE, RANGES_IN_A_LANGUAGE, RELATIONS, RelationName, SEQUENCE, number, some};
+use super::stop::{StopSignal, is_passing};
+use super::target::TargetDatabase;
+use super::trial::{TargetStage, TrialRun};
 use super::{capacity, checks, left_out, samples, way_back};
 use crate::client::SqlError;
 use crate::render::quoted;
@@ -31,32 +31,36 @@ const NEWER_SCHEMAS: u64 = 6;
 
 /// The part of a database that Quorate takes.
 #[derive(Default)]
-pub(super) struct Accepted {
+pub(super) struct AcceptedSchema {
     /// Without those that wait for the release.
-    pub(super) statements: Vec<Statement>,
-    pub(super) tables: BTreeSet<Name>,
-    sequences: BTreeSet<Name>,
+    pub(super) statements: Vec<SchemaStatement>,
+    pub(super) tables: BTreeSet<RelationName>,
+    sequences: BTreeSet<RelationName>,
     /// Empty if the locale is refused.
     pub(super) locale: String,
     pub(super) differences: Differences,
 }
 
-pub(super) struct Plan {
+pub(super) struct MigrationPlan {
     pub(super) heading: String,
-    pub(super) report: Report,
-    pub(super) accepted: Accepted,
+    pub(super) report: MigrationReport,
+    pub(super) accepted: AcceptedSchema,
     /// The fingerprints of the source's schema.
     pub(super) fingerprints: Vec<String>,
     pub(super) left_out: BTreeSet<String>,
 }
 
-impl Plan {
-    pub(super) async fn make(context: &Context, source: &mut Source, target: &mut Target) -> Result<Plan, Stop> {
-        let mut report = Report::default();
+impl MigrationPlan {
+    pub(super) async fn make(
+        context: &CommandContext,
+        source: &mut SourceDatabase,
+        target: &mut TargetDatabase,
+    ) -> Result<MigrationPlan, StopSignal> {
+        let mut report = MigrationReport::default();
         let schema = dump::schema(source);
         if source.publication().await?.is_some() {
             let text = "another move from this source is under way; finish it, or give it up";
-            report.add(Level::Blocker, text, ["quorate migrate SOURCE [TARGET] --abandon".to_owned()]);
+            report.add(ReportLevel::Blocker, text, ["quorate migrate SOURCE [TARGET] --abandon".to_owned()]);
         }
         checks::server(source, &mut report).await?;
         checks::unpublished(source, &mut report).await?;
@@ -66,30 +70,30 @@ impl Plan {
         let locale = locale(source, target, &mut report).await?;
         let [version] = target.row("SELECT current_setting('cluster_version')").await?;
         let is_older = number(&version) < NEWER_SCHEMAS;
-        let namesakes = Namesakes::find(source, target, !is_older, &mut report).await?;
-        let roles = Roles::read(source, &namesakes, &target.database).await?;
+        let namesakes = NameClashes::find(source, target, !is_older, &mut report).await?;
+        let roles = SourceRoles::read(source, &namesakes, &target.database).await?;
         report_roles(&roles, &mut report);
         if is_older {
             let text = format!("these need cluster version {NEWER_SCHEMAS}, and the target has {version}; upgrade it");
-            report.list(Level::Blocker, &text, roles.limited.iter().map(|role| format!("role {}", quoted(role))));
-            report.list(Level::Blocker, &text, source.session.names::<Vec<_>>(RANGES_IN_A_LANGUAGE).await?);
+            report.list(ReportLevel::Blocker, &text, roles.limited.iter().map(|role| format!("role {}", quoted(role))));
+            report.list(ReportLevel::Blocker, &text, source.session.names::<Vec<_>>(RANGES_IN_A_LANGUAGE).await?);
         }
 
         let mut tables = source.tables().await?;
         let count = counted(tables.len() as u64, "table");
-        let (mut accepted, mut fingerprints) = (Accepted::default(), Vec::new());
+        let (mut accepted, mut fingerprints) = (AcceptedSchema::default(), Vec::new());
         match schema.await {
             Ok(mut schema) => {
                 fingerprints = self::fingerprints(source, &schema).await?;
                 namesakes.apply(&mut schema, &mut report);
                 if source.version >= 17 && !is_older {
-                    schema.iter_mut().for_each(Statement::spell_out_all);
+                    schema.iter_mut().for_each(SchemaStatement::spell_out_all);
                 }
                 let statements = roles.statements.into_iter().chain(schema).collect();
-                let node = Arc::new(Alone::open(None).await.map_err(|error| SqlError::of_session(&error))?);
+                let node = Arc::new(SingleNode::open(None).await.map_err(|error| SqlError::of_session(&error))?);
                 let tried = async {
-                    let stage = Stage { database: &target.database, locale: &locale, roles: &namesakes };
-                    let trial = Trial::open(node.clone(), stage, &mut report).await?;
+                    let stage = TargetStage { database: &target.database, locale: &locale, roles: &namesakes };
+                    let trial = TrialRun::open(node.clone(), stage, &mut report).await?;
                     rehearse(context, source, target, trial, statements, &mut report).await
                 };
                 let tried = tried.await;
@@ -98,30 +102,30 @@ impl Plan {
                 tables.retain(|table| accepted.tables.contains(table));
             }
             Err(why) => {
-                report.add(Level::Blocker, why, []);
+                report.add(ReportLevel::Blocker, why, []);
                 checks::tables(source, &tables, &mut report).await?;
             }
         }
-        way_back::check(source, &tables, Level::Note, &mut report).await?;
+        way_back::check(source, &tables, ReportLevel::Note, &mut report).await?;
         capacity::check(source, target, &tables, &mut report).await?;
         let sql = format!("SELECT sum(pg_table_size(c.oid)) FROM {RELATIONS} AND {PUBLISHABLE}");
         let [bytes] = source.session.row(&sql).await?;
         let size = HumanBytes(number(&bytes));
         let heading = format!("PostgreSQL {}, {}: {count}, {size}", source.version, source.describe());
         let left_out = left_out::find(source, &(&tables | &accepted.sequences)).await?;
-        Ok(Plan { heading, report, accepted, fingerprints, left_out })
+        Ok(MigrationPlan { heading, report, accepted, fingerprints, left_out })
     }
 }
 
 /// Goes through the steps of a move in their order: the schema, the rows, and the statements that wait for those.
 async fn rehearse(
-    context: &Context,
-    source: &mut Source,
-    target: &mut Target,
-    mut trial: Trial,
-    mut statements: Vec<Statement>,
-    report: &mut Report,
-) -> Result<Accepted, Stop> {
+    context: &CommandContext,
+    source: &mut SourceDatabase,
+    target: &mut TargetDatabase,
+    mut trial: TrialRun,
+    mut statements: Vec<SchemaStatement>,
+    report: &mut MigrationReport,
+) -> Result<AcceptedSchema, StopSignal> {
     let bar = context.bar("check").with_finish(indicatif::ProgressFinish::AndClear);
     let late = dump::take_late(&mut statements);
     bar.set_length(statements.len() as u64);
@@ -130,35 +134,39 @@ async fn rehearse(
     bar.finish_and_clear();
 
     let (tables, sequences) = (trial.scratch.tables().await?, trial.scratch.names(SEQUENCE).await?);
-    let (moving, refused): (BTreeSet<Name>, BTreeSet<Name>) =
+    let (moving, refused): (BTreeSet<RelationName>, BTreeSet<RelationName>) =
         source.tables().await?.into_iter().partition(|table| tables.contains(table));
-    report.list(Level::Loss, "these tables are refused, so their rows do not move", refused);
+    report.list(ReportLevel::Loss, "these tables are refused, so their rows do not move", refused);
     let mut differences = Differences::default();
     if checks::tables(source, &moving, report).await? {
         let fitting = checks::large_rows(source, &moving, report).await?;
         samples::check(context, source, &mut trial, &fitting, &mut differences, report).await?;
         // A database that exists may have other rules than a new one.
-        let mut sides = Sides(target.exists.then_some(target).into_iter().chain([&mut trial.scratch]).collect());
+        let mut sides =
+            ComparedDatabases(target.exists.then_some(target).into_iter().chain([&mut trial.scratch]).collect());
         answers::check(context, &mut source.session, &mut sides, &moving, &mut differences).await?;
     }
     differences.report(report);
     trial.run(late, &bar, report).await?;
     trial.refusals.report(report);
-    Ok(Accepted { statements, tables, sequences, locale: trial.locale, differences })
+    Ok(AcceptedSchema { statements, tables, sequences, locale: trial.locale, differences })
 }
 
 /// The fingerprints of the source's roles and schema, which do not depend on the target.
-pub(super) async fn fingerprints(source: &mut Source, schema: &[Statement]) -> Result<Vec<String>, Stop> {
+pub(super) async fn fingerprints(
+    source: &mut SourceDatabase,
+    schema: &[SchemaStatement],
+) -> Result<Vec<String>, StopSignal> {
     let database = source.database().to_owned();
-    let roles = Roles::read(source, &Namesakes::default(), &database).await?;
+    let roles = SourceRoles::read(source, &NameClashes::default(), &database).await?;
     let watched = roles.statements.iter().chain(schema).filter(|statement| statement.is_watched);
-    Ok(watched.map(Statement::fingerprint).collect())
+    Ok(watched.map(SchemaStatement::fingerprint).collect())
 }
 
-async fn check_target(target: &mut Target, report: &mut Report) -> Result<(), Stop> {
+async fn check_target(target: &mut TargetDatabase, report: &mut MigrationReport) -> Result<(), StopSignal> {
     let [is_superuser, user] = target.row("SELECT current_setting('is_superuser'), current_user").await?;
     if is_superuser != "on" {
-        report.add(Level::Blocker, format!("{} is no superuser of the target", quoted(&user)), []);
+        report.add(ReportLevel::Blocker, format!("{} is no superuser of the target", quoted(&user)), []);
         return Ok(());
     }
     // The statement is rolled back. It fails on a cluster that still has nodes without replication.
@@ -167,11 +175,17 @@ async fn check_target(target: &mut Target, report: &mut Report) -> Result<(), St
     target.run("ROLLBACK").await?;
     match tried {
         Err(error) if is_passing(&error) => return Err(error.into()),
-        Err(error) => report.add(Level::Blocker, format!("the target cannot replicate: {}", error.message), error.hint),
+        Err(error) => {
+            report.add(ReportLevel::Blocker, format!("the target cannot replicate: {}", error.message), error.hint)
+        }
         Ok(()) => {}
     }
     if !target.exists {
-        report.add(Level::Note, format!("the database {} is created at the target", quoted(&target.database)), []);
+        report.add(
+            ReportLevel::Note,
+            format!("the database {} is created at the target", quoted(&target.database)),
+            [],
+        );
         return Ok(());
     }
     let sql = format!(
@@ -184,13 +198,17 @@ async fn check_target(target: &mut Target, report: &mut Report) -> Result<(), St
     let objects = target.rows(&sql).await?;
     if !objects.is_empty() {
         let text = format!("the database {} of the target is not empty; name a new one", quoted(&target.database));
-        report.add(Level::Blocker, text, [some(objects.iter().map(|[name]| quoted(name)))]);
+        report.add(ReportLevel::Blocker, text, [some(objects.iter().map(|[name]| quoted(name)))]);
     }
     Ok(())
 }
 
 /// Defaults of the source's server that an application notices, and that no statement of the move carries over.
-async fn check_defaults(source: &mut Source, database: &str, report: &mut Report) -> Result<(), Stop> {
+async fn check_defaults(
+    source: &mut SourceDatabase,
+    database: &str,
+    report: &mut MigrationReport,
+) -> Result<(), StopSignal> {
     let sql = "SELECT lower(name), reset_val FROM pg_settings WHERE name IN ('default_transaction_isolation', \
           'TimeZone', 'DateStyle', 'IntervalStyle', 'search_path', 'default_text_search_config') \
         AND reset_val NOT IN ('serializable', 'UTC', 'Etc/UTC', 'GMT', 'ISO, MDY', 'pg_catalog.english') \
@@ -201,16 +219,24 @@ async fn check_defaults(source: &mut Source, database: &str, report: &mut Report
     let lines =
         settings.map(|[name, value]| format!("ALTER DATABASE {} SET {};", quoted(database), assignment(&name, &value)));
     let text = "the target has other defaults; to keep the source's, type this at the target";
-    report.list(Level::Note, text, lines);
+    report.list(ReportLevel::Note, text, lines);
     Ok(())
 }
 
 /// The clause of `CREATE DATABASE` for the order of text that the target has, or will get.
-async fn locale(source: &mut Source, target: &mut Target, report: &mut Report) -> Result<String, Stop> {
+async fn locale(
+    source: &mut SourceDatabase,
+    target: &mut TargetDatabase,
+    report: &mut MigrationReport,
+) -> Result<String, StopSignal> {
     let [provider, name] = source.session.row(LOCALE).await?;
     let wanted = Locale::new(&provider, name);
     if provider == "c" && wanted != Locale::Bytes {
-        report.add(Level::Note, "text sorts by Unicode's rules, which unlike glibc's do not ignore punctuation", []);
+        report.add(
+            ReportLevel::Note,
+            "text sorts by Unicode's rules, which unlike glibc's do not ignore punctuation",
+            [],
+        );
     }
     if !target.exists {
         return Ok(wanted.clause());
@@ -220,7 +246,7 @@ async fn locale(source: &mut Source, target: &mut Target, report: &mut Report) -
     if present.language() != wanted.language() {
         let remedy = format!("CREATE DATABASE {} {};", quoted(&target.database), wanted.clause());
         let text = "the target's database sorts text in another order; name a new database, or create it so";
-        report.add(Level::Loss, text, [remedy]);
+        report.add(ReportLevel::Loss, text, [remedy]);
     }
     Ok(present.clause())
 }
@@ -258,13 +284,17 @@ impl Locale {
     }
 }
 
-fn report_roles(roles: &Roles, report: &mut Report) {
+fn report_roles(roles: &SourceRoles, report: &mut MigrationReport) {
     for (level, text, names) in [
-        (Level::Loss, "passwords that are hashed with MD5 do not move; set them again", &roles.with_md5),
-        (Level::Loss, "only a superuser of the source can read passwords; set them again", &roles.with_hidden_password),
-        (Level::Note, "these roles have no password, and the target has no pg_hba.conf", &roles.without_password),
-        (Level::Note, "these roles become superusers of the whole target", &roles.superusers),
-        (Level::Note, "these roles exist at the target, and keep their attributes and passwords", &roles.kept),
+        (ReportLevel::Loss, "passwords that are hashed with MD5 do not move; set them again", &roles.with_md5),
+        (
+            ReportLevel::Loss,
+            "only a superuser of the source can read passwords; set them again",
+            &roles.with_hidden_password,
+        ),
+        (ReportLevel::Note, "these roles have no password, and the target has no pg_hba.conf", &roles.without_password),
+        (ReportLevel::Note, "these roles become superusers of the whole target", &roles.superusers),
+        (ReportLevel::Note, "these roles exist at the target, and keep their attributes and passwords", &roles.kept),
     ] {
         report.list(level, text, names.iter().map(|name| quoted(name)));
     }

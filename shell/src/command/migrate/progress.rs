@@ -1,11 +1,11 @@
 //! Watches the subscription: its first copy, and how far it is behind.
 
-use super::super::Context;
+use super::super::CommandContext;
 use super::super::units::counted;
-use super::source::{NAME, Source, is_published};
+use super::source::{NAME, SourceDatabase, is_published};
 use super::sql::{RELATIONS, number};
-use super::stop::Stop;
-use super::target::{Subscription, Target};
+use super::stop::StopSignal;
+use super::target::{SubscriptionRow, TargetDatabase};
 use crate::render::harmless;
 use indicatif::{HumanBytes, HumanCount, ProgressBar, ProgressFinish};
 use quorate_pgclient::replication::Lsn;
@@ -18,20 +18,20 @@ const POSITION_PAUSE: Duration = Duration::from_millis(50);
 /// The time between two lines of progress where no terminal is.
 const LINE_PAUSE: Duration = Duration::from_secs(5);
 /// The lag at which the target has caught up.
-const CLOSE: Duration = Duration::from_secs(2);
+const CAUGHT_UP_LAG: Duration = Duration::from_secs(2);
 
 /// A bar on a terminal; elsewhere, a line now and then.
-pub(super) struct Progress<'a> {
-    context: &'a Context,
+pub(super) struct ProgressDisplay<'a> {
+    context: &'a CommandContext,
     label: &'static str,
     bar: ProgressBar,
     next_line: Instant,
 }
 
-impl<'a> Progress<'a> {
-    pub(super) fn new(context: &'a Context, label: &'static str) -> Progress<'a> {
+impl<'a> ProgressDisplay<'a> {
+    pub(super) fn new(context: &'a CommandContext, label: &'static str) -> ProgressDisplay<'a> {
         let bar = context.bar(label).with_finish(ProgressFinish::AndClear);
-        Progress { context, label, bar, next_line: Instant::now() + LINE_PAUSE }
+        ProgressDisplay { context, label, bar, next_line: Instant::now() + LINE_PAUSE }
     }
 
     pub(super) fn show(&mut self, done: u64, total: u64, text: &str) {
@@ -47,29 +47,36 @@ impl<'a> Progress<'a> {
 }
 
 /// The subscription, unless it needs the user.
-async fn running(target: &mut Target) -> Result<Subscription, Stop> {
+async fn running(target: &mut TargetDatabase) -> Result<SubscriptionRow, StopSignal> {
     match target.subscription().await? {
-        Some(it) if it.state == "stopped" => Err(Stop::failed(
+        Some(it) if it.state == "stopped" => Err(StopSignal::failed(
             format!("the subscription has stopped: {}", it.error),
             "The source keeps its log meanwhile, which fills its disk. Remove the cause and run the command without \
              --finish, or give the move up with --abandon.",
         )),
         Some(it) if it.state != "disabled" => Ok(it),
-        _ => Err(Stop::failed(format!("the subscription {NAME} was disabled or dropped"), "Run the command again.")),
+        _ => Err(StopSignal::failed(
+            format!("the subscription {NAME} was disabled or dropped"),
+            "Run the command again.",
+        )),
     }
 }
 
 /// The reason for which the subscription does not advance, as the end of a line.
-fn trouble(subscription: &Subscription) -> String {
+fn trouble(subscription: &SubscriptionRow) -> String {
     if subscription.state == "retrying" { format!("; retrying: {}", subscription.error) } else { String::new() }
 }
 
 /// Waits until all tables are copied.
-pub(super) async fn await_copy(context: &Context, source: &mut Source, target: &mut Target) -> Result<(), Stop> {
+pub(super) async fn await_copy(
+    context: &CommandContext,
+    source: &mut SourceDatabase,
+    target: &mut TargetDatabase,
+) -> Result<(), StopSignal> {
     let published = is_published("c.oid");
     let sql = format!("SELECT sum(greatest(c.reltuples, 0)::int8) FROM {RELATIONS} AND {published}");
     let [expected] = source.session.row(&sql).await?.map(|rows: String| number(&rows));
-    let (mut progress, mut has_waited) = (Progress::new(context, "copy"), false);
+    let (mut progress, mut has_waited) = (ProgressDisplay::new(context, "copy"), false);
     loop {
         let subscription = running(target).await?;
         let sql = format!("SELECT sum(rows_copied) FROM quorate.subscription_tables WHERE {}", target.is_ours());
@@ -92,14 +99,14 @@ pub(super) async fn await_copy(context: &Context, source: &mut Source, target: &
 
 /// Waits until a commit of the source takes little time to arrive, and returns that time.
 pub(super) async fn await_catching_up(
-    context: &Context,
-    source: &mut Source,
-    target: &mut Target,
-) -> Result<Duration, Stop> {
-    let mut progress = Progress::new(context, "stream");
+    context: &CommandContext,
+    source: &mut SourceDatabase,
+    target: &mut TargetDatabase,
+) -> Result<Duration, StopSignal> {
+    let mut progress = ProgressDisplay::new(context, "stream");
     loop {
         let lag = await_marker(&mut progress, source, target).await?;
-        if lag <= CLOSE {
+        if lag <= CAUGHT_UP_LAG {
             return Ok(lag);
         }
     }
@@ -107,12 +114,13 @@ pub(super) async fn await_catching_up(
 
 /// Waits until the target has applied all that the source has committed so far, and returns how long that took.
 pub(super) async fn await_marker(
-    progress: &mut Progress<'_>,
-    source: &mut Source,
-    target: &mut Target,
-) -> Result<Duration, Stop> {
+    progress: &mut ProgressDisplay<'_>,
+    source: &mut SourceDatabase,
+    target: &mut TargetDatabase,
+) -> Result<Duration, StopSignal> {
     let (marker, began) = (source.mark().await?, Instant::now());
-    let marker = position(&marker).ok_or_else(|| Stop::failed("the source names no position", "Is it PostgreSQL?"))?;
+    let marker =
+        position(&marker).ok_or_else(|| StopSignal::failed("the source names no position", "Is it PostgreSQL?"))?;
     let mut first = None;
     loop {
         let subscription = running(target).await?;
@@ -131,7 +139,7 @@ pub(super) async fn await_marker(
             None => (0, 1, "waiting for the source".to_owned()),
         };
         progress.show(done, total, &format!("{lag}{}", trouble(&subscription)));
-        sleep(if began.elapsed() > CLOSE { COPY_PAUSE } else { POSITION_PAUSE }).await;
+        sleep(if began.elapsed() > CAUGHT_UP_LAG { COPY_PAUSE } else { POSITION_PAUSE }).await;
     }
 }
 

@@ -1,10 +1,10 @@
 //! The statements that Quorate refuses, grouped by cause: one that only lacks a refused object counts towards that object's.
 
 use super::super::units::counted;
-use super::dump::Statement;
-use super::report::{Level, Report};
+use super::dump::SchemaStatement;
+use super::report::{MigrationReport, ReportLevel};
 use crate::client::SqlError;
-use crate::repl::{Piece, Token, pieces};
+use crate::repl::{Token, TokenKind, pieces};
 use std::collections::BTreeMap;
 
 /// Statements that only describe an object, and so fail along with it.
@@ -28,7 +28,13 @@ pub(super) struct Refusals {
 impl Refusals {
     /// `follows_refused`: whether the statement before was refused too. A dump names an object's owner right after it has
     /// created the object.
-    pub(super) fn add(&mut self, statement: &Statement, error: &SqlError, follows_refused: bool, report: &mut Report) {
+    pub(super) fn add(
+        &mut self,
+        statement: &SchemaStatement,
+        error: &SqlError,
+        follows_refused: bool,
+        report: &mut MigrationReport,
+    ) {
         let (sql, names) = (statement.sql.as_str(), qualified_names(&statement.sql));
         let is_missing = matches!(error.sqlstate.as_deref(), Some("42P01" | "42704" | "42883" | "3F000"));
         let created = created(sql, names.first().copied());
@@ -42,7 +48,7 @@ impl Refusals {
         if !lacks_subject && is_guard(statement) {
             let text =
                 "without these refused statements, roles could do more than at the source; undo or replace them there";
-            return report.add(Level::Blocker, text, [format!("{}: {}", statement.shown(), error.message)]);
+            return report.add(ReportLevel::Blocker, text, [format!("{}: {}", statement.shown(), error.message)]);
         }
         let cause = match of_subject.or_else(|| names.iter().filter(|_| is_missing).find_map(cause_of)) {
             Some(cause) => {
@@ -66,7 +72,7 @@ impl Refusals {
     }
 
     /// Adds the causes, those with the most statements first.
-    pub(super) fn report(self, report: &mut Report) {
+    pub(super) fn report(self, report: &mut MigrationReport) {
         let weight = |cause: &Cause| std::cmp::Reverse(cause.refused.len() + cause.dependents.len());
         let causes = BTreeMap::from_iter(self.causes.into_iter().enumerate().map(|(at, it)| ((weight(&it), at), it)));
         for Cause { message, refused, dependents } in causes.into_values() {
@@ -74,15 +80,15 @@ impl Refusals {
                 0 => format!("refused: {message}"),
                 count => format!("refused: {message}; {} cannot run", counted(count as u64, "further statement")),
             };
-            report.add(Level::Loss, text, refused.into_iter().chain(dependents));
+            report.add(ReportLevel::Loss, text, refused.into_iter().chain(dependents));
         }
     }
 }
 
 /// The names with a schema in a statement, and its short strings, which may be those of sequences.
 fn qualified_names(sql: &str) -> Vec<&str> {
-    let all: Vec<Piece> = pieces(sql).collect();
-    let is_name = |piece: &Piece| matches!(piece.token, Token::Word | Token::Quoted);
+    let all: Vec<Token> = pieces(sql).collect();
+    let is_name = |piece: &Token| matches!(piece.token, TokenKind::Word | TokenKind::Quoted);
     let qualified = all.windows(3).filter(|it| is_name(&it[0]) && it[1].text(sql) == "." && is_name(&it[2]));
     let strings = all.iter().filter_map(|piece| piece.text(sql).strip_prefix('\'')?.strip_suffix('\''));
     qualified.map(|it| &sql[it[0].start..it[2].end]).chain(strings).collect()
@@ -91,7 +97,7 @@ fn qualified_names(sql: &str) -> Vec<&str> {
 /// The name under which later statements know the object that this one creates. `first` is its first qualified name.
 fn created(sql: &str, first: Option<&str>) -> Option<String> {
     let first = first.filter(|_| !OF_A_TABLE.iter().any(|start| sql.starts_with(start)))?;
-    let mut words = pieces(sql).filter(|piece| piece.token != Token::Space).map(|piece| piece.text(sql));
+    let mut words = pieces(sql).filter(|piece| piece.token != TokenKind::Space).map(|piece| piece.text(sql));
     let is_index = sql.starts_with("CREATE INDEX ") || sql.starts_with("CREATE UNIQUE INDEX ");
     if sql.starts_with("CREATE ") && !is_index {
         return Some(first.to_owned());
@@ -102,7 +108,7 @@ fn created(sql: &str, first: Option<&str>) -> Option<String> {
 }
 
 /// Whether the statement takes rights away. An object without its owner would have a superuser's.
-fn is_guard(statement: &Statement) -> bool {
+fn is_guard(statement: &SchemaStatement) -> bool {
     let sql = &statement.sql;
     sql.ends_with(" FROM PUBLIC;")
         || sql.ends_with(" ROW LEVEL SECURITY;")

@@ -1,31 +1,35 @@
 //! Removes what a move has made, after it is finished or when it is given up.
 
-use super::super::Context;
-use super::source::{NAME, Source};
-use super::state::{Fact, State};
-use super::stop::Stop;
-use super::target::Target;
+use super::super::CommandContext;
+use super::source::{NAME, SourceDatabase};
+use super::state::{MigrationState, StateFact};
+use super::stop::StopSignal;
+use super::target::TargetDatabase;
 use super::way_back;
 use crate::render::harmless;
 use crate::repl::literal;
 use std::time::Duration;
 
 /// How often, and after which pause, a slot is dropped again whose reader has not left yet.
-const ATTEMPTS: u32 = 100;
-const PAUSE: Duration = Duration::from_millis(100);
+const MAX_ATTEMPTS: u32 = 100;
+const RETRY_PAUSE: Duration = Duration::from_millis(100);
 
-pub(super) async fn abandon(context: &Context, source: &mut Source, target: &mut Target) -> Result<(), Stop> {
+pub(super) async fn abandon(
+    context: &CommandContext,
+    source: &mut SourceDatabase,
+    target: &mut TargetDatabase,
+) -> Result<(), StopSignal> {
     target.lock(context).await?;
-    let Some(mut state) = State::read(target, source).await? else {
+    let Some(mut state) = MigrationState::read(target, source).await? else {
         if source.publication().await?.is_some() {
             let hint = "Name that target, or leave TARGET out if it is gone.";
-            return Err(Stop::failed("the source is in a move to another target", hint));
+            return Err(StopSignal::failed("the source is in a move to another target", hint));
         }
         context.note("No move is under way.");
         return Ok(());
     };
-    if !state.has(Fact::Ended) {
-        state.add(target, Fact::Ended, ["abandoned".to_owned()]).await?;
+    if !state.has(StateFact::Ended) {
+        state.add(target, StateFact::Ended, ["abandoned".to_owned()]).await?;
     }
     way_back::undo(target, &mut state).await?;
     let advice = way_back::prepare_source(source, &state).await?;
@@ -38,14 +42,18 @@ pub(super) async fn abandon(context: &Context, source: &mut Source, target: &mut
 }
 
 /// Cleans a source whose target is gone.
-pub(super) async fn abandon_source(context: &Context, source: &mut Source) -> Result<(), Stop> {
+pub(super) async fn abandon_source(context: &CommandContext, source: &mut SourceDatabase) -> Result<(), StopSignal> {
     clean_source(source).await?;
     context.note("The source has no slot and no publication of a move any more.");
     Ok(())
 }
 
 /// The state goes last, so that another run knows what is left to do.
-pub(super) async fn remove(source: &mut Source, target: &mut Target, state: &State) -> Result<(), Stop> {
+pub(super) async fn remove(
+    source: &mut SourceDatabase,
+    target: &mut TargetDatabase,
+    state: &MigrationState,
+) -> Result<(), StopSignal> {
     if target.subscription().await?.is_some() {
         // The command drops the slot itself, since the nodes may not reach the source any more.
         target.alter_subscription("DISABLE").await?;
@@ -60,17 +68,17 @@ pub(super) async fn remove(source: &mut Source, target: &mut Target, state: &Sta
     if target.row(&format!("SELECT count(*) FROM quorate.holds WHERE name = {label}")).await? != ["0"] {
         target.run(&format!("SELECT quorate.drop_cursor({label})")).await?;
     }
-    State::remove(target).await?;
+    MigrationState::remove(target).await?;
     Ok(target.run("COMMIT").await?)
 }
 
-async fn clean_source(source: &mut Source) -> Result<(), Stop> {
+async fn clean_source(source: &mut SourceDatabase) -> Result<(), StopSignal> {
     drop_slot(source).await?;
     Ok(source.session.run(&format!("DROP PUBLICATION IF EXISTS {NAME}")).await?)
 }
 
 /// Drops the move's slot if it exists, and ends its reader for that.
-pub(super) async fn drop_slot(source: &mut Source) -> Result<(), Stop> {
+pub(super) async fn drop_slot(source: &mut SourceDatabase) -> Result<(), StopSignal> {
     let slot = format!("FROM pg_replication_slots WHERE slot_name = {}", literal(&source.slot()));
     let sql = format!(
         "SELECT pg_terminate_backend(active_pid, 1000) {slot}; SELECT pg_drop_replication_slot(slot_name) {slot}"
@@ -79,9 +87,11 @@ pub(super) async fn drop_slot(source: &mut Source) -> Result<(), Stop> {
     loop {
         match source.session.run(&sql).await {
             // A slot whose creation is ended disappears by itself.
-            Err(error) if matches!(error.sqlstate.as_str(), "55006" | "42704") && attempts < ATTEMPTS => attempts += 1,
+            Err(error) if matches!(error.sqlstate.as_str(), "55006" | "42704") && attempts < MAX_ATTEMPTS => {
+                attempts += 1
+            }
             dropped => return Ok(dropped?),
         }
-        tokio::time::sleep(PAUSE).await;
+        tokio::time::sleep(RETRY_PAUSE).await;
     }
 }

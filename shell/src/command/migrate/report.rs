@@ -6,10 +6,10 @@ use crate::render::harmless;
 use std::io::{self, Write as _};
 
 /// The lines for findings on a screen, which has a heading and a verdict too.
-const SCREEN: usize = 30;
+const SCREEN_LINES: usize = 30;
 
 #[derive(Clone, Copy, Debug, PartialEq, Eq, PartialOrd, Ord)]
-pub(super) enum Level {
+pub(super) enum ReportLevel {
     /// The move cannot begin.
     Blocker,
     /// The target will lack something, so the user has to agree.
@@ -18,31 +18,31 @@ pub(super) enum Level {
     Note,
 }
 
-impl Level {
+impl ReportLevel {
     fn word(self) -> &'static str {
         match self {
-            Level::Blocker => "blocker",
-            Level::Loss => "loss",
-            Level::Note => "note",
+            ReportLevel::Blocker => "blocker",
+            ReportLevel::Loss => "loss",
+            ReportLevel::Note => "note",
         }
     }
 }
 
 struct Finding {
-    level: Level,
+    level: ReportLevel,
     text: String,
     /// Statements that it concerns, or its remedy.
     lines: Vec<String>,
 }
 
 #[derive(Default)]
-pub(super) struct Report {
+pub(super) struct MigrationReport {
     findings: Vec<Finding>,
 }
 
-impl Report {
+impl MigrationReport {
     /// Adds a finding. Findings with the same text share it.
-    pub(super) fn add(&mut self, level: Level, text: impl Into<String>, lines: impl IntoIterator<Item = String>) {
+    pub(super) fn add(&mut self, level: ReportLevel, text: impl Into<String>, lines: impl IntoIterator<Item = String>) {
         let text = text.into();
         match self.findings.iter_mut().find(|other| other.level == level && other.text == text) {
             Some(finding) => finding.lines.extend(lines),
@@ -51,22 +51,22 @@ impl Report {
     }
 
     /// Adds a finding about these things, if there are any.
-    pub(super) fn list(&mut self, level: Level, text: &str, things: impl IntoIterator<Item = impl ToString>) {
+    pub(super) fn list(&mut self, level: ReportLevel, text: &str, things: impl IntoIterator<Item = impl ToString>) {
         let lines: Vec<String> = things.into_iter().map(|thing| thing.to_string()).collect();
         if !lines.is_empty() {
             self.add(level, text, lines);
         }
     }
 
-    pub(super) fn count(&self, level: Level) -> u64 {
+    pub(super) fn count(&self, level: ReportLevel) -> u64 {
         self.findings.iter().filter(|finding| finding.level == level).count() as u64
     }
 
     /// Such as `1 blocker, 2 losses, 0 notes`.
     pub(super) fn summary(&self) -> String {
-        let losses = self.count(Level::Loss);
+        let losses = self.count(ReportLevel::Loss);
         let (blockers, notes) =
-            (counted(self.count(Level::Blocker), "blocker"), counted(self.count(Level::Note), "note"));
+            (counted(self.count(ReportLevel::Blocker), "blocker"), counted(self.count(ReportLevel::Note), "note"));
         format!("{blockers}, {losses} {}, {notes}", if losses == 1 { "loss" } else { "losses" })
     }
 
@@ -77,7 +77,7 @@ impl Report {
 
     /// Prints as much as fits a screen.
     pub(super) fn print_briefly(&self) -> Result<(), Failure> {
-        self.lines(SCREEN).iter().try_for_each(|line| say(line))
+        self.lines(SCREEN_LINES).iter().try_for_each(|line| say(line))
     }
 
     /// The gravest findings get the room first: each its text and one of its lines, then further lines in turns. They
@@ -85,7 +85,7 @@ impl Report {
     fn lines(&self, mut room: usize) -> Vec<String> {
         let of = |level| self.findings.iter().filter(move |finding| finding.level == level);
         let mut shown: Vec<(&Finding, usize)> = Vec::new();
-        for finding in [Level::Blocker, Level::Loss, Level::Note].into_iter().flat_map(of) {
+        for finding in [ReportLevel::Blocker, ReportLevel::Loss, ReportLevel::Note].into_iter().flat_map(of) {
             let lines = finding.lines.len().min(1);
             let Some(rest) = room.checked_sub(1 + lines) else { break };
             shown.push((finding, lines));
@@ -99,7 +99,7 @@ impl Report {
             }
         }
         let mut text = Vec::new();
-        for level in [Level::Note, Level::Loss, Level::Blocker] {
+        for level in [ReportLevel::Note, ReportLevel::Loss, ReportLevel::Blocker] {
             for (finding, lines) in shown.iter().filter(|(finding, _)| finding.level == level) {
                 text.push(format!("{}: {}", level.word(), finding.text));
                 text.extend(finding.lines[..*lines].iter().map(|line| format!("    {line}")));
@@ -129,10 +129,10 @@ mod tests {
 
     #[test]
     fn the_gravest_findings_get_the_room() {
-        let mut report = Report::default();
-        report.list(Level::Note, "n", ["x"]);
-        report.list(Level::Loss, "l", 1..=9);
-        report.list(Level::Blocker, "b", ["y"]);
+        let mut report = MigrationReport::default();
+        report.list(ReportLevel::Note, "n", ["x"]);
+        report.list(ReportLevel::Loss, "l", 1..=9);
+        report.list(ReportLevel::Blocker, "b", ["y"]);
         let (loss, blocker) = (["loss: l", "    1", "    2    (and 7 more)"], ["blocker: b", "    y"]);
         assert_eq!(
             report.lines(5),

@@ -1,8 +1,8 @@
 //! The statements for what pg_dump leaves to other programs: roles, and the owner, rights and settings of the database.
 
-use super::dump::Statement;
-use super::namesakes::Namesakes;
-use super::source::Source;
+use super::dump::SchemaStatement;
+use super::namesakes::NameClashes;
+use super::source::SourceDatabase;
 use super::sql::identifier;
 use crate::render::quoted;
 use crate::repl::literal;
@@ -16,8 +16,8 @@ pub(super) const ATTRIBUTES: [&str; 6] = ["SUPERUSER", "INHERIT", "CREATEROLE", 
 pub(super) const NARROW_CREATEROLE: &str = quorate::sql::catalog::CREATEROLE_NEEDS_ADMIN;
 
 #[derive(Default)]
-pub(super) struct Roles {
-    pub(super) statements: Vec<Statement>,
+pub(super) struct SourceRoles {
+    pub(super) statements: Vec<SchemaStatement>,
     /// Roles that the target has already, and that keep their attributes and passwords.
     pub(super) kept: Vec<String>,
     pub(super) superusers: Vec<String>,
@@ -31,10 +31,14 @@ pub(super) struct Roles {
     pub(super) limited: BTreeSet<String>,
 }
 
-impl Roles {
+impl SourceRoles {
     /// Reads all roles of the source's server. `database` is the name at the target.
-    pub(super) async fn read(source: &mut Source, namesakes: &Namesakes, database: &str) -> Result<Roles, Error> {
-        let mut roles = Roles::default();
+    pub(super) async fn read(
+        source: &mut SourceDatabase,
+        namesakes: &NameClashes,
+        database: &str,
+    ) -> Result<SourceRoles, Error> {
+        let mut roles = SourceRoles::default();
         roles.read_roles(source, namesakes).await?;
         roles.read_memberships(source, namesakes).await?;
         roles.read_database(source, namesakes, &identifier(database)).await?;
@@ -43,12 +47,12 @@ impl Roles {
 
     /// Adds a statement that may change during the move: operators stop writers with these.
     fn add(&mut self, sql: String) {
-        self.statements.push(Statement { sql, is_watched: false });
+        self.statements.push(SchemaStatement { sql, is_watched: false });
     }
 
     /// Adds a statement whose change `--finish` objects to.
     fn add_watched(&mut self, sql: String) {
-        self.statements.push(Statement { sql, is_watched: true });
+        self.statements.push(SchemaStatement { sql, is_watched: true });
     }
 
     fn add_comment(&mut self, object: &str, comment: &str) {
@@ -57,7 +61,7 @@ impl Roles {
         }
     }
 
-    async fn read_roles(&mut self, source: &mut Source, namesakes: &Namesakes) -> Result<(), Error> {
+    async fn read_roles(&mut self, source: &mut SourceDatabase, namesakes: &NameClashes) -> Result<(), Error> {
         let sees_passwords = source.session.row("SELECT has_table_privilege('pg_authid', 'SELECT')").await? == ["t"];
         let (password, table) = if sees_passwords { ("rolpassword", "pg_authid") } else { ("NULL", "pg_roles") };
         let sql = format!(
@@ -107,7 +111,7 @@ impl Roles {
         Ok(())
     }
 
-    async fn read_memberships(&mut self, source: &mut Source, namesakes: &Namesakes) -> Result<(), Error> {
+    async fn read_memberships(&mut self, source: &mut SourceDatabase, namesakes: &NameClashes) -> Result<(), Error> {
         // From PostgreSQL 16 on, each grantor has a grant of its own, and the member has the options of all.
         let sql = "SELECT r.rolname, u.rolname, bool_or(m.admin_option), \
             bool_or((to_jsonb(m) ->> 'inherit_option')::bool) <> u.rolinherit, u.rolinherit, \
@@ -131,7 +135,12 @@ impl Roles {
         Ok(())
     }
 
-    async fn read_database(&mut self, source: &mut Source, namesakes: &Namesakes, database: &str) -> Result<(), Error> {
+    async fn read_database(
+        &mut self,
+        source: &mut SourceDatabase,
+        namesakes: &NameClashes,
+        database: &str,
+    ) -> Result<(), Error> {
         let ours = "pg_database WHERE datname = current_database()";
         let sql = format!(
             "SELECT pg_get_userbyid(datdba), datacl IS NOT NULL, datconnlimit, shobj_description(oid, 'pg_database') \

@@ -3,17 +3,17 @@
 //! A table gives its first rows, and all that have an unusual value (`columns`). It gives every row if the target would
 //! compute a column or choose a partition by the rules of a language. Rows go in batches that are rolled back.
 
-use super::super::Context;
+use super::super::CommandContext;
 use super::super::units::counted;
 use super::columns::{self, Column};
-use super::differences::{Cause, Differences};
-use super::progress::Progress;
-use super::report::{Level, Report};
-use super::source::{Session, Source};
-use super::sql::{Name, RANGES_IN_A_LANGUAGE, identifier};
-use super::stop::Stop;
-use super::trial::Trial;
-use crate::client::{self, ErrorKind, Notice, Receive, Row, SqlError, rehearse};
+use super::differences::{DifferenceCause, Differences};
+use super::progress::ProgressDisplay;
+use super::report::{MigrationReport, ReportLevel};
+use super::source::{SourceDatabase, SourceSession};
+use super::sql::{RANGES_IN_A_LANGUAGE, RelationName, identifier};
+use super::stop::StopSignal;
+use super::trial::TrialRun;
+use crate::client::{self, ErrorKind, Notice, ResultReceiver, Row, SqlError, rehearse};
 use crate::repl::literal;
 use quorate::Rehearsal;
 use std::collections::BTreeSet;
@@ -27,20 +27,20 @@ const ORDERS_TEXT: &str = "':opno (66[4-7]|105[89]|106[01]) '";
 
 /// Reports the tables whose rows would stop the copy, and adds the columns that come back with other values.
 pub(super) async fn check(
-    context: &Context,
-    source: &mut Source,
-    trial: &mut Trial,
-    tables: &BTreeSet<Name>,
+    context: &CommandContext,
+    source: &mut SourceDatabase,
+    trial: &mut TrialRun,
+    tables: &BTreeSet<RelationName>,
     differences: &mut Differences,
-    report: &mut Report,
-) -> Result<(), Stop> {
+    report: &mut MigrationReport,
+) -> Result<(), StopSignal> {
     let condition = format!(
         "(c.oid IN (SELECT conrelid FROM pg_constraint WHERE conbin::text ~ {ORDERS_TEXT}) OR c.oid IN (\
          SELECT relid FROM pg_class c, pg_partition_tree(c.oid) WHERE {RANGES_IN_A_LANGUAGE}))"
     );
-    let by_language: BTreeSet<Name> = source.session.names(&condition).await?;
+    let by_language: BTreeSet<RelationName> = source.session.names(&condition).await?;
     let (mut rehearsal, mut reader) = (trial.rehearsal().await?, source.connect().await?);
-    let mut progress = Progress::new(context, "rows");
+    let mut progress = ProgressDisplay::new(context, "rows");
     let all = columns::read(&mut source.session).await?;
     for (done, (table, columns)) in all.iter().filter(|(table, _)| tables.contains(table)).enumerate() {
         let [oid] = trial.scratch.row(&format!("SELECT {}::regclass::oid", literal(&table.sql()))).await?;
@@ -54,13 +54,13 @@ pub(super) async fn check(
         for clause in clauses(columns, is_whole) {
             if let Some((remedy, message)) = batch.try_rows(&mut reader, &mut rehearsal, &clause, &mut show).await? {
                 let text = format!("rows of these tables would stop the copy; {remedy}");
-                report.add(Level::Blocker, text, [format!("{table}: {message}")]);
+                report.add(ReportLevel::Blocker, text, [format!("{table}: {message}")]);
                 // Only the end of its session stops the source's COPY.
                 reader = source.connect().await?;
                 break;
             }
         }
-        batch.differing.iter().for_each(|name| differences.add(Cause::Values, table.column(name), ""));
+        batch.differing.iter().for_each(|name| differences.add(DifferenceCause::Values, table.column(name), ""));
     }
     Ok(())
 }
@@ -91,7 +91,7 @@ struct Batch<'t> {
 }
 
 impl<'t> Batch<'t> {
-    fn new(table: &Name, oid: u32, columns: &'t [Column]) -> Batch<'t> {
+    fn new(table: &RelationName, oid: u32, columns: &'t [Column]) -> Batch<'t> {
         let (generated, mut columns): (Vec<&Column>, Vec<&Column>) = columns.iter().partition(|it| it.is_generated);
         let stored = columns.len();
         columns.extend(generated);
@@ -103,11 +103,11 @@ impl<'t> Batch<'t> {
     /// Returns a remedy and a message if the rows would stop a copy.
     async fn try_rows(
         &mut self,
-        source: &mut Session,
+        source: &mut SourceSession,
         rehearsal: &mut Rehearsal,
         clause: &str,
         show: &mut impl FnMut(u64),
-    ) -> Result<Option<(&'static str, String)>, Stop> {
+    ) -> Result<Option<(&'static str, String)>, StopSignal> {
         source.copy_out(&format!("COPY ({} {clause}) TO STDOUT", self.select)).await?;
         for count in 0.. {
             let line = match source.line().await {
@@ -185,7 +185,7 @@ impl Sums {
     }
 }
 
-impl Receive for Sums {
+impl ResultReceiver for Sums {
     fn columns(&mut self, _: Vec<client::Column>) -> io::Result<()> {
         Ok(())
     }

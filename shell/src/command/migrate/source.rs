@@ -1,25 +1,26 @@
 //! The database that is moved: sessions with it, and how pg_dump and the nodes reach it.
 
-use super::super::{Context, variable};
-use super::sql::{Name, PUBLISHABLE, SETTINGS, last, texts};
-use super::stop::Stop;
+use super::super::{CommandContext, variable};
+use super::sql::{PUBLISHABLE, RelationName, SETTINGS, last, texts};
+use super::stop::StopSignal;
 use crate::client::ask_password;
 use crate::exit::{Exit, Failure};
 use quorate_net::Runtime;
-use quorate_pgclient::{Client, Config, Conninfo, Defaults, Error, ErrorKind, Tcp};
+use quorate_pgclient::{Client, Config, ConnectionDefaults, Conninfo, Error, ErrorKind, TcpDialer};
 use std::collections::BTreeSet;
 use std::path::{Path, PathBuf};
 
 /// The name of the publication at the source, and of the subscription at the target.
 pub(super) const NAME: &str = "quorate_migrate";
 
-const DEFAULTS: Defaults = Defaults { application_name: "quorate migrate", ..Defaults::POSTGRES };
+const DEFAULTS: ConnectionDefaults =
+    ConnectionDefaults { application_name: "quorate migrate", ..ConnectionDefaults::POSTGRES };
 
 /// One session with the source.
-pub(super) struct Session(Client);
+pub(super) struct SourceSession(Client);
 
-impl Session {
-    async fn start(mut client: Client) -> Result<Session, Error> {
+impl SourceSession {
+    async fn start(mut client: Client) -> Result<SourceSession, Error> {
         client.query(SETTINGS).await?;
         // It would change the text of a `regclass`.
         client.query("SET quote_all_identifiers = off").await?;
@@ -28,7 +29,7 @@ impl Session {
         if client.server_version() >= 17 {
             client.query("SET transaction_timeout = 0").await?;
         }
-        Ok(Session(client))
+        Ok(SourceSession(client))
     }
 
     pub(super) async fn run(&mut self, sql: &str) -> Result<(), Error> {
@@ -43,11 +44,11 @@ impl Session {
         self.rows(sql).await.map(last)
     }
 
-    pub(super) async fn names<T: FromIterator<Name>>(&mut self, condition: &str) -> Result<T, Error> {
-        self.rows(&Name::query(condition)).await.map(Name::all)
+    pub(super) async fn names<T: FromIterator<RelationName>>(&mut self, condition: &str) -> Result<T, Error> {
+        self.rows(&RelationName::query(condition)).await.map(RelationName::all)
     }
 
-    /// Begins a COPY TO STDOUT, whose lines [`Session::line`] returns.
+    /// Begins a COPY TO STDOUT, whose lines [`SourceSession::line`] returns.
     pub(super) async fn copy_out(&mut self, sql: &str) -> Result<(), Error> {
         self.0.copy_out(sql).await
     }
@@ -61,13 +62,13 @@ impl Session {
     }
 }
 
-pub(super) struct Source {
+pub(super) struct SourceDatabase {
     config: Config,
     /// With all that the environment, the defaults and the prompt have added.
     info: Conninfo,
     /// The string of `--source-for-nodes`.
     for_nodes: Option<Conninfo>,
-    pub(super) session: Session,
+    pub(super) session: SourceSession,
     /// The major version.
     pub(super) version: u32,
     /// The OID of the database.
@@ -76,8 +77,12 @@ pub(super) struct Source {
     pub(super) identity: String,
 }
 
-impl Source {
-    pub(super) async fn open(context: &Context, text: &str, for_nodes: Option<&str>) -> Result<Source, Stop> {
+impl SourceDatabase {
+    pub(super) async fn open(
+        context: &CommandContext,
+        text: &str,
+        for_nodes: Option<&str>,
+    ) -> Result<SourceDatabase, StopSignal> {
         let unusable = |which: &str, why| Failure::new(Exit::Usage, format!("{which} cannot be used: {why}"));
         let of_source = |why| unusable("the source's connection string", why);
         let mut config = Config::parse(text, DEFAULTS, Some(&variable))
@@ -86,11 +91,11 @@ impl Source {
         let info = Conninfo::read(text, &variable).map_err(of_source)?;
         let for_nodes = for_nodes.map(|text| Config::parse(text, DEFAULTS, None).and(Conninfo::read_alone(text)));
         let for_nodes = for_nodes.transpose().map_err(|why| unusable("--source-for-nodes", why))?;
-        let client = match config.connect(&Tcp, &Runtime::real()).await {
+        let client = match config.connect(&TcpDialer, &Runtime::real()).await {
             Err(error) if error.kind == ErrorKind::NoPassword && context.terminal.stderr => {
                 let prompt = format!("Password for user {} at the source: ", config.user());
                 config = config.with_password(ask_password(prompt).await.map_err(Failure::from)?);
-                config.connect(&Tcp, &Runtime::real()).await?
+                config.connect(&TcpDialer, &Runtime::real()).await?
             }
             Err(error) if error.kind == ErrorKind::NoPassword => {
                 return Err(Error { hint: Some("Set PGPASSWORD, or use ~/.pgpass.".to_owned()), ..error }.into());
@@ -102,9 +107,9 @@ impl Source {
         let version = client.server_version();
         if version < 15 {
             let message = format!("the source is PostgreSQL {version}, and a move needs 15 or later");
-            return Err(Stop::check_failed(message, "Upgrade it, or move it with pg_dump."));
+            return Err(StopSignal::check_failed(message, "Upgrade it, or move it with pg_dump."));
         }
-        let mut session = Session::start(client).await?;
+        let mut session = SourceSession::start(client).await?;
         if session.row("SELECT version() LIKE '%(Quorate %'").await? == ["t"] {
             let failure = Failure::new(Exit::Usage, "the source is Quorate, not PostgreSQL");
             return Err(failure.with_hint("The source comes first. A backup moves data between clusters.").into());
@@ -115,12 +120,12 @@ impl Source {
                  FROM pg_database WHERE datname = current_database()",
             )
             .await?;
-        Ok(Source { config, info, for_nodes, session, version, identity: format!("{cluster}/{oid}"), oid })
+        Ok(SourceDatabase { config, info, for_nodes, session, version, identity: format!("{cluster}/{oid}"), oid })
     }
 
     /// Another session.
-    pub(super) async fn connect(&self) -> Result<Session, Error> {
-        Session::start(self.config.connect(&Tcp, &Runtime::real()).await?).await
+    pub(super) async fn connect(&self) -> Result<SourceSession, Error> {
+        SourceSession::start(self.config.connect(&TcpDialer, &Runtime::real()).await?).await
     }
 
     pub(super) async fn reconnect(&mut self) -> Result<(), Error> {
@@ -131,7 +136,7 @@ impl Source {
     /// Logs in as the nodes will, which needs a right and a free sender.
     pub(super) async fn try_replication(&self) -> Result<(), Error> {
         let config = self.config.clone().with_parameter("replication", "database");
-        config.connect(&Tcp, &Runtime::real()).await?.close().await;
+        config.connect(&TcpDialer, &Runtime::real()).await?.close().await;
         Ok(())
     }
 
@@ -174,12 +179,12 @@ impl Source {
     }
 
     /// The tables whose rows can move.
-    pub(super) async fn tables(&mut self) -> Result<BTreeSet<Name>, Error> {
+    pub(super) async fn tables(&mut self) -> Result<BTreeSet<RelationName>, Error> {
         self.session.names(PUBLISHABLE).await
     }
 
     /// The tables of the move's publication.
-    pub(super) async fn published(&mut self) -> Result<BTreeSet<Name>, Error> {
+    pub(super) async fn published(&mut self) -> Result<BTreeSet<RelationName>, Error> {
         self.session.names(&is_published("c.oid")).await
     }
 

@@ -29,14 +29,14 @@ pub(super) const RANGES_IN_A_LANGUAGE: &str = "c.oid IN (SELECT partrelid FROM p
 
 /// A relation.
 #[derive(Clone, Debug, PartialEq, Eq, PartialOrd, Ord)]
-pub(super) struct Name {
+pub(super) struct RelationName {
     pub(super) schema: String,
     pub(super) name: String,
 }
 
-impl Name {
-    pub(super) fn new(schema: String, name: String) -> Name {
-        Name { schema, name }
+impl RelationName {
+    pub(super) fn new(schema: String, name: String) -> RelationName {
+        RelationName { schema, name }
     }
 
     /// The query for the names of the relations that meet a condition, in the order of their creation.
@@ -44,8 +44,8 @@ impl Name {
         format!("SELECT n.nspname, c.relname FROM {RELATIONS} AND {condition} ORDER BY c.oid")
     }
 
-    pub(super) fn all<T: FromIterator<Name>>(rows: Vec<[String; 2]>) -> T {
-        rows.into_iter().map(|[schema, name]| Name { schema, name }).collect()
+    pub(super) fn all<T: FromIterator<RelationName>>(rows: Vec<[String; 2]>) -> T {
+        rows.into_iter().map(|[schema, name]| RelationName { schema, name }).collect()
     }
 
     /// A column of the relation, for a message.
@@ -58,7 +58,7 @@ impl Name {
     }
 }
 
-impl fmt::Display for Name {
+impl fmt::Display for RelationName {
     fn fmt(&self, f: &mut fmt::Formatter<'_>) -> fmt::Result {
         write!(f, "{}.{}", quoted(&self.schema), quoted(&self.name))
     }
@@ -93,7 +93,7 @@ pub(super) fn identifier(name: &str) -> String {
 }
 
 /// Tables for a statement that would otherwise take their children too.
-pub(super) fn only<'a>(tables: impl IntoIterator<Item = &'a Name>) -> String {
+pub(super) fn only<'a>(tables: impl IntoIterator<Item = &'a RelationName>) -> String {
     tables.into_iter().map(|table| format!("ONLY {}", table.sql())).collect::<Vec<_>>().join(", ")
 }
 

@@ -1,17 +1,17 @@
 //! Begins a move, or goes on with one: schema, publication, subscription.
 
-use super::super::Context;
+use super::super::CommandContext;
 use super::super::units::counted;
 use super::finish::follow_again;
-use super::plan::Plan;
+use super::plan::MigrationPlan;
 use super::progress;
 use super::remove::drop_slot;
-use super::report::{Level, Report, say};
-use super::source::{NAME, Source};
-use super::sql::{Name, SETTINGS, only, some};
-use super::state::{Fact, State};
-use super::stop::{Stop, is_passing};
-use super::target::Target;
+use super::report::{MigrationReport, ReportLevel, say};
+use super::source::{NAME, SourceDatabase};
+use super::sql::{RelationName, SETTINGS, only, some};
+use super::state::{MigrationState, StateFact};
+use super::stop::{StopSignal, is_passing};
+use super::target::TargetDatabase;
 use super::{Destination, MigrateArgs, checks, left_out};
 use crate::client::SqlError;
 use crate::render::harmless;
@@ -23,25 +23,25 @@ use std::collections::BTreeSet;
 const ABANDON: &str = "Give the move up with --abandon, drop the target's database, and begin again.";
 
 pub(super) async fn start(
-    context: &Context,
+    context: &CommandContext,
     args: &MigrateArgs,
-    source: &mut Source,
-    target: &mut Target,
+    source: &mut SourceDatabase,
+    target: &mut TargetDatabase,
     destination: &Destination<'_>,
-) -> Result<(), Stop> {
+) -> Result<(), StopSignal> {
     if target.exists && !args.check {
         target.lock(context).await?;
     }
-    let mut state = match State::read(target, source).await? {
+    let mut state = match MigrationState::read(target, source).await? {
         Some(_) if args.check => {
-            return Err(Stop::failed(
+            return Err(StopSignal::failed(
                 "this move has begun already",
                 "Without --check, the command shows its progress.",
             ));
         }
         Some(state) => state,
         None => {
-            let plan = Plan::make(context, source, target).await?;
+            let plan = MigrationPlan::make(context, source, target).await?;
             approve(&plan, args)?;
             if args.check {
                 return Ok(());
@@ -49,20 +49,22 @@ pub(super) async fn start(
             if !target.exists {
                 match target.create(&plan.accepted.locale).await {
                     // Another run was faster.
-                    Err(error) if error.sqlstate.as_deref() == Some("42P04") => return Err(Stop::Again(error.into())),
+                    Err(error) if error.sqlstate.as_deref() == Some("42P04") => {
+                        return Err(StopSignal::Again(error.into()));
+                    }
                     created => created?,
                 }
-                *target = Target::open(destination).await?;
+                *target = TargetDatabase::open(destination).await?;
                 target.lock(context).await?;
             }
             load(context, plan, source, target).await?
         }
     };
-    match state.get(Fact::Ended).map(String::as_str) {
-        Some("abandoned") => return Err(Stop::failed("this move is being given up", ABANDON)),
-        _ if state.has(Fact::Released) => {
+    match state.get(StateFact::Ended).map(String::as_str) {
+        Some("abandoned") => return Err(StopSignal::failed("this move is being given up", ABANDON)),
+        _ if state.has(StateFact::Released) => {
             let hint = "Run --finish again, or end it without the comparison with --abandon.";
-            return Err(Stop::failed("writers may have started on the target, so no more rows move", hint));
+            return Err(StopSignal::failed("writers may have started on the target, so no more rows move", hint));
         }
         _ => {}
     }
@@ -79,31 +81,39 @@ pub(super) async fn start(
 }
 
 /// Shows the report, and fails unless it allows the move.
-fn approve(plan: &Plan, args: &MigrateArgs) -> Result<(), Stop> {
+fn approve(plan: &MigrationPlan, args: &MigrateArgs) -> Result<(), StopSignal> {
     let report = &plan.report;
     say(&plan.heading)?;
     if args.all { report.print() } else { report.print_briefly() }?;
     say(&report.summary())?;
-    if report.count(Level::Blocker) > 0 {
-        return Err(Stop::check_failed("the move cannot begin; nothing was changed", "Remove the blockers above."));
+    if report.count(ReportLevel::Blocker) > 0 {
+        return Err(StopSignal::check_failed(
+            "the move cannot begin; nothing was changed",
+            "Remove the blockers above.",
+        ));
     }
-    if report.count(Level::Loss) > 0 && !args.accept_losses {
+    if report.count(ReportLevel::Loss) > 0 && !args.accept_losses {
         let hint = "Remove the causes of the losses above, or agree to them with --accept-losses.";
-        return Err(Stop::check_failed("not everything would carry over; nothing was changed", hint));
+        return Err(StopSignal::check_failed("not everything would carry over; nothing was changed", hint));
     }
     Ok(())
 }
 
 /// Creates the roles, the schema and the state, all or nothing.
-async fn load(context: &Context, plan: Plan, source: &Source, target: &mut Target) -> Result<State, SqlError> {
+async fn load(
+    context: &CommandContext,
+    plan: MigrationPlan,
+    source: &SourceDatabase,
+    target: &mut TargetDatabase,
+) -> Result<MigrationState, SqlError> {
     let bar = context.bar("schema").with_finish(indicatif::ProgressFinish::AndClear);
     bar.set_length(plan.accepted.statements.len() as u64);
     target.run("BEGIN").await?;
     // The state comes first, before the schema's default privileges.
-    let mut state = State::create(target, source).await?;
-    state.add(target, Fact::Statement, plan.fingerprints).await?;
-    state.add(target, Fact::LeftOut, plan.left_out).await?;
-    state.add(target, Fact::Differs, plan.accepted.differences.facts()).await?;
+    let mut state = MigrationState::create(target, source).await?;
+    state.add(target, StateFact::Statement, plan.fingerprints).await?;
+    state.add(target, StateFact::LeftOut, plan.left_out).await?;
+    state.add(target, StateFact::Differs, plan.accepted.differences.facts()).await?;
     for statement in &plan.accepted.statements {
         target.run(&statement.sql).await?;
         bar.inc(1);
@@ -118,28 +128,32 @@ async fn load(context: &Context, plan: Plan, source: &Source, target: &mut Targe
 
 /// Publishes the tables that both sides have, and returns them. In a later run, that adds those that the user has
 /// created on both sides since.
-async fn publish(source: &mut Source, target: &mut Target, state: &State) -> Result<BTreeSet<Name>, Stop> {
+async fn publish(
+    source: &mut SourceDatabase,
+    target: &mut TargetDatabase,
+    state: &MigrationState,
+) -> Result<BTreeSet<RelationName>, StopSignal> {
     let exists = has_publication(source, state).await?;
     let (present, published) = (target.tables().await?, source.published().await?);
-    let (tables, absent): (BTreeSet<Name>, BTreeSet<Name>) =
+    let (tables, absent): (BTreeSet<RelationName>, BTreeSet<RelationName>) =
         source.tables().await?.into_iter().partition(|table| present.contains(table));
-    let absent: Vec<&Name> = absent.iter().filter(|table| !left_out::has_table(state, table)).collect();
+    let absent: Vec<&RelationName> = absent.iter().filter(|table| !left_out::has_table(state, table)).collect();
     if !absent.is_empty() {
         let names = harmless(&some(absent));
         tell(format_args!("warning: the target lacks {names}; create each there, and run this command again"));
     }
-    let new: BTreeSet<Name> = tables.difference(&published).cloned().collect();
+    let new: BTreeSet<RelationName> = tables.difference(&published).cloned().collect();
     if exists && new.is_empty() {
         return Ok(tables);
     }
-    let mut report = Report::default();
+    let mut report = MigrationReport::default();
     checks::tables(source, &new, &mut report).await?;
     if exists {
         check_fresh(target, &new, &mut report).await?;
     }
-    if report.count(Level::Blocker) > 0 {
+    if report.count(ReportLevel::Blocker) > 0 {
         report.print()?;
-        return Err(Stop::check_failed("not all tables can be published", "Remove the blockers above."));
+        return Err(StopSignal::check_failed("not all tables can be published", "Remove the blockers above."));
     }
     let sql = if exists {
         format!("ALTER PUBLICATION {NAME} ADD TABLE {}", only(&new))
@@ -153,7 +167,11 @@ async fn publish(source: &mut Source, target: &mut Target, state: &State) -> Res
 
 /// A table that joins the move is copied, so the target's must have no rows, and must not follow an earlier table of
 /// its name.
-async fn check_fresh(target: &mut Target, tables: &BTreeSet<Name>, report: &mut Report) -> Result<(), SqlError> {
+async fn check_fresh(
+    target: &mut TargetDatabase,
+    tables: &BTreeSet<RelationName>,
+    report: &mut MigrationReport,
+) -> Result<(), SqlError> {
     let subscribed = target.subscribed().await?;
     for table in tables {
         let text = if subscribed.contains(table) {
@@ -163,32 +181,32 @@ async fn check_fresh(target: &mut Target, tables: &BTreeSet<Name>, report: &mut 
         } else {
             continue;
         };
-        report.add(Level::Blocker, text, [table.to_string()]);
+        report.add(ReportLevel::Blocker, text, [table.to_string()]);
     }
     Ok(())
 }
 
 /// Whether the source has this move's publication. Fails if the move cannot go on with what it has.
-pub(super) async fn has_publication(source: &mut Source, state: &State) -> Result<bool, Stop> {
+pub(super) async fn has_publication(source: &mut SourceDatabase, state: &MigrationState) -> Result<bool, StopSignal> {
     match source.publication().await? {
         Some(label) if label == state.label() => Ok(true),
-        None if !state.has(Fact::Subscribed) => Ok(false),
-        Some(_) => Err(Stop::failed("the source's publication belongs to a move to another target", ABANDON)),
-        None => Err(Stop::failed(format!("the publication {NAME} was dropped at the source"), ABANDON)),
+        None if !state.has(StateFact::Subscribed) => Ok(false),
+        Some(_) => Err(StopSignal::failed("the source's publication belongs to a move to another target", ABANDON)),
+        None => Err(StopSignal::failed(format!("the publication {NAME} was dropped at the source"), ABANDON)),
     }
 }
 
 async fn subscribe(
-    context: &Context,
-    source: &mut Source,
-    target: &mut Target,
-    state: &mut State,
-    tables: &BTreeSet<Name>,
-) -> Result<(), Stop> {
+    context: &CommandContext,
+    source: &mut SourceDatabase,
+    target: &mut TargetDatabase,
+    state: &mut MigrationState,
+    tables: &BTreeSet<RelationName>,
+) -> Result<(), StopSignal> {
     let connection = source.for_nodes();
     match target.subscription().await? {
-        None if state.has(Fact::Subscribed) => {
-            return Err(Stop::failed(format!("the subscription {NAME} was dropped at the target"), ABANDON));
+        None if state.has(StateFact::Subscribed) => {
+            return Err(StopSignal::failed(format!("the subscription {NAME} was dropped at the target"), ABANDON));
         }
         None => {
             // An interrupted CREATE SUBSCRIPTION may have left it.
@@ -202,7 +220,7 @@ async fn subscribe(
         }
         // The slot of a recovered target may go on without an error, although rows are missing.
         Some(subscription) if subscription.error.starts_with("the cluster was recovered") => {
-            return Err(Stop::failed("the target was recovered, and may have lost rows that had moved", ABANDON));
+            return Err(StopSignal::failed("the target was recovered, and may have lost rows that had moved", ABANDON));
         }
         Some(subscription) => {
             if !matches!(subscription.state.as_str(), "copying" | "streaming") {
@@ -222,26 +240,26 @@ async fn subscribe(
             }
         }
     }
-    if !state.has(Fact::Subscribed) {
-        state.add(target, Fact::Subscribed, [String::new()]).await?;
+    if !state.has(StateFact::Subscribed) {
+        state.add(target, StateFact::Subscribed, [String::new()]).await?;
     }
     expect_slot(source).await
 }
 
 /// Fails without the move's slot. A copy of the source has its identity and its publication, but no slot.
-pub(super) async fn expect_slot(source: &mut Source) -> Result<(), Stop> {
+pub(super) async fn expect_slot(source: &mut SourceDatabase) -> Result<(), StopSignal> {
     let sql = format!("SELECT count(*) FROM pg_replication_slots WHERE slot_name = {}", literal(&source.slot()));
     if source.session.row(&sql).await? == ["0"] {
         let message =
             format!("the source has no slot {}: it was dropped, or the nodes reach another server", source.slot());
         let hint = "Name the server that the nodes follow. If its slot is gone, run --abandon and begin again.";
-        return Err(Stop::failed(message, hint));
+        return Err(StopSignal::failed(message, hint));
     }
     Ok(())
 }
 
 /// The error of a statement for which a node connects to the source.
-fn of_nodes(error: SqlError) -> Stop {
+fn of_nodes(error: SqlError) -> StopSignal {
     let is_login = error.sqlstate.as_deref().is_some_and(|code| code.starts_with("08") || code.starts_with("28"));
     if is_passing(&error) || !is_login {
         return error.into();
@@ -252,14 +270,15 @@ fn of_nodes(error: SqlError) -> Stop {
 /// Fills the materialized views that are filled at the source: all, or only those that are still empty. A view that
 /// fails must not hold up the move.
 pub(super) async fn refresh_views(
-    context: &Context,
-    source: &mut Source,
-    target: &mut Target,
+    context: &CommandContext,
+    source: &mut SourceDatabase,
+    target: &mut TargetDatabase,
     all: bool,
-) -> Result<(), Stop> {
-    let filled: BTreeSet<Name> = source.session.names("c.relkind = 'm' AND c.relispopulated").await?;
+) -> Result<(), StopSignal> {
+    let filled: BTreeSet<RelationName> = source.session.names("c.relkind = 'm' AND c.relispopulated").await?;
     // The dump has created each view after those that it reads.
-    let mut views: Vec<Name> = target.names(&format!("c.relkind = 'm' AND ({all} OR NOT c.relispopulated)")).await?;
+    let mut views: Vec<RelationName> =
+        target.names(&format!("c.relkind = 'm' AND ({all} OR NOT c.relispopulated)")).await?;
     views.retain(|view| filled.contains(view));
     if !views.is_empty() {
         context.note(&format!("Refreshing {}.", counted(views.len() as u64, "materialized view")));

@@ -1,17 +1,17 @@
 //! The facts of a move that neither catalog shows. They are rows of `quorate_migrate.state` at the target, which is
 //! created together with the schema and dropped last.
 
-use super::source::Source;
-use super::stop::Stop;
-use super::target::Target;
+use super::source::SourceDatabase;
+use super::stop::StopSignal;
+use super::target::TargetDatabase;
 use crate::client::SqlError;
 use crate::repl::literal;
 
 /// Rows for one INSERT.
-const BATCH: usize = 500;
+const BATCH_ROWS: usize = 500;
 
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
-pub(super) enum Fact {
+pub(super) enum StateFact {
     /// A random name of the move, which the comment of its publication repeats.
     Move,
     /// The identity of the source.
@@ -32,82 +32,88 @@ pub(super) enum Fact {
     Ended,
 }
 
-impl Fact {
+impl StateFact {
     fn name(self) -> &'static str {
         match self {
-            Fact::Move => "move",
-            Fact::Source => "source",
-            Fact::Statement => "statement",
-            Fact::LeftOut => "left out",
-            Fact::Differs => "differs",
-            Fact::Subscribed => "subscribed",
-            Fact::WayBack => "way back",
-            Fact::Released => "released",
-            Fact::Ended => "ended",
+            StateFact::Move => "move",
+            StateFact::Source => "source",
+            StateFact::Statement => "statement",
+            StateFact::LeftOut => "left out",
+            StateFact::Differs => "differs",
+            StateFact::Subscribed => "subscribed",
+            StateFact::WayBack => "way back",
+            StateFact::Released => "released",
+            StateFact::Ended => "ended",
         }
     }
 }
 
 #[derive(Default)]
-pub(super) struct State(Vec<[String; 2]>);
+pub(super) struct MigrationState(Vec<[String; 2]>);
 
-impl State {
+impl MigrationState {
     /// The move to this target; none if there is none.
-    pub(super) async fn read(target: &mut Target, source: &Source) -> Result<Option<State>, Stop> {
+    pub(super) async fn read(
+        target: &mut TargetDatabase,
+        source: &SourceDatabase,
+    ) -> Result<Option<MigrationState>, StopSignal> {
         if !target.exists || target.row("SELECT to_regclass('quorate_migrate.state') IS NULL").await? == ["t"] {
             return Ok(None);
         }
-        let state = State(target.rows("SELECT fact, value FROM quorate_migrate.state").await?);
-        if state.get(Fact::Source) != Some(&source.identity) {
+        let state = MigrationState(target.rows("SELECT fact, value FROM quorate_migrate.state").await?);
+        if state.get(StateFact::Source) != Some(&source.identity) {
             let message = format!("the target is in a move from another source than {}", source.describe());
-            return Err(Stop::failed(message, "Name the source with which the move began."));
+            return Err(StopSignal::failed(message, "Name the source with which the move began."));
         }
         Ok(Some(state))
     }
 
     /// Begins the state, in the caller's transaction.
-    pub(super) async fn create(target: &mut Target, source: &Source) -> Result<State, SqlError> {
+    pub(super) async fn create(
+        target: &mut TargetDatabase,
+        source: &SourceDatabase,
+    ) -> Result<MigrationState, SqlError> {
         target.run("CREATE SCHEMA quorate_migrate").await?;
         target.run("CREATE TABLE quorate_migrate.state (fact text NOT NULL, value text NOT NULL)").await?;
         // The facts steer a superuser's command, so `pg_write_all_data` must not reach them.
         target.run("ALTER TABLE quorate_migrate.state ENABLE ROW LEVEL SECURITY").await?;
-        let mut state = State::default();
-        state.add(target, Fact::Move, [format!("{:016x}", quorate_net::Runtime::real().random_u64())]).await?;
-        state.add(target, Fact::Source, [source.identity.clone()]).await?;
+        let mut state = MigrationState::default();
+        state.add(target, StateFact::Move, [format!("{:016x}", quorate_net::Runtime::real().random_u64())]).await?;
+        state.add(target, StateFact::Source, [source.identity.clone()]).await?;
         Ok(state)
     }
 
     /// Ends the state, in the caller's transaction.
-    pub(super) async fn remove(target: &mut Target) -> Result<(), SqlError> {
+    pub(super) async fn remove(target: &mut TargetDatabase) -> Result<(), SqlError> {
         target.run("DROP TABLE quorate_migrate.state").await?;
         target.run("DROP SCHEMA quorate_migrate").await
     }
 
-    pub(super) fn all(&self, fact: Fact) -> impl Iterator<Item = &String> {
+    pub(super) fn all(&self, fact: StateFact) -> impl Iterator<Item = &String> {
         self.0.iter().filter(move |[name, _]| name == fact.name()).map(|[_, value]| value)
     }
 
-    pub(super) fn get(&self, fact: Fact) -> Option<&String> {
+    pub(super) fn get(&self, fact: StateFact) -> Option<&String> {
         self.all(fact).next()
     }
 
-    pub(super) fn has(&self, fact: Fact) -> bool {
+    pub(super) fn has(&self, fact: StateFact) -> bool {
         self.get(fact).is_some()
     }
 
     /// The comment of the publication, and the name of the cursor that keeps the released state readable.
     pub(super) fn label(&self) -> String {
-        format!("quorate_migrate_{}", self.get(Fact::Move).map_or("", String::as_str))
+        format!("quorate_migrate_{}", self.get(StateFact::Move).map_or("", String::as_str))
     }
 
     pub(super) async fn add(
         &mut self,
-        target: &mut Target,
-        fact: Fact,
+        target: &mut TargetDatabase,
+        fact: StateFact,
         values: impl IntoIterator<Item = String>,
     ) -> Result<(), SqlError> {
         let added: Vec<[String; 2]> = values.into_iter().map(|value| [fact.name().to_owned(), value]).collect();
-        for batch in added.chunks(BATCH) {
+        for batch in added.chunks(BATCH_ROWS) {
             let rows: Vec<String> =
                 batch.iter().map(|[name, value]| format!("('{name}', {})", literal(value))).collect();
             target.run(&format!("INSERT INTO quorate_migrate.state VALUES {}", rows.join(", "))).await?;
@@ -116,7 +122,7 @@ impl State {
         Ok(())
     }
 
-    pub(super) async fn forget(&mut self, target: &mut Target, fact: Fact) -> Result<(), SqlError> {
+    pub(super) async fn forget(&mut self, target: &mut TargetDatabase, fact: StateFact) -> Result<(), SqlError> {
         self.0.retain(|[name, _]| name != fact.name());
         target.run(&format!("DELETE FROM quorate_migrate.state WHERE fact = '{}'", fact.name())).await
     }

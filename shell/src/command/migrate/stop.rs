@@ -3,19 +3,19 @@
 use crate::client::{ErrorKind, SqlError};
 use crate::exit::{Exit, Failure};
 
-pub(super) enum Stop {
+pub(super) enum StopSignal {
     /// A connection was lost, or a transaction has to be repeated.
     Again(Failure),
     Failed(Failure),
 }
 
-impl Stop {
-    pub(super) fn failed(message: impl Into<String>, hint: impl Into<String>) -> Stop {
-        Stop::Failed(Failure::new(Exit::Failed, message).with_hint(hint))
+impl StopSignal {
+    pub(super) fn failed(message: impl Into<String>, hint: impl Into<String>) -> StopSignal {
+        StopSignal::Failed(Failure::new(Exit::Failed, message).with_hint(hint))
     }
 
-    pub(super) fn check_failed(message: impl Into<String>, hint: impl Into<String>) -> Stop {
-        Stop::Failed(Failure::new(Exit::CheckFailed, message).with_hint(hint))
+    pub(super) fn check_failed(message: impl Into<String>, hint: impl Into<String>) -> StopSignal {
+        StopSignal::Failed(Failure::new(Exit::CheckFailed, message).with_hint(hint))
     }
 }
 
@@ -26,16 +26,16 @@ pub(super) fn is_passing(error: &SqlError) -> bool {
     is_lost || error.is_ambiguous() || matches!(code, "40001" | "40P01" | "58C00")
 }
 
-impl From<SqlError> for Stop {
-    fn from(error: SqlError) -> Stop {
-        let stop = if is_passing(&error) { Stop::Again } else { Stop::Failed };
+impl From<SqlError> for StopSignal {
+    fn from(error: SqlError) -> StopSignal {
+        let stop = if is_passing(&error) { StopSignal::Again } else { StopSignal::Failed };
         stop(SqlError { message: format!("at the target: {}", error.message), ..error }.into())
     }
 }
 
-impl From<quorate_pgclient::Error> for Stop {
-    fn from(error: quorate_pgclient::Error) -> Stop {
-        let stop = if error.is_lost() { Stop::Again } else { Stop::Failed };
+impl From<quorate_pgclient::Error> for StopSignal {
+    fn from(error: quorate_pgclient::Error) -> StopSignal {
+        let stop = if error.is_lost() { StopSignal::Again } else { StopSignal::Failed };
         let exit = match Exit::of_statement(Some(&error.sqlstate), &error.message) {
             _ if error.is_lost() || error.severity == "FATAL" => Exit::NoConnection,
             exit @ (Exit::NoConnection | Exit::TimedOut) => exit,
@@ -47,16 +47,16 @@ impl From<quorate_pgclient::Error> for Stop {
     }
 }
 
-impl From<Failure> for Stop {
-    fn from(failure: Failure) -> Stop {
-        Stop::Failed(failure)
+impl From<Failure> for StopSignal {
+    fn from(failure: Failure) -> StopSignal {
+        StopSignal::Failed(failure)
     }
 }
 
-impl From<Stop> for Failure {
-    fn from(stop: Stop) -> Failure {
+impl From<StopSignal> for Failure {
+    fn from(stop: StopSignal) -> Failure {
         match stop {
-            Stop::Again(failure) | Stop::Failed(failure) => failure,
+            StopSignal::Again(failure) | StopSignal::Failed(failure) => failure,
         }
     }
 }

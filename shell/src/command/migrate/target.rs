@@ -1,17 +1,17 @@
 //! A session with the database that is moved to, or with the one in memory that stands in for it.
 
-use super::super::Context;
+use super::super::CommandContext;
 use super::Destination;
 use super::source::NAME;
-use super::sql::{Name, SETTINGS, identifier, last, number, texts};
+use super::sql::{RelationName, SETTINGS, identifier, last, number, texts};
 use crate::client::{Connection, Connector, SqlError, fetch};
 use crate::repl::literal;
 use std::collections::BTreeSet;
 
 /// The key of the advisory lock that keeps two commands apart: the bytes of "qmigrate".
-const LOCK: i64 = i64::from_be_bytes(*b"qmigrate");
+const ADVISORY_LOCK_KEY: i64 = i64::from_be_bytes(*b"qmigrate");
 
-pub(super) struct Target {
+pub(super) struct TargetDatabase {
     connection: Box<dyn Connection>,
     /// The name of the database.
     pub(super) database: String,
@@ -20,7 +20,7 @@ pub(super) struct Target {
 }
 
 /// The move's row of `quorate.subscriptions`.
-pub(super) struct Subscription {
+pub(super) struct SubscriptionRow {
     pub(super) state: String,
     pub(super) error: String,
     /// The position up to which all commits are applied; empty during the first copy.
@@ -29,20 +29,20 @@ pub(super) struct Subscription {
     pub(super) tables_copied: u64,
 }
 
-impl Target {
-    pub(super) async fn open(destination: &Destination<'_>) -> Result<Target, SqlError> {
-        match Target::connect(destination.connector, &destination.database).await {
+impl TargetDatabase {
+    pub(super) async fn open(destination: &Destination<'_>) -> Result<TargetDatabase, SqlError> {
+        match TargetDatabase::connect(destination.connector, &destination.database).await {
             Err(error) if error.sqlstate.as_deref() == Some("3D000") => {
-                let target = Target::connect(destination.connector, "postgres").await.map_err(|_| error)?;
-                Ok(Target { database: destination.database.clone(), exists: false, ..target })
+                let target = TargetDatabase::connect(destination.connector, "postgres").await.map_err(|_| error)?;
+                Ok(TargetDatabase { database: destination.database.clone(), exists: false, ..target })
             }
             target => target,
         }
     }
 
-    pub(super) async fn connect(connector: &dyn Connector, database: &str) -> Result<Target, SqlError> {
+    pub(super) async fn connect(connector: &dyn Connector, database: &str) -> Result<TargetDatabase, SqlError> {
         let connection = connector.connect(Some(database)).await?;
-        let mut target = Target { connection, database: database.to_owned(), exists: true };
+        let mut target = TargetDatabase { connection, database: database.to_owned(), exists: true };
         target.run(SETTINGS).await?;
         Ok(target)
     }
@@ -64,33 +64,33 @@ impl Target {
         self.rows(sql).await.map(last)
     }
 
-    pub(super) async fn names<T: FromIterator<Name>>(&mut self, condition: &str) -> Result<T, SqlError> {
-        self.rows(&Name::query(condition)).await.map(Name::all)
+    pub(super) async fn names<T: FromIterator<RelationName>>(&mut self, condition: &str) -> Result<T, SqlError> {
+        self.rows(&RelationName::query(condition)).await.map(RelationName::all)
     }
 
-    pub(super) async fn tables(&mut self) -> Result<BTreeSet<Name>, SqlError> {
+    pub(super) async fn tables(&mut self) -> Result<BTreeSet<RelationName>, SqlError> {
         self.names("c.relkind = 'r'").await
     }
 
     /// Waits for other commands, and for the last statement of one that was killed.
-    pub(super) async fn lock(&mut self, context: &Context) -> Result<(), SqlError> {
-        if self.row(&format!("SELECT pg_try_advisory_lock({LOCK})")).await? != ["t"] {
+    pub(super) async fn lock(&mut self, context: &CommandContext) -> Result<(), SqlError> {
+        if self.row(&format!("SELECT pg_try_advisory_lock({ADVISORY_LOCK_KEY})")).await? != ["t"] {
             context.note("Waiting for another quorate migrate on this target.");
-            self.run(&format!("SELECT pg_advisory_lock({LOCK})")).await?;
+            self.run(&format!("SELECT pg_advisory_lock({ADVISORY_LOCK_KEY})")).await?;
         }
         Ok(())
     }
 
     pub(super) async fn unlock(&mut self) -> Result<(), SqlError> {
-        self.run(&format!("SELECT pg_advisory_unlock({LOCK})")).await
+        self.run(&format!("SELECT pg_advisory_unlock({ADVISORY_LOCK_KEY})")).await
     }
 
-    pub(super) async fn subscription(&mut self) -> Result<Option<Subscription>, SqlError> {
+    pub(super) async fn subscription(&mut self) -> Result<Option<SubscriptionRow>, SqlError> {
         let sql = format!(
             "SELECT state, error, applied_lsn, tables, tables_copied FROM quorate.subscriptions WHERE {}",
             self.is_ours()
         );
-        Ok(self.rows(&sql).await?.pop().map(|[state, error, applied, tables, copied]| Subscription {
+        Ok(self.rows(&sql).await?.pop().map(|[state, error, applied, tables, copied]| SubscriptionRow {
             state,
             error,
             applied,
@@ -104,7 +104,7 @@ impl Target {
         format!("name = '{NAME}' AND database_name = {}", literal(&self.database))
     }
 
-    pub(super) async fn subscribed(&mut self) -> Result<BTreeSet<Name>, SqlError> {
+    pub(super) async fn subscribed(&mut self) -> Result<BTreeSet<RelationName>, SqlError> {
         let condition = format!("c.oid IN (SELECT relid FROM quorate.subscription_tables WHERE {})", self.is_ours());
         self.names(&condition).await
     }

@@ -1,12 +1,12 @@
 //! A database in memory that stands in for the target, to learn which statements and rows Quorate refuses.
 
-use super::super::local::Alone;
-use super::dump::Statement;
-use super::namesakes::Namesakes;
+use super::super::local::SingleNode;
+use super::dump::SchemaStatement;
+use super::namesakes::NameClashes;
 use super::refusals::Refusals;
-use super::report::{Level, Report};
+use super::report::{MigrationReport, ReportLevel};
 use super::sql::{SETTINGS, identifier};
-use super::target::Target;
+use super::target::TargetDatabase;
 use crate::client::{ErrorKind, GatewaySource, LocalConnector, SqlError};
 use indicatif::ProgressBar;
 use quorate::Rehearsal;
@@ -17,33 +17,37 @@ const ROUTINES: [&str; 2] = ["CREATE FUNCTION ", "CREATE PROCEDURE "];
 const USER: &str = "quorate migrate trial";
 
 /// The target, as far as a statement can depend on it.
-pub(super) struct Stage<'a> {
+pub(super) struct TargetStage<'a> {
     pub(super) database: &'a str,
     /// A clause of `CREATE DATABASE`.
     pub(super) locale: &'a str,
-    pub(super) roles: &'a Namesakes,
+    pub(super) roles: &'a NameClashes,
 }
 
-pub(super) struct Trial {
-    node: Arc<Alone>,
-    pub(super) scratch: Target,
+pub(super) struct TrialRun {
+    node: Arc<SingleNode>,
+    pub(super) scratch: TargetDatabase,
     /// Empty if the locale is refused.
     pub(super) locale: String,
     pub(super) refusals: Refusals,
 }
 
-impl Trial {
-    pub(super) async fn open(node: Arc<Alone>, stage: Stage<'_>, report: &mut Report) -> Result<Trial, SqlError> {
+impl TrialRun {
+    pub(super) async fn open(
+        node: Arc<SingleNode>,
+        stage: TargetStage<'_>,
+        report: &mut MigrationReport,
+    ) -> Result<TrialRun, SqlError> {
         let (connector, mut locale) = (LocalConnector::new(node.clone()), stage.locale.to_owned());
-        let mut scratch = Target::connect(&connector, "postgres").await?;
+        let mut scratch = TargetDatabase::connect(&connector, "postgres").await?;
         if stage.database != scratch.database {
             stage.database.clone_into(&mut scratch.database);
             if let Err(error) = scratch.create(&locale).await {
-                report.add(Level::Loss, format!("text will sort by bytes: {}", error.message), []);
+                report.add(ReportLevel::Loss, format!("text will sort by bytes: {}", error.message), []);
                 locale.clear();
                 scratch.create("").await?;
             }
-            scratch = Target::connect(&connector, stage.database).await?;
+            scratch = TargetDatabase::connect(&connector, stage.database).await?;
         }
         let user = identifier(USER);
         scratch.run(&format!("CREATE USER {user} SUPERUSER; SET SESSION AUTHORIZATION {user}")).await?;
@@ -53,16 +57,16 @@ impl Trial {
         for sql in stage.roles.stand_ins() {
             scratch.run(&sql).await?;
         }
-        Ok(Trial { node, scratch, locale, refusals: Refusals::default() })
+        Ok(TrialRun { node, scratch, locale, refusals: Refusals::default() })
     }
 
     /// Runs statements, and returns those that Quorate takes.
     pub(super) async fn run(
         &mut self,
-        statements: Vec<Statement>,
+        statements: Vec<SchemaStatement>,
         bar: &ProgressBar,
-        report: &mut Report,
-    ) -> Result<Vec<Statement>, SqlError> {
+        report: &mut MigrationReport,
+    ) -> Result<Vec<SchemaStatement>, SqlError> {
         let (mut accepted, mut follows_refused) = (Vec::new(), false);
         for statement in statements {
             bar.inc(1);
@@ -78,7 +82,11 @@ impl Trial {
     }
 
     /// A dump creates routines without a look at their bodies. Now that all objects exist, each is created once more.
-    pub(super) async fn check_bodies(&mut self, accepted: &[Statement], report: &mut Report) -> Result<(), SqlError> {
+    pub(super) async fn check_bodies(
+        &mut self,
+        accepted: &[SchemaStatement],
+        report: &mut MigrationReport,
+    ) -> Result<(), SqlError> {
         // The path of a routine's callers is not known, so any schema will do.
         let path = "SELECT pg_catalog.set_config('search_path', pg_catalog.string_agg(pg_catalog.quote_ident(nspname), ','), \
             false) FROM pg_catalog.pg_namespace WHERE nspname = 'public' OR oid >= 16384";
@@ -89,7 +97,7 @@ impl Trial {
                 && matches!(error.sqlstate.as_deref(), Some("0A000" | "42601" | "42883" | "42704"))
             {
                 let line = format!("{}: {}", routine.shown(), error.message);
-                report.add(Level::Loss, "these routines are created, but fail when they are called", [line]);
+                report.add(ReportLevel::Loss, "these routines are created, but fail when they are called", [line]);
             }
         }
         self.scratch.run(SETTINGS).await

@@ -10,15 +10,15 @@
 //! | a subscriber's search path is empty; a generated key is not sent | named |
 
 use super::dump::unquoted;
-use super::report::{Level, Report};
-use super::source::Source;
-use super::sql::{Name, PUBLISHABLE, RANGES_IN_A_LANGUAGE, RELATIONS, identifier, only};
-use super::state::{Fact, State};
-use super::stop::Stop;
-use super::target::Target;
+use super::report::{MigrationReport, ReportLevel};
+use super::source::SourceDatabase;
+use super::sql::{PUBLISHABLE, RANGES_IN_A_LANGUAGE, RELATIONS, RelationName, identifier, only};
+use super::state::{MigrationState, StateFact};
+use super::stop::StopSignal;
+use super::target::TargetDatabase;
 use crate::client::SqlError;
 use crate::render::quoted;
-use crate::repl::{Token, literal, pieces};
+use crate::repl::{TokenKind, literal, pieces};
 use quorate_pgclient::Error;
 use std::collections::{BTreeMap, BTreeSet};
 
@@ -27,10 +27,10 @@ const NAME: &str = "quorate_back";
 
 /// Adds the tables whose changes would stall the way back.
 pub(super) async fn check(
-    source: &mut Source,
-    tables: &BTreeSet<Name>,
-    level: Level,
-    report: &mut Report,
+    source: &mut SourceDatabase,
+    tables: &BTreeSet<RelationName>,
+    level: ReportLevel,
+    report: &mut MigrationReport,
 ) -> Result<(), Error> {
     let stalls = |why: &str| format!("a way back would stall {why}");
     if source.session.row("SELECT current_setting('is_superuser')").await? != ["on"] {
@@ -41,7 +41,7 @@ pub(super) async fn check(
     }
     let condition = "c.relreplident = 'f' AND EXISTS (SELECT FROM pg_index i JOIN pg_attribute a ON a.attrelid = i.indrelid \
         WHERE i.indrelid = c.oid AND i.indisprimary AND a.attnum = ANY (i.indkey) AND a.attgenerated <> '')";
-    let found: BTreeSet<Name> = source.session.names(condition).await?;
+    let found: BTreeSet<RelationName> = source.session.names(condition).await?;
     let text = stalls("at these tables, whose key is generated; choose another with REPLICA IDENTITY USING INDEX");
     report.list(level, &text, found.intersection(tables));
     let text = stalls("at routines that need a search path; type this at the source");
@@ -50,7 +50,7 @@ pub(super) async fn check(
 }
 
 /// The tables without a key, each with a type in its columns that has no equality.
-async fn without_equality(source: &mut Source) -> Result<Vec<(Name, String)>, Error> {
+async fn without_equality(source: &mut SourceDatabase) -> Result<Vec<(RelationName, String)>, Error> {
     let sql = format!(
         "WITH RECURSIVE parts (whole, part) AS (SELECT oid, typbasetype FROM pg_type WHERE typtype = 'd' \
            UNION ALL SELECT oid, typelem FROM pg_type WHERE typcategory = 'A' AND typtype <> 'd' \
@@ -63,11 +63,20 @@ async fn without_equality(source: &mut Source) -> Result<Vec<(Name, String)>, Er
            AND (opcintype = id OR (id, opcintype) IN (\
              SELECT castsource, casttarget FROM pg_cast WHERE castmethod = 'b' AND castcontext = 'i'))) ORDER BY 1, 2"
     );
-    Ok(source.session.rows(&sql).await?.into_iter().map(|[schema, name, ty]| (Name::new(schema, name), ty)).collect())
+    Ok(source
+        .session
+        .rows(&sql)
+        .await?
+        .into_iter()
+        .map(|[schema, name, ty]| (RelationName::new(schema, name), ty))
+        .collect())
 }
 
 /// A statement for each routine that a write to a table calls, and that names an object of a user without its schema.
-async fn routines_without_path(source: &mut Source, tables: &BTreeSet<Name>) -> Result<Vec<String>, Error> {
+async fn routines_without_path(
+    source: &mut SourceDatabase,
+    tables: &BTreeSet<RelationName>,
+) -> Result<Vec<String>, Error> {
     let sql = format!(
         "SELECT DISTINCT p.oid::regprocedure, p.proname, n.nspname, c.relname \
          FROM (SELECT 'pg_constraint'::regclass, oid, conrelid FROM pg_constraint \
@@ -81,20 +90,20 @@ async fn routines_without_path(source: &mut Source, tables: &BTreeSet<Name>) -> 
          JOIN pg_proc p ON p.oid = d.refobjid, {RELATIONS} AND c.oid = owner"
     );
     let mut called = source.session.rows::<4>(&sql).await?;
-    called.retain(|[_, _, schema, table]| tables.contains(&Name::new(schema.clone(), table.clone())));
+    called.retain(|[_, _, schema, table]| tables.contains(&RelationName::new(schema.clone(), table.clone())));
     if called.is_empty() {
         return Ok(Vec::new());
     }
     let needy = needing_path(source).await?;
     let remedy = |[routine, _, schema, table]: [String; 4]| {
         let path = if schema == "public" { schema.clone() } else { format!("{}, public", quoted(&schema)) };
-        format!("ALTER FUNCTION {routine} SET search_path = {path};  -- for {}", Name::new(schema, table))
+        format!("ALTER FUNCTION {routine} SET search_path = {path};  -- for {}", RelationName::new(schema, table))
     };
     Ok(called.into_iter().filter(|[_, name, ..]| needy.contains(name)).map(remedy).collect())
 }
 
 /// The names of the routines that set no search path although their bodies, or those that they call, rely on one.
-async fn needing_path(source: &mut Source) -> Result<BTreeSet<String>, Error> {
+async fn needing_path(source: &mut SourceDatabase) -> Result<BTreeSet<String>, Error> {
     let sql = "WITH named (name, is_own) AS (SELECT proname, oid >= 16384 FROM pg_proc UNION ALL \
           SELECT typname, oid >= 16384 FROM pg_type) SELECT name FROM named GROUP BY name HAVING bool_and(is_own)";
     let own: BTreeSet<String> = source.session.rows(sql).await?.into_iter().map(|[name]| name).collect();
@@ -102,7 +111,7 @@ async fn needing_path(source: &mut Source) -> Result<BTreeSet<String>, Error> {
         WHERE p.oid >= 16384 AND lanname IN ('sql', 'plpgsql') AND strpos(concat(proconfig), 'search_path=') = 0";
     let (mut open, mut callers) = (Vec::new(), BTreeMap::<String, Vec<String>>::new());
     for [routine, body] in source.session.rows(sql).await? {
-        let words = pieces(&body).filter(|piece| !matches!(piece.token, Token::Space | Token::Comment));
+        let words = pieces(&body).filter(|piece| !matches!(piece.token, TokenKind::Space | TokenKind::Comment));
         let words = Vec::from_iter([""].into_iter().chain(words.map(|piece| piece.text(&body))).chain([""]));
         for window in words.windows(3) {
             let (before, name, is_call) = (window[0].to_ascii_lowercase(), unquoted(window[1]), window[2] == "(");
@@ -126,19 +135,19 @@ async fn needing_path(source: &mut Source) -> Result<BTreeSet<String>, Error> {
 /// Makes the publication and the slot, which begins behind the last row from the source and before the first write of an
 /// application.
 pub(super) async fn open(
-    source: &mut Source,
-    target: &mut Target,
-    state: &mut State,
-    tables: &BTreeSet<Name>,
-) -> Result<(), Stop> {
+    source: &mut SourceDatabase,
+    target: &mut TargetDatabase,
+    state: &mut MigrationState,
+    tables: &BTreeSet<RelationName>,
+) -> Result<(), StopSignal> {
     // Slots belong to the whole cluster, so the name tells the database.
     let sql = "SELECT CASE WHEN datname ~ '^[a-z0-9_]{1,40}$' THEN datname::text ELSE oid::text END \
         FROM pg_database WHERE datname = current_database()";
     let [database] = target.row(sql).await?;
     let slot = format!("{NAME}_{database}");
-    state.add(target, Fact::WayBack, [slot.clone()]).await?;
-    let present: BTreeSet<Name> = target.names("c.relkind = 'p'").await?;
-    let wholes = &source.session.names::<BTreeSet<Name>>(RANGES_IN_A_LANGUAGE).await? & &present;
+    state.add(target, StateFact::WayBack, [slot.clone()]).await?;
+    let present: BTreeSet<RelationName> = target.names("c.relkind = 'p'").await?;
+    let wholes = &source.session.names::<BTreeSet<RelationName>>(RANGES_IN_A_LANGUAGE).await? & &present;
     let list = if tables.is_empty() { String::new() } else { format!(" FOR TABLE {}", only(tables.union(&wholes))) };
     let with = if wholes.is_empty() { "" } else { " WITH (publish_via_partition_root)" };
     target.run(&format!("CREATE PUBLICATION {NAME}{list}{with}")).await?;
@@ -146,8 +155,8 @@ pub(super) async fn open(
 }
 
 /// Removes a way back that was made before a release: it would return the rows that still come from the source.
-pub(super) async fn undo(target: &mut Target, state: &mut State) -> Result<(), SqlError> {
-    let Some(slot) = state.get(Fact::WayBack).filter(|_| !state.has(Fact::Released)) else { return Ok(()) };
+pub(super) async fn undo(target: &mut TargetDatabase, state: &mut MigrationState) -> Result<(), SqlError> {
+    let Some(slot) = state.get(StateFact::WayBack).filter(|_| !state.has(StateFact::Released)) else { return Ok(()) };
     let sql = format!(
         "SELECT pg_drop_replication_slot(slot_name) FROM pg_replication_slots \
          WHERE slot_name = {} AND database = current_database()",
@@ -155,12 +164,15 @@ pub(super) async fn undo(target: &mut Target, state: &mut State) -> Result<(), S
     );
     target.run(&sql).await?;
     target.run(&format!("DROP PUBLICATION IF EXISTS {NAME}")).await?;
-    state.forget(target, Fact::WayBack).await
+    state.forget(target, StateFact::WayBack).await
 }
 
 /// Makes the source ready for the way back, if there is one, and returns the advice for the user.
-pub(super) async fn prepare_source(source: &mut Source, state: &State) -> Result<Option<String>, Error> {
-    let Some(slot) = state.get(Fact::WayBack) else { return Ok(None) };
+pub(super) async fn prepare_source(
+    source: &mut SourceDatabase,
+    state: &MigrationState,
+) -> Result<Option<String>, Error> {
+    let Some(slot) = state.get(StateFact::WayBack) else { return Ok(None) };
     if source.session.row("SELECT current_setting('is_superuser')").await? == ["on"] {
         for ty in BTreeSet::from_iter(without_equality(source).await?.into_iter().map(|(_, ty)| ty)) {
             source.session.run(&equality_for(&ty)).await?;

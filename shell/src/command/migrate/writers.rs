@@ -3,17 +3,17 @@
 //! A transaction at the source locks all published tables against writes. Once it has the locks, no write is open or
 //! prepared, and its snapshot is the source's last state. A writer that comes later waits, and `pg_locks` shows it.
 
-use super::source::{Session, Source, is_published};
-use super::sql::{Name, number, only, some};
-use super::stop::Stop;
+use super::source::{SourceDatabase, SourceSession, is_published};
+use super::sql::{RelationName, number, only, some};
+use super::stop::StopSignal;
 use std::collections::BTreeSet;
 use std::time::Duration;
 
 /// Far below PostgreSQL's `deadlock_timeout`, so that the locks give way before a writer is chosen as a victim.
-const PAUSE: Duration = Duration::from_millis(50);
+const POLL_INTERVAL: Duration = Duration::from_millis(50);
 
 /// Begins the transaction. It waits for an autovacuum to give way, which one against wraparound does not.
-pub(super) async fn lock_out(session: &mut Session, tables: &BTreeSet<Name>) -> Result<(), Stop> {
+pub(super) async fn lock_out(session: &mut SourceSession, tables: &BTreeSet<RelationName>) -> Result<(), StopSignal> {
     session.run("BEGIN ISOLATION LEVEL REPEATABLE READ, READ ONLY; SET LOCAL lock_timeout = '10s'").await?;
     // If the command's machine fails, the source notices it within half a minute, and the locks go.
     session.run("SET tcp_keepalives_idle = 10; SET tcp_keepalives_interval = 5; SET tcp_keepalives_count = 4").await?;
@@ -21,7 +21,7 @@ pub(super) async fn lock_out(session: &mut Session, tables: &BTreeSet<Name>) -> 
         return Ok(());
     }
     session.run(&format!("LOCK TABLE {} IN SHARE MODE", only(tables))).await.map_err(|error| match &*error.sqlstate {
-        "55P03" => Stop::check_failed(
+        "55P03" => StopSignal::check_failed(
             "a table of the source cannot be locked against writes",
             "A VACUUM, an ANALYZE or the build of an index holds it. Wait for that, or cancel it.",
         ),
@@ -30,7 +30,7 @@ pub(super) async fn lock_out(session: &mut Session, tables: &BTreeSet<Name>) -> 
 }
 
 /// The sessions and prepared transactions that write to a published table, or wait to do so; none if there are none.
-pub(super) async fn find(session: &mut Session) -> Result<Option<String>, Stop> {
+pub(super) async fn find(session: &mut SourceSession) -> Result<Option<String>, StopSignal> {
     // Autovacuum has no role. A prepared transaction has no process.
     let sql = format!(
         "SELECT DISTINCT ON (l.pid) l.pid, a.usename, a.application_name, l.relation::regclass \
@@ -50,9 +50,9 @@ pub(super) async fn find(session: &mut Session) -> Result<Option<String>, Stop> 
 }
 
 /// Returns when a writer appears.
-pub(super) async fn watch(session: &mut Session) -> Result<String, Stop> {
+pub(super) async fn watch(session: &mut SourceSession) -> Result<String, StopSignal> {
     loop {
-        tokio::time::sleep(PAUSE).await;
+        tokio::time::sleep(POLL_INTERVAL).await;
         if let Some(writers) = find(session).await? {
             return Ok(writers);
         }
@@ -60,7 +60,7 @@ pub(super) async fn watch(session: &mut Session) -> Result<String, Stop> {
 }
 
 /// The number of sessions that may write later, apart from those of this command.
-pub(super) async fn bystanders(source: &mut Source) -> Result<u64, Stop> {
+pub(super) async fn bystanders(source: &mut SourceDatabase) -> Result<u64, StopSignal> {
     let sql = "SELECT count(*) FROM pg_stat_activity WHERE datname = current_database() AND usesysid IS NOT NULL \
         AND application_name NOT IN (current_setting('application_name'), 'pg_dump') \
         AND pid NOT IN (SELECT pid FROM pg_stat_replication)";

@@ -1,7 +1,7 @@
 //! Aggregates, window functions and windows.
 
-use super::Refusal;
-use super::expr::{Expr, Kind};
+use super::Untranslatable;
+use super::expr::{Expr, ValueKind};
 use super::parse::{expect, finish};
 use super::query::direction;
 use super::scope::Scope;
@@ -30,7 +30,12 @@ const FRAME_WORDS: [&str; 10] =
 
 impl Scope<'_> {
     /// Translates a call, if it is one of an aggregate or a window function.
-    pub fn aggregate(&self, name: &str, inner: &[Token], cursor: &mut Cursor<'_>) -> Result<Option<Expr>, Refusal> {
+    pub fn aggregate(
+        &self,
+        name: &str,
+        inner: &[Token],
+        cursor: &mut Cursor<'_>,
+    ) -> Result<Option<Expr>, Untranslatable> {
         let is_scalar = matches!(name, "min" | "max") && list(inner).count() > 1;
         if is_scalar || !(AGGREGATES.contains(&name) || WINDOW_FUNCTIONS.contains(&name)) {
             return Ok(None);
@@ -63,32 +68,34 @@ impl Scope<'_> {
         arguments: &[Expr],
         is_distinct: bool,
         call: impl Fn(&str, &str) -> String,
-    ) -> Result<Option<Expr>, Refusal> {
+    ) -> Result<Option<Expr>, Untranslatable> {
         let (kind, sql) = match (name, arguments) {
-            ("count", []) => (Kind::Integer, call(name, "*")),
-            ("count", [value]) if is_distinct => (Kind::Integer, call(name, &self.key(value))),
-            ("count", [value]) => (Kind::Integer, call(name, &value.sql)),
-            ("avg", [value]) => (Kind::Real, call(name, &self.real(value)?)),
-            ("total", [value]) => (Kind::Real, format!("coalesce({}, 0)", call("sum", &self.real(value)?))),
+            ("count", []) => (ValueKind::Integer, call(name, "*")),
+            ("count", [value]) if is_distinct => (ValueKind::Integer, call(name, &self.key(value))),
+            ("count", [value]) => (ValueKind::Integer, call(name, &value.sql)),
+            ("avg", [value]) => (ValueKind::Real, call(name, &self.real(value)?)),
+            ("total", [value]) => (ValueKind::Real, format!("coalesce({}, 0)", call("sum", &self.real(value)?))),
             ("sum", [value]) => match value.kind {
-                Kind::Null | Kind::Boolean | Kind::Integer => {
-                    (Kind::Integer, call(name, &self.integer(value)?) + "::bigint")
+                ValueKind::Null | ValueKind::Boolean | ValueKind::Integer => {
+                    (ValueKind::Integer, call(name, &self.integer(value)?) + "::bigint")
                 }
-                Kind::Decimal | Kind::Numeric | Kind::Scaled => (Kind::Scaled, call(name, &self.scaled(value)?)),
-                Kind::Real => (Kind::Real, call(name, &value.sql)),
-                _ => (Kind::Widened, call(name, &self.real(value)?)),
+                ValueKind::Decimal | ValueKind::Numeric | ValueKind::Scaled => {
+                    (ValueKind::Scaled, call(name, &self.scaled(value)?))
+                }
+                ValueKind::Real => (ValueKind::Real, call(name, &value.sql)),
+                _ => (ValueKind::Widened, call(name, &self.real(value)?)),
             },
             ("min" | "max", [value]) => match value.kind {
                 kind if kind.ty() == Type::Boolean => {
                     (kind, call(if name == "min" { "bool_and" } else { "bool_or" }, &value.sql))
                 }
-                Kind::Parsed(Type::Json | Type::Uuid, _) => (Kind::Text, call(name, &self.text(value)?)),
-                _ if value.is_nocase => (Kind::Text, call(name, &self.key(value)) + "::text"),
+                ValueKind::Parsed(Type::Json | Type::Uuid, _) => (ValueKind::Text, call(name, &self.text(value)?)),
+                _ if value.is_nocase => (ValueKind::Text, call(name, &self.key(value)) + "::text"),
                 kind => (kind, call(name, &self.key(value))),
             },
-            ("group_concat", [value]) => (Kind::Text, call("string_agg", &format!("{}, ','", self.text(value)?))),
+            ("group_concat", [value]) => (ValueKind::Text, call("string_agg", &format!("{}, ','", self.text(value)?))),
             ("group_concat" | "string_agg", [value, separator]) => {
-                (Kind::Text, call("string_agg", &format!("{}, {}", self.text(value)?, self.text(separator)?)))
+                (ValueKind::Text, call("string_agg", &format!("{}, {}", self.text(value)?, self.text(separator)?)))
             }
             _ => return Ok(None),
         };
@@ -100,12 +107,12 @@ impl Scope<'_> {
         name: &str,
         arguments: &[Expr],
         call: impl Fn(&str, &str) -> String,
-    ) -> Result<Option<Expr>, Refusal> {
+    ) -> Result<Option<Expr>, Untranslatable> {
         let int = |value: &Expr| self.integer(value).map(|sql| sql + "::int");
         Ok(Some(match (name, arguments) {
-            ("row_number" | "rank" | "dense_rank", []) => Expr::new(Kind::Integer, call(name, "")),
-            ("percent_rank" | "cume_dist", []) => Expr::new(Kind::Real, call(name, "")),
-            ("ntile", [count]) => Expr::new(Kind::Integer, call(name, &int(count)?)),
+            ("row_number" | "rank" | "dense_rank", []) => Expr::new(ValueKind::Integer, call(name, "")),
+            ("percent_rank" | "cume_dist", []) => Expr::new(ValueKind::Real, call(name, "")),
+            ("ntile", [count]) => Expr::new(ValueKind::Integer, call(name, &int(count)?)),
             ("first_value" | "last_value", [value]) | ("nth_value", [value, _]) | ("lag" | "lead", [value, ..])
                 if arguments.len() <= 3 =>
             {
@@ -125,7 +132,7 @@ impl Scope<'_> {
     }
 
     /// Translates `FILTER` and `OVER`.
-    fn call_clauses(&self, cursor: &mut Cursor<'_>) -> Result<String, Refusal> {
+    fn call_clauses(&self, cursor: &mut Cursor<'_>) -> Result<String, Untranslatable> {
         let mut sql = String::new();
         if matches!(cursor.0, [word, Token::Group(_), ..] if word.is("filter")) {
             cursor.take();
@@ -144,7 +151,7 @@ impl Scope<'_> {
     }
 
     /// Translates an item of the clause `WINDOW`.
-    pub fn named_window(&self, tokens: &[Token]) -> Result<String, Refusal> {
+    pub fn named_window(&self, tokens: &[Token]) -> Result<String, Untranslatable> {
         let mut cursor = Cursor(tokens);
         let name = window_name(&mut cursor)?;
         expect(&mut cursor, "AS")?;
@@ -152,7 +159,7 @@ impl Scope<'_> {
     }
 
     /// Translates the definition of a window, and puts it in parentheses.
-    fn window(&self, tokens: &[Token]) -> Result<String, Refusal> {
+    fn window(&self, tokens: &[Token]) -> Result<String, Untranslatable> {
         let (mut cursor, mut words) = (Cursor(tokens), Vec::new());
         if tokens.first().is_some_and(|first| !first.is_any(&["partition", "order"]) && !first.is_any(&FRAME_UNITS)) {
             words.push(window_name(&mut cursor)?);
@@ -175,6 +182,6 @@ impl Scope<'_> {
     }
 }
 
-fn window_name(cursor: &mut Cursor<'_>) -> Result<String, Refusal> {
+fn window_name(cursor: &mut Cursor<'_>) -> Result<String, Untranslatable> {
     Ok(quoted(&cursor.name().ok_or("a window lacks its name")?.to_ascii_lowercase()))
 }

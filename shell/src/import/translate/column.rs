@@ -1,8 +1,8 @@
 //! Columns as operands, and the values that defaults and generated columns store in them.
 
-use super::Refusal;
-use super::expr::{Affinity, Collation, Expr, Kind};
-use super::scope::{Context, ExprUse, Field, Relation, Scope};
+use super::Untranslatable;
+use super::expr::{Affinity, Collation, Expr, ValueKind};
+use super::scope::{ExprUse, Field, Relation, Scope, TranslationContext};
 use crate::import::lex::Token;
 use crate::import::schema::{Column, Table};
 use crate::import::spelling::Spelling;
@@ -16,7 +16,7 @@ impl From<&Table> for Relation {
         let mut relation = Relation { name: table.name.clone(), fields: table.columns.iter().map(field).collect() };
         for (at, column) in table.columns.iter().enumerate() {
             let Some(tokens) = &column.generated else { continue };
-            let context = Context::new(&[], ExprUse::Stored);
+            let context = TranslationContext::new(&[], ExprUse::Stored);
             if let Ok(value) = Scope::of_table(&context, &relation).generated(column, tokens) {
                 relation.fields[at].value = value.renamed(quoted(&column.name));
             }
@@ -29,17 +29,17 @@ fn field(column: &Column) -> Field {
     let (survey, kind) = (&column.survey, kind_of(column));
     let has_numbers = survey.has_integers || survey.has_reals;
     let is_converted = match kind {
-        Kind::Parsed(Type::Boolean, spelling) => has_numbers || spelling == Spelling::Other,
-        Kind::Parsed(Type::Bytea, _) => true,
-        Kind::Text | Kind::Parsed(..) => has_numbers,
-        Kind::Blob => has_numbers || survey.spelling.is_some(),
-        Kind::Numeric => Affinity::of(&column.declared) != Affinity::Number || is_declared_real(column),
+        ValueKind::Parsed(Type::Boolean, spelling) => has_numbers || spelling == Spelling::Other,
+        ValueKind::Parsed(Type::Bytea, _) => true,
+        ValueKind::Text | ValueKind::Parsed(..) => has_numbers,
+        ValueKind::Blob => has_numbers || survey.spelling.is_some(),
+        ValueKind::Numeric => Affinity::of(&column.declared) != Affinity::Number || is_declared_real(column),
         _ => false,
     };
     let name = quoted(&column.name);
     let doubt = if is_converted {
         Some(format!("{name} is {} here, and holds values of other types in SQLite", column.ty.sql()))
-    } else if survey.has_infinity || (kind == Kind::Numeric && survey.has_huge_reals) {
+    } else if survey.has_infinity || (kind == ValueKind::Numeric && survey.has_huge_reals) {
         Some(format!("{name} holds a number that is too large for SQLite's rules of arithmetic"))
     } else {
         None
@@ -61,25 +61,27 @@ fn is_declared_real(column: &Column) -> bool {
     Type::proposed(&column.declared) == [Type::Double]
 }
 
-fn kind_of(column: &Column) -> Kind {
+fn kind_of(column: &Column) -> ValueKind {
     let survey = &column.survey;
     match column.ty {
-        Type::Bigint => Kind::Integer,
+        Type::Bigint => ValueKind::Integer,
         // A dump may write the whole numbers of a REAL column without a point.
-        Type::Double if survey.has_integers && !is_declared_real(column) => Kind::Widened,
-        Type::Double => Kind::Real,
-        Type::Numeric => Kind::Numeric,
-        Type::Text => Kind::Text,
-        Type::Bytea if survey.spelling.is_some() && !survey.has_blobs => Kind::Parsed(Type::Bytea, Spelling::Other),
-        Type::Bytea => Kind::Blob,
-        Type::Boolean if survey.spelling.is_none() => Kind::Boolean,
-        Type::Json | Type::Uuid => Kind::Parsed(column.ty, Spelling::Other),
-        ty => Kind::Parsed(ty, survey.spelling.unwrap_or(Spelling::usual(ty))),
+        Type::Double if survey.has_integers && !is_declared_real(column) => ValueKind::Widened,
+        Type::Double => ValueKind::Real,
+        Type::Numeric => ValueKind::Numeric,
+        Type::Text => ValueKind::Text,
+        Type::Bytea if survey.spelling.is_some() && !survey.has_blobs => {
+            ValueKind::Parsed(Type::Bytea, Spelling::Other)
+        }
+        Type::Bytea => ValueKind::Blob,
+        Type::Boolean if survey.spelling.is_none() => ValueKind::Boolean,
+        Type::Json | Type::Uuid => ValueKind::Parsed(column.ty, Spelling::Other),
+        ty => ValueKind::Parsed(ty, survey.spelling.unwrap_or(Spelling::usual(ty))),
     }
 }
 
 impl Scope<'_> {
-    pub fn default_of(&self, column: &Column, tokens: &[Token]) -> Result<String, Refusal> {
+    pub fn default_of(&self, column: &Column, tokens: &[Token]) -> Result<String, Untranslatable> {
         let is_clock = |word: &Token| word.is_any(&["current_date", "current_time", "current_timestamp"]);
         // SQLite reads a name in this place as a text.
         let word = match tokens {
@@ -98,44 +100,48 @@ impl Scope<'_> {
     }
 
     /// The value of a generated column. Without a declared type, it has that of its expression.
-    pub fn generated(&self, column: &Column, tokens: &[Token]) -> Result<Expr, Refusal> {
+    pub fn generated(&self, column: &Column, tokens: &[Token]) -> Result<Expr, Untranslatable> {
         let value = self.whole(tokens)?;
         let value = match column.survey.choice() {
-            None if value.kind != Kind::Text => value,
+            None if value.kind != ValueKind::Text => value,
             _ => self.stored(&value, column)?,
         };
-        let is_nocase = value.kind == Kind::Text && column.type_name() == "citext";
+        let is_nocase = value.kind == ValueKind::Text && column.type_name() == "citext";
         Ok(Expr { affinity: Affinity::of(&column.declared), is_nocase, ..Expr::new(value.kind, value.sql) })
     }
 
     /// Converts a value to the type of a column, as the column's affinity does.
-    fn stored(&self, value: &Expr, column: &Column) -> Result<Expr, Refusal> {
+    fn stored(&self, value: &Expr, column: &Column) -> Result<Expr, Untranslatable> {
         let is_number = value.kind.is_number() || value.digits.is_some();
-        let is_integer = matches!(value.kind, Kind::Boolean | Kind::Integer) || value.digits.is_some();
+        let is_integer = matches!(value.kind, ValueKind::Boolean | ValueKind::Integer) || value.digits.is_some();
         let (kind, sql, is_exact) = match (column.ty, value.kind) {
-            (ty, Kind::Null) => (kind_of(column), value.cast(ty.sql()), true),
+            (ty, ValueKind::Null) => (kind_of(column), value.cast(ty.sql()), true),
             (Type::Text, kind) => {
-                (Kind::Text, self.text(value)?, kind.is_text() || Affinity::of(&column.declared) == Affinity::Text)
+                (ValueKind::Text, self.text(value)?, kind.is_text() || Affinity::of(&column.declared) == Affinity::Text)
             }
-            (ty @ (Type::Bigint | Type::Double | Type::Numeric | Type::Boolean), Kind::Parsed(own, _)) if own != ty => {
+            (ty @ (Type::Bigint | Type::Double | Type::Numeric | Type::Boolean), ValueKind::Parsed(own, _))
+                if own != ty =>
+            {
                 return Err(format!("a {} does not fit a column of {}", own.sql(), ty.sql()));
             }
-            (Type::Bigint, _) if is_integer => (Kind::Integer, self.integer(value)?, true),
-            (Type::Bigint, _) => (Kind::Integer, self.number(value)?.cast("bigint"), false),
-            (Type::Double, _) => (Kind::Real, self.real(value)?, is_number),
-            (Type::Numeric, _) => (Kind::Numeric, self.scaled(value)?, is_number),
-            (Type::Boolean, kind) if !matches!(kind, Kind::Parsed(..)) => {
-                (Kind::Boolean, self.truth(value)?, kind == Kind::Boolean)
+            (Type::Bigint, _) if is_integer => (ValueKind::Integer, self.integer(value)?, true),
+            (Type::Bigint, _) => (ValueKind::Integer, self.number(value)?.cast("bigint"), false),
+            (Type::Double, _) => (ValueKind::Real, self.real(value)?, is_number),
+            (Type::Numeric, _) => (ValueKind::Numeric, self.scaled(value)?, is_number),
+            (Type::Boolean, kind) if !matches!(kind, ValueKind::Parsed(..)) => {
+                (ValueKind::Boolean, self.truth(value)?, kind == ValueKind::Boolean)
             }
             (ty, kind) if ty == kind.ty() => (kind, value.sql.clone(), true),
-            (Type::Timestamptz, _) => {
-                (kind_of(column), format!("({} AT TIME ZONE 'UTC')", self.instant(value)?), value.kind != Kind::Text)
-            }
+            (Type::Timestamptz, _) => (
+                kind_of(column),
+                format!("({} AT TIME ZONE 'UTC')", self.instant(value)?),
+                value.kind != ValueKind::Text,
+            ),
             (ty @ (Type::Date | Type::Time | Type::Timestamp), kind) => {
                 let sql = format!("{}::{}", self.instant(value)?, ty.sql());
                 match kind {
-                    Kind::Parsed(Type::Date, spelling) if ty == Type::Timestamp => {
-                        (Kind::Parsed(ty, spelling), sql, true)
+                    ValueKind::Parsed(Type::Date, spelling) if ty == Type::Timestamp => {
+                        (ValueKind::Parsed(ty, spelling), sql, true)
                     }
                     _ => (kind_of(column), sql, false),
                 }

@@ -1,9 +1,9 @@
 //! Comparisons. SQLite first applies the affinity of one operand to the other. Values that then differ in their class
 //! are ordered by it: numbers before texts before blobs.
 
-use super::Refusal;
+use super::Untranslatable;
 use super::convert::{NUMBER, SPACE, constant_as, spelled_number};
-use super::expr::{Affinity, Collation, Expr, Kind};
+use super::expr::{Affinity, Collation, Expr, ValueKind};
 use super::query::Query;
 use super::scope::{ExprUse, Scope};
 use crate::import::spelling::Spelling;
@@ -17,11 +17,11 @@ pub const LOWER: &str = "'abcdefghijklmnopqrstuvwxyz'";
 const SPELLINGS: &str = "dates are compared as times, but SQLite compares their texts, which have several formats";
 
 impl Scope<'_> {
-    pub fn compare(&self, left: &Expr, operator: &str, right: &Expr) -> Result<String, Refusal> {
+    pub fn compare(&self, left: &Expr, operator: &str, right: &Expr) -> Result<String, Untranslatable> {
         // A date without a time sorts before all texts that begin with it, whatever their precision.
         let is_regular =
-            matches!(left.kind, Kind::Parsed(Type::Timestamp, Spelling::Fixed { .. } | Spelling::Varying { .. }));
-        let is_day = right.kind == Kind::Text && right.constant.as_ref().is_some_and(|it| Type::Date.fits(it));
+            matches!(left.kind, ValueKind::Parsed(Type::Timestamp, Spelling::Fixed { .. } | Spelling::Varying { .. }));
+        let is_day = right.kind == ValueKind::Text && right.constant.as_ref().is_some_and(|it| Type::Date.fits(it));
         if is_regular && is_day && matches!(operator, "<" | ">=") {
             return Ok(format!("({} {operator} {})", left.sql, right.cast("timestamp")));
         }
@@ -29,16 +29,16 @@ impl Scope<'_> {
         Ok(format!("({left} {operator} {right})"))
     }
 
-    pub fn is(&self, left: &Expr, is_negated: bool, right: &Expr) -> Result<String, Refusal> {
+    pub fn is(&self, left: &Expr, is_negated: bool, right: &Expr) -> Result<String, Untranslatable> {
         let not = if is_negated { " NOT" } else { "" };
         match (right.kind, &right.constant) {
-            (Kind::Null, Some(_)) => Ok(format!("({} IS{not} NULL)", left.sql)),
-            (Kind::Boolean, Some(_)) => Ok(format!("({} IS{not} {})", self.truth(left)?, right.sql)),
+            (ValueKind::Null, Some(_)) => Ok(format!("({} IS{not} NULL)", left.sql)),
+            (ValueKind::Boolean, Some(_)) => Ok(format!("({} IS{not} {})", self.truth(left)?, right.sql)),
             _ => self.compare(left, if is_negated { "IS DISTINCT FROM" } else { "IS NOT DISTINCT FROM" }, right),
         }
     }
 
-    pub fn between(&self, value: &Expr, low: &Expr, high: &Expr) -> Result<String, Refusal> {
+    pub fn between(&self, value: &Expr, low: &Expr, high: &Expr) -> Result<String, Untranslatable> {
         let ((first, low), (second, high)) = (self.align(value, low)?, self.align(value, high)?);
         Ok(if first == second {
             format!("({first} BETWEEN {low} AND {high})")
@@ -47,7 +47,7 @@ impl Scope<'_> {
         })
     }
 
-    pub fn in_list(&self, value: &Expr, items: &[Expr]) -> Result<String, Refusal> {
+    pub fn in_list(&self, value: &Expr, items: &[Expr]) -> Result<String, Untranslatable> {
         // The items, by the form of the value that they are compared with.
         let mut groups: Vec<(String, Vec<String>)> = Vec::new();
         for item in items {
@@ -67,10 +67,10 @@ impl Scope<'_> {
         Ok(if tests.is_empty() { "false".to_owned() } else { format!("({})", tests.join(" OR ")) })
     }
 
-    pub fn in_query(&self, value: &Expr, query: &Query) -> Result<String, Refusal> {
+    pub fn in_query(&self, value: &Expr, query: &Query) -> Result<String, Untranslatable> {
         let item = match &query.fields[..] {
             [field] => self.operand(field).renamed("item".to_owned()),
-            _ => Expr::new(Kind::Row, "item"),
+            _ => Expr::new(ValueKind::Row, "item"),
         };
         Ok(match self.align(value, &item)? {
             (left, right) if right == item.sql => format!("({left} IN ({}))", query.sql),
@@ -79,12 +79,12 @@ impl Scope<'_> {
     }
 
     /// The SQL of two values that compare here as the operands do in SQLite.
-    pub fn align(&self, left: &Expr, right: &Expr) -> Result<(String, String), Refusal> {
-        if left.kind == Kind::Row || right.kind == Kind::Row {
+    pub fn align(&self, left: &Expr, right: &Expr) -> Result<(String, String), Untranslatable> {
+        if left.kind == ValueKind::Row || right.kind == ValueKind::Row {
             self.doubt("rows are compared without SQLite's conversions");
             return Ok((left.sql.clone(), right.sql.clone()));
         }
-        let is_stamp = |value: &Expr| matches!(value.kind, Kind::Parsed(Type::Timestamp | Type::Timestamptz, _));
+        let is_stamp = |value: &Expr| matches!(value.kind, ValueKind::Parsed(Type::Timestamp | Type::Timestamptz, _));
         let are_alike = left.is_blank || right.is_blank || (left.is_canonical && right.is_canonical);
         if is_stamp(left) && is_stamp(right) && are_alike {
             return Ok((self.instant(left)?, self.instant(right)?));
@@ -97,40 +97,42 @@ impl Scope<'_> {
     }
 
     /// Applies the affinity of `other` to `value`.
-    fn with_affinity(&self, value: &Expr, other: &Expr) -> Result<Expr, Refusal> {
+    fn with_affinity(&self, value: &Expr, other: &Expr) -> Result<Expr, Untranslatable> {
         let value = Expr { collation: Collation::None, ..value.clone() };
         match (other.affinity, value.affinity, value.kind) {
             // A column without values is taken to spell its truth values as the schema does.
-            (_, _, Kind::Boolean)
+            (_, _, ValueKind::Boolean)
                 if value.is_blank
                     && let Some(spelling @ (Spelling::Letter | Spelling::Word)) = other.as_text().map(Spelling::of) =>
             {
-                Ok(Expr { kind: Kind::Parsed(Type::Boolean, spelling), ..value })
+                Ok(Expr { kind: ValueKind::Parsed(Type::Boolean, spelling), ..value })
             }
-            (Affinity::Text, Affinity::None, kind) if kind.is_number() => Ok(Expr::new(Kind::Text, self.text(&value)?)),
-            (Affinity::Number, Affinity::None | Affinity::Text | Affinity::Blob, Kind::Text) => {
+            (Affinity::Text, Affinity::None, kind) if kind.is_number() => {
+                Ok(Expr::new(ValueKind::Text, self.text(&value)?))
+            }
+            (Affinity::Number, Affinity::None | Affinity::Text | Affinity::Blob, ValueKind::Text) => {
                 self.with_number_affinity(value, other.kind)
             }
-            (_, Affinity::Blob, Kind::Text) if other.kind.is_number() => {
+            (_, Affinity::Blob, ValueKind::Text) if other.kind.is_number() => {
                 self.doubt("a column without a type is imported as text, and compared with a number");
                 self.with_number_affinity(value, other.kind)
             }
             // In such a column, SQLite stores the texts that spell a number as numbers.
-            (_, Affinity::Number, Kind::Text)
+            (_, Affinity::Number, ValueKind::Text)
                 if other.kind.is_number() || other.as_text().and_then(spelled_number).is_some() =>
             {
-                self.with_number_affinity(value, Kind::Integer)
+                self.with_number_affinity(value, ValueKind::Integer)
             }
             _ => Ok(value),
         }
     }
 
     /// A text that spells a number becomes that number.
-    fn with_number_affinity(&self, value: Expr, other: Kind) -> Result<Expr, Refusal> {
+    fn with_number_affinity(&self, value: Expr, other: ValueKind) -> Result<Expr, Untranslatable> {
         if let Some(text) = value.as_text() {
             return spelled_number(text).map_or(Ok(value), Expr::of_value);
         } else if let Some(digits) = &value.digits {
-            return Ok(Expr::new(Kind::Integer, digits));
+            return Ok(Expr::new(ValueKind::Integer, digits));
         }
         let text = self.text(&value)?;
         let is_number = format!("{text} ~ '^{SPACE}{NUMBER}{SPACE}$'");
@@ -139,13 +141,15 @@ impl Scope<'_> {
             kind if kind.is_number() => {
                 let number = format!("btrim({text}, E' \\t\\n\\x0b\\f\\r')::numeric");
                 Expr::new(
-                    Kind::Scaled,
+                    ValueKind::Scaled,
                     format!("CASE WHEN {is_number} THEN {number} WHEN {text} IS NOT NULL THEN 'NaN' END"),
                 )
             }
             // The empty text stands for the numbers: it is less than all dates.
-            Kind::Parsed(..) => Expr::new(Kind::Text, format!("CASE WHEN {is_number} THEN '' ELSE {text} END")),
-            Kind::Text => {
+            ValueKind::Parsed(..) => {
+                Expr::new(ValueKind::Text, format!("CASE WHEN {is_number} THEN '' ELSE {text} END"))
+            }
+            ValueKind::Text => {
                 self.doubt("a text that spells a number is compared as a text");
                 value
             }
@@ -154,19 +158,19 @@ impl Scope<'_> {
     }
 
     /// The form of `value` in which it is compared with `other`.
-    fn comparable(&self, value: &Expr, other: &Expr, is_nocase: bool) -> Result<String, Refusal> {
+    fn comparable(&self, value: &Expr, other: &Expr, is_nocase: bool) -> Result<String, Untranslatable> {
         let is_native = |a: &Expr, b: &Expr| constant_as(a, b.kind).is_some() && !is_nocase;
         let is_keyword = |a: &Expr, b: &Expr| a.is_nocase && b.as_text().is_some_and(str::is_ascii);
         Ok(match (value.kind, other.kind) {
             // Queries and ON CONFLICT find a partial index by this comparison.
-            (Kind::Text, Kind::Text)
+            (ValueKind::Text, ValueKind::Text)
                 if is_nocase
                     && self.context.place == ExprUse::Stored
                     && (is_keyword(value, other) || is_keyword(other, value)) =>
             {
                 value.sql.clone()
             }
-            (own, theirs) if class(own) != class(theirs) || own == Kind::Null => {
+            (own, theirs) if class(own) != class(theirs) || own == ValueKind::Null => {
                 format!("CASE WHEN {} IS NOT NULL THEN {} END", value.sql, class(own))
             }
             (own, theirs) if is_irregular(own, other) || is_irregular(theirs, value) => {
@@ -175,14 +179,14 @@ impl Scope<'_> {
             }
             _ if is_native(value, other) => constant_as(value, other.kind).unwrap_or_default(),
             _ if is_native(other, value) => value.sql.clone(),
-            (Kind::Parsed(ty, _), theirs) if value.kind == theirs && ty != Type::Json && !is_nocase => {
+            (ValueKind::Parsed(ty, _), theirs) if value.kind == theirs && ty != Type::Json && !is_nocase => {
                 value.sql.clone()
             }
-            (Kind::Text | Kind::Parsed(..), _) if is_nocase => self.folded(value)?,
-            (Kind::Text | Kind::Parsed(..), _) => self.text(value)?,
-            (Kind::Boolean, theirs) if theirs != Kind::Boolean => value.cast("int"),
+            (ValueKind::Text | ValueKind::Parsed(..), _) if is_nocase => self.folded(value)?,
+            (ValueKind::Text | ValueKind::Parsed(..), _) => self.text(value)?,
+            (ValueKind::Boolean, theirs) if theirs != ValueKind::Boolean => value.cast("int"),
             // Without a type, the constant leaves the other operand as it is, so that an index serves.
-            (Kind::Real, _)
+            (ValueKind::Real, _)
                 if let Some(Value::Real(number)) = value.constant
                     && number.is_finite() =>
             {
@@ -196,19 +200,19 @@ impl Scope<'_> {
     pub fn key(&self, value: &Expr) -> String {
         if value.is_nocase && !value.is_ascii {
             self.doubt("NOCASE also ignores the case of letters beyond ASCII");
-        } else if matches!(value.kind, Kind::Parsed(_, Spelling::Irregular)) {
+        } else if matches!(value.kind, ValueKind::Parsed(_, Spelling::Irregular)) {
             self.doubt(SPELLINGS);
         }
         value.sql.clone()
     }
 
-    pub fn collate(&self, value: &Expr, name: &str) -> Result<Expr, Refusal> {
+    pub fn collate(&self, value: &Expr, name: &str) -> Result<Expr, Untranslatable> {
         let is_nocase = name.eq_ignore_ascii_case("nocase");
         if !is_nocase && !name.eq_ignore_ascii_case("binary") {
             return Err(format!("there is no collation {name}"));
         }
         let value = Expr { collation: Collation::Explicit, ..value.clone() };
-        if value.kind != Kind::Text {
+        if value.kind != ValueKind::Text {
             if is_nocase {
                 self.doubt("COLLATE NOCASE is ignored on a value that is no text here");
             }
@@ -219,7 +223,7 @@ impl Scope<'_> {
 
     /// SQLite's `LIKE` ignores the case of ASCII letters and all collations, and has no escape character unless one is
     /// named.
-    pub fn like(&self, value: &Expr, pattern: &Expr, escape: Option<&Expr>) -> Result<String, Refusal> {
+    pub fn like(&self, value: &Expr, pattern: &Expr, escape: Option<&Expr>) -> Result<String, Untranslatable> {
         let escape = match escape {
             None => "''".to_owned(),
             Some(escape)
@@ -236,7 +240,7 @@ impl Scope<'_> {
     }
 
     /// The text with its ASCII letters in lower case.
-    pub fn folded(&self, value: &Expr) -> Result<String, Refusal> {
+    pub fn folded(&self, value: &Expr) -> Result<String, Untranslatable> {
         if let Some(text) = value.as_text() {
             return Ok(literal(&text.to_ascii_lowercase()));
         }
@@ -246,19 +250,19 @@ impl Scope<'_> {
 }
 
 /// The place of a storage class in SQLite's order.
-fn class(kind: Kind) -> u8 {
+fn class(kind: ValueKind) -> u8 {
     match kind {
-        Kind::Null | Kind::Row => 0,
-        Kind::Text | Kind::Parsed(..) => 2,
-        Kind::Blob => 3,
+        ValueKind::Null | ValueKind::Row => 0,
+        ValueKind::Text | ValueKind::Parsed(..) => 2,
+        ValueKind::Blob => 3,
         _ => 1,
     }
 }
 
 /// Whether the original texts of these dates cannot be reconstructed, so that they can be compared with `other` only as
 /// times.
-fn is_irregular(kind: Kind, other: &Expr) -> bool {
-    let is_time = matches!(other.kind, Kind::Parsed(_, spelling) if spelling.is_time())
+fn is_irregular(kind: ValueKind, other: &Expr) -> bool {
+    let is_time = matches!(other.kind, ValueKind::Parsed(_, spelling) if spelling.is_time())
         || other.as_text().is_some_and(|text| Spelling::of(text).is_time());
-    is_time && matches!(kind, Kind::Parsed(_, Spelling::Varying { .. } | Spelling::Irregular))
+    is_time && matches!(kind, ValueKind::Parsed(_, Spelling::Varying { .. } | Spelling::Irregular))
 }

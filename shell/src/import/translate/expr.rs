@@ -1,6 +1,6 @@
 //! A translated expression: its SQL, and what SQLite knows about its value.
 
-use super::Refusal;
+use super::Untranslatable;
 use crate::import::spelling::Spelling;
 use crate::import::types::Type;
 use crate::import::value::Value;
@@ -8,7 +8,7 @@ use crate::repl::literal;
 
 /// The storage class of a value in SQLite, together with the type that holds it here.
 #[derive(Clone, Copy, Debug, Default, PartialEq, Eq)]
-pub enum Kind {
+pub enum ValueKind {
     #[default]
     Null,
     /// The integers 0 and 1, as `boolean`.
@@ -31,28 +31,28 @@ pub enum Kind {
     Row,
 }
 
-impl Kind {
+impl ValueKind {
     pub fn is_number(self) -> bool {
-        !self.is_text() && !matches!(self, Kind::Null | Kind::Blob | Kind::Row)
+        !self.is_text() && !matches!(self, ValueKind::Null | ValueKind::Blob | ValueKind::Row)
     }
 
     pub fn is_text(self) -> bool {
-        matches!(self, Kind::Text | Kind::Parsed(..))
+        matches!(self, ValueKind::Text | ValueKind::Parsed(..))
     }
 
     pub fn is_real(self) -> bool {
-        matches!(self, Kind::Real | Kind::Decimal)
+        matches!(self, ValueKind::Real | ValueKind::Decimal)
     }
 
     pub fn ty(self) -> Type {
         match self {
-            Kind::Boolean => Type::Boolean,
-            Kind::Integer => Type::Bigint,
-            Kind::Real | Kind::Widened => Type::Double,
-            Kind::Decimal | Kind::Numeric | Kind::Scaled => Type::Numeric,
-            Kind::Null | Kind::Text | Kind::Row => Type::Text,
-            Kind::Parsed(ty, _) => ty,
-            Kind::Blob => Type::Bytea,
+            ValueKind::Boolean => Type::Boolean,
+            ValueKind::Integer => Type::Bigint,
+            ValueKind::Real | ValueKind::Widened => Type::Double,
+            ValueKind::Decimal | ValueKind::Numeric | ValueKind::Scaled => Type::Numeric,
+            ValueKind::Null | ValueKind::Text | ValueKind::Row => Type::Text,
+            ValueKind::Parsed(ty, _) => ty,
+            ValueKind::Blob => Type::Bytea,
         }
     }
 }
@@ -93,7 +93,7 @@ pub enum Collation {
 /// A number whose storage class differs from row to row. An operator extends each part on its own, so that a chain of
 /// operators does not double the SQL at each step.
 #[derive(Clone, Debug)]
-pub struct Parts {
+pub struct MixedNumber {
     /// Conditions that all hold if the value is an integer.
     pub is_integer: Vec<String>,
     /// The value in that case, as `numeric`.
@@ -106,14 +106,14 @@ pub struct Parts {
 pub struct Expr {
     /// Needs no parentheses as an operand.
     pub sql: String,
-    pub kind: Kind,
+    pub kind: ValueKind,
     pub affinity: Affinity,
     pub collation: Collation,
     /// The collation is `NOCASE`, and the type `citext`.
     pub is_nocase: bool,
     /// The value of a literal.
     pub constant: Option<Value>,
-    pub parts: Option<Box<Parts>>,
+    pub parts: Option<Box<MixedNumber>>,
     /// The SQL of the integer that a text is known to spell.
     pub digits: Option<String>,
     /// Whether the constant, or every value of the column in the dump, is ASCII.
@@ -129,30 +129,30 @@ pub struct Expr {
 }
 
 impl Expr {
-    pub fn new(kind: Kind, sql: impl Into<String>) -> Expr {
+    pub fn new(kind: ValueKind, sql: impl Into<String>) -> Expr {
         Expr { sql: sql.into(), kind, ..Expr::default() }
     }
 
-    pub fn of_value(value: Value) -> Result<Expr, Refusal> {
+    pub fn of_value(value: Value) -> Result<Expr, Untranslatable> {
         let input = |ty: Type| String::from_utf8_lossy(&ty.input(value.clone()).unwrap_or_default()).into_owned();
         let (kind, sql) = match &value {
-            Value::Null => (Kind::Null, "NULL".to_owned()),
-            Value::Integer(number) if *number < 0 => (Kind::Integer, format!("({number})")),
-            Value::Integer(number) => (Kind::Integer, number.to_string()),
-            Value::Real(_) => (Kind::Real, format!("'{}'::float8", input(Type::Double))),
+            Value::Null => (ValueKind::Null, "NULL".to_owned()),
+            Value::Integer(number) if *number < 0 => (ValueKind::Integer, format!("({number})")),
+            Value::Integer(number) => (ValueKind::Integer, number.to_string()),
+            Value::Real(_) => (ValueKind::Real, format!("'{}'::float8", input(Type::Double))),
             Value::Text(_) => {
-                (Kind::Text, value.text().map(literal).ok_or_else(|| format!("it holds {}", value.describe()))?)
+                (ValueKind::Text, value.text().map(literal).ok_or_else(|| format!("it holds {}", value.describe()))?)
             }
-            Value::Blob(_) => (Kind::Blob, format!("'{}'::bytea", input(Type::Bytea))),
+            Value::Blob(_) => (ValueKind::Blob, format!("'{}'::bytea", input(Type::Bytea))),
         };
         let is_iso = Type::Timestamptz.fits(&value);
         Ok(Expr { constant: Some(value), is_ascii: sql.is_ascii(), is_iso, ..Expr::new(kind, sql) })
     }
 
-    pub fn of_parts(parts: Parts) -> Expr {
-        let Parts { is_integer, integer, real } = &parts;
+    pub fn of_parts(parts: MixedNumber) -> Expr {
+        let MixedNumber { is_integer, integer, real } = &parts;
         let sql = format!("CASE WHEN {} THEN {integer} ELSE {} END", is_integer.join(" AND "), decimal(real));
-        Expr { parts: Some(Box::new(parts)), ..Expr::new(Kind::Scaled, sql) }
+        Expr { parts: Some(Box::new(parts)), ..Expr::new(ValueKind::Scaled, sql) }
     }
 
     /// This value as a column of a subquery or a view.
@@ -176,7 +176,7 @@ impl Expr {
 
     pub fn cast(&self, ty: &str) -> String {
         // A NULL that has passed through a subquery or a CASE is a text, and no cast leads from there to some types.
-        let is_text = self.kind == Kind::Null && self.constant.is_none();
+        let is_text = self.kind == ValueKind::Null && self.constant.is_none();
         format!("{}{}::{ty}", self.sql, if is_text { "::text" } else { "" })
     }
 

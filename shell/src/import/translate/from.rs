@@ -1,6 +1,6 @@
 //! The grammar of `FROM`. All joins of SQLite have one precedence, also the comma.
 
-use super::Refusal;
+use super::Untranslatable;
 use super::parse::finish;
 use super::query::is_query;
 use super::scope::{Relation, Scope};
@@ -10,11 +10,11 @@ use crate::render::quoted;
 
 const JOIN_WORDS: [&str; 7] = ["NATURAL", "LEFT", "RIGHT", "FULL", "OUTER", "INNER", "CROSS"];
 /// SQLite's limit.
-const MOST_TABLES: usize = 64;
+const MAX_TABLES: usize = 64;
 
 impl Scope<'_> {
     /// Translates the clause, and makes its columns known.
-    pub fn from(&mut self, tokens: &[Token]) -> Result<String, Refusal> {
+    pub fn from(&mut self, tokens: &[Token]) -> Result<String, Untranslatable> {
         let mut cursor = Cursor(tokens);
         let mut sql = self.item(&mut cursor)?;
         loop {
@@ -39,8 +39,8 @@ impl Scope<'_> {
         }
     }
 
-    fn item(&mut self, cursor: &mut Cursor<'_>) -> Result<String, Refusal> {
-        if self.sources.len() >= MOST_TABLES {
+    fn item(&mut self, cursor: &mut Cursor<'_>) -> Result<String, Untranslatable> {
+        if self.sources.len() >= MAX_TABLES {
             return Err("it joins too many tables".to_owned());
         }
         let (sql, source) = match cursor.group() {
@@ -88,7 +88,7 @@ impl Scope<'_> {
     }
 
     /// The condition of `USING`. It is written out, since the columns may need a conversion.
-    fn using(&mut self, columns: &[String], first_right: usize, side: Option<&str>) -> Result<String, Refusal> {
+    fn using(&mut self, columns: &[String], first_right: usize, side: Option<&str>) -> Result<String, Untranslatable> {
         let mut conditions = Vec::new();
         for name in columns {
             let find = |mut places: std::ops::Range<usize>| {

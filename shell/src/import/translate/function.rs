@@ -1,8 +1,8 @@
 //! Calls, and the scalar functions of texts and choices. A function that is not listed has no translation.
 
-use super::Refusal;
+use super::Untranslatable;
 use super::compare::{LOWER, UPPER};
-use super::expr::{Collation, Expr, Kind};
+use super::expr::{Collation, Expr, ValueKind};
 use super::scope::{ExprUse, Scope};
 use crate::import::lex::{Cursor, Token};
 use crate::repl::literal;
@@ -21,10 +21,10 @@ const RESULT_NAMES: [(&str, &str); 7] = [
 
 impl Scope<'_> {
     /// Translates a name in lower case with the parentheses after it; `cursor` stands behind them.
-    pub fn call(&self, name: &str, inner: &[Token], cursor: &mut Cursor<'_>) -> Result<Expr, Refusal> {
+    pub fn call(&self, name: &str, inner: &[Token], cursor: &mut Cursor<'_>) -> Result<Expr, Untranslatable> {
         let result = match name {
             "cast" => return self.cast(inner),
-            "exists" => Expr::new(Kind::Boolean, format!("(EXISTS ({}))", self.query(inner, None)?.sql)),
+            "exists" => Expr::new(ValueKind::Boolean, format!("(EXISTS ({}))", self.query(inner, None)?.sql)),
             _ if let Some(result) = self.aggregate(name, inner, cursor)? => result,
             _ => self.scalar(name, &self.expressions(inner)?)?,
         };
@@ -32,7 +32,7 @@ impl Scope<'_> {
         Ok(Expr { name: Some(name.to_owned()), ..result })
     }
 
-    fn scalar(&self, name: &str, arguments: &[Expr]) -> Result<Expr, Refusal> {
+    fn scalar(&self, name: &str, arguments: &[Expr]) -> Result<Expr, Untranslatable> {
         match (name, arguments) {
             ("coalesce", [_, _, ..]) | ("ifnull", [_, _]) => self.coalesce(arguments),
             ("iif", [condition, results @ ..]) if results.len() == 2 => self.choice(&[self.truth(condition)?], results),
@@ -49,43 +49,47 @@ impl Scope<'_> {
         }
     }
 
-    fn text_function(&self, name: &str, arguments: &[Expr]) -> Result<Expr, Refusal> {
+    fn text_function(&self, name: &str, arguments: &[Expr]) -> Result<Expr, Untranslatable> {
         let call = |name: &str| {
             let texts = arguments.iter().map(|value| self.text(value)).collect::<Result<Vec<_>, _>>()?;
-            Ok::<_, Refusal>(format!("{name}({})", texts.join(", ")))
+            Ok::<_, Untranslatable>(format!("{name}({})", texts.join(", ")))
         };
         let (kind, sql) = match (name, arguments) {
             // Queries and ON CONFLICT find the index by this call.
             ("lower" | "upper", [value]) if self.context.place == ExprUse::IndexKey && value.is_nocase => {
-                (Kind::Text, format!("{name}({})", value.sql))
+                (ValueKind::Text, format!("{name}({})", value.sql))
             }
-            ("lower" | "upper", [_]) if self.context.place == ExprUse::IndexKey => (Kind::Text, call(name)?),
-            ("lower", [value]) => (Kind::Text, format!("translate({}, {UPPER}, {LOWER})", self.text(value)?)),
-            ("upper", [value]) => (Kind::Text, format!("translate({}, {LOWER}, {UPPER})", self.text(value)?)),
-            ("length", [value]) if value.kind == Kind::Blob => (Kind::Integer, format!("length({})", value.sql)),
-            ("length", [_]) => (Kind::Integer, call(name)?),
-            ("instr", [_, _]) => (Kind::Integer, call("strpos")?),
-            ("trim", [_] | [_, _]) => (Kind::Text, call("btrim")?),
-            ("ltrim" | "rtrim", [_] | [_, _]) => (Kind::Text, call(name)?),
-            ("replace", [_, old, _]) if old.as_text().is_some_and(|old| !old.is_empty()) => (Kind::Text, call(name)?),
+            ("lower" | "upper", [_]) if self.context.place == ExprUse::IndexKey => (ValueKind::Text, call(name)?),
+            ("lower", [value]) => (ValueKind::Text, format!("translate({}, {UPPER}, {LOWER})", self.text(value)?)),
+            ("upper", [value]) => (ValueKind::Text, format!("translate({}, {LOWER}, {UPPER})", self.text(value)?)),
+            ("length", [value]) if value.kind == ValueKind::Blob => {
+                (ValueKind::Integer, format!("length({})", value.sql))
+            }
+            ("length", [_]) => (ValueKind::Integer, call(name)?),
+            ("instr", [_, _]) => (ValueKind::Integer, call("strpos")?),
+            ("trim", [_] | [_, _]) => (ValueKind::Text, call("btrim")?),
+            ("ltrim" | "rtrim", [_] | [_, _]) => (ValueKind::Text, call(name)?),
+            ("replace", [_, old, _]) if old.as_text().is_some_and(|old| !old.is_empty()) => {
+                (ValueKind::Text, call(name)?)
+            }
             // With nothing to look for, SQLite returns the first argument as it is, even if the third is NULL.
             ("replace", [value, old, _]) => {
                 if value.kind.is_number() {
                     self.doubt("replace of the empty text in a number gives a text");
                 }
                 let (value, old) = (self.text(value)?, self.text(old)?);
-                (Kind::Text, format!("CASE WHEN {old} = '' THEN {value} ELSE {} END", call(name)?))
+                (ValueKind::Text, format!("CASE WHEN {old} = '' THEN {value} ELSE {} END", call(name)?))
             }
-            ("unicode", [value]) => (Kind::Integer, format!("ascii(nullif({}, ''))", self.text(value)?)),
+            ("unicode", [value]) => (ValueKind::Integer, format!("ascii(nullif({}, ''))", self.text(value)?)),
             ("char", [code]) => {
                 if !matches!(code.as_integer(), Some(1..0xd800 | 0xe000..=0x10ffff)) {
                     self.doubt("char gives NULL for NULL, and fails for a number that is no character");
                 }
-                (Kind::Text, format!("chr({}::int)", self.integer(code)?))
+                (ValueKind::Text, format!("chr({}::int)", self.integer(code)?))
             }
             ("concat", [_, ..]) | ("concat_ws", [_, _, ..]) => {
                 self.doubt(format!("{name} is PostgreSQL's, which has not been compared with SQLite's"));
-                (Kind::Text, call(name)?)
+                (ValueKind::Text, call(name)?)
             }
             _ => return Err(format!("SQLite's function {name} has no translation")),
         };
@@ -93,11 +97,11 @@ impl Scope<'_> {
     }
 
     /// A negative start counts from the end, and a negative length takes the characters before the start.
-    fn substr(&self, value: &Expr, start: &Expr, length: Option<&Expr>) -> Result<Expr, Refusal> {
+    fn substr(&self, value: &Expr, start: &Expr, length: Option<&Expr>) -> Result<Expr, Untranslatable> {
         let (kind, whole) = match value.kind {
             // SQLite takes an empty blob for NULL here.
-            Kind::Blob => (Kind::Blob, format!("nullif({}, '')", value.sql)),
-            _ => (Kind::Text, self.text(value)?),
+            ValueKind::Blob => (ValueKind::Blob, format!("nullif({}, '')", value.sql)),
+            _ => (ValueKind::Text, self.text(value)?),
         };
         let int = |value: &Expr| match value.as_integer() {
             Some(_) => Ok(value.sql.clone()),
@@ -106,7 +110,7 @@ impl Scope<'_> {
         let place = int(start)?;
         let first = match start.as_integer() {
             Some(0..) => place,
-            Some(back) if length.is_none() && kind == Kind::Text => {
+            Some(back) if length.is_none() && kind == ValueKind::Text => {
                 return Ok(Expr::new(kind, format!("right({whole}, {})", back.unsigned_abs())));
             }
             Some(_) => format!("length({whole}) + 1 + {place}"),
@@ -120,12 +124,12 @@ impl Scope<'_> {
         Ok(Expr::new(kind, format!("substr({whole}, {first}{rest})")))
     }
 
-    pub fn coalesce(&self, values: &[Expr]) -> Result<Expr, Refusal> {
+    pub fn coalesce(&self, values: &[Expr]) -> Result<Expr, Untranslatable> {
         let (kind, values) = self.unify(values)?;
         Ok(Expr::new(kind, format!("coalesce({})", values.join(", "))))
     }
 
-    fn nullif(&self, value: &Expr, other: &Expr) -> Result<Expr, Refusal> {
+    fn nullif(&self, value: &Expr, other: &Expr) -> Result<Expr, Untranslatable> {
         let (left, right) = self.align(&value.without_affinity(), &other.without_affinity())?;
         if left == value.sql
             && value.kind == other.kind
@@ -138,13 +142,13 @@ impl Scope<'_> {
     }
 
     /// `min` and `max` of several arguments are NULL if any of them is.
-    fn extreme(&self, name: &str, arguments: &[Expr]) -> Result<Expr, Refusal> {
+    fn extreme(&self, name: &str, arguments: &[Expr]) -> Result<Expr, Untranslatable> {
         let (kind, values) = self.unify(arguments)?;
         if arguments.iter().any(|value| value.is_nocase) {
             self.doubt(format!("{name} of several arguments ignores the collation NOCASE"));
-        } else if kind == Kind::Scaled {
+        } else if kind == ValueKind::Scaled {
             // Between 1 and 1.0, SQLite's choice depends on their order.
-            let reals = values.iter().map(|value| Expr::new(Kind::Widened, format!("{value}::float8")));
+            let reals = values.iter().map(|value| Expr::new(ValueKind::Widened, format!("{value}::float8")));
             return self.extreme(name, &reals.collect::<Vec<_>>());
         }
         let (function, values) = (if name == "min" { "least" } else { "greatest" }, values.join(", "));
@@ -153,7 +157,7 @@ impl Scope<'_> {
     }
 
     /// Translates `->` and `->>` before a label, an index, or a path such as `$.a[0]`.
-    pub fn json_member(&self, document: &Expr, operator: &str, path: &Expr) -> Result<Expr, Refusal> {
+    pub fn json_member(&self, document: &Expr, operator: &str, path: &Expr) -> Result<Expr, Untranslatable> {
         let steps: Vec<String> = match (path.as_integer(), path.as_text()) {
             (Some(index @ 0..), _) => vec![format!("'{index}'")],
             (_, Some(path)) if !path.contains(['"', '#']) && path != "$" => path
@@ -166,6 +170,9 @@ impl Scope<'_> {
         };
         self.doubt(format!("{operator} gives a text as the document spells it, also for a number or a truth value"));
         let function = if operator == "->" { "json_extract_path" } else { "json_extract_path_text" };
-        Ok(Expr::new(Kind::Text, format!("{function}({}::json, {})::text", self.text(document)?, steps.join(", "))))
+        Ok(Expr::new(
+            ValueKind::Text,
+            format!("{function}({}::json, {})::text", self.text(document)?, steps.join(", ")),
+        ))
     }
 }

@@ -7,7 +7,7 @@
 //! ```
 //! One pass parses and translates. Each part becomes an `Expr`, which knows the storage class, affinity and collation
 //! that it has in SQLite. A part has one of three outcomes: SQL that `shell/tests/import/seeded.rs` shows to be equal,
-//! SQL with a doubt that says how it may differ, or a [`Refusal`].
+//! SQL with a doubt that says how it may differ, or a [`Untranslatable`].
 //!
 //! | file | job |
 //! |---|---|
@@ -41,10 +41,10 @@ pub use scope::Relation;
 use super::lex::Token;
 use super::schema::{Column, View};
 use crate::render::quoted;
-use scope::{Context, ExprUse, Scope};
+use scope::{ExprUse, Scope, TranslationContext};
 
 /// Why there is no translation.
-pub type Refusal = String;
+pub type Untranslatable = String;
 
 /// SQL, and the ways in which its result may differ from SQLite's.
 #[derive(Clone, Debug)]
@@ -65,35 +65,39 @@ impl Translation {
 }
 
 /// The condition of a check.
-pub fn check(table: &Relation, tokens: &[Token]) -> Result<Translation, Refusal> {
+pub fn check(table: &Relation, tokens: &[Token]) -> Result<Translation, Untranslatable> {
     in_table(table, ExprUse::Query, |scope| scope.truth(&scope.whole(tokens)?))
 }
 
 /// The condition of a partial index.
-pub fn index_condition(table: &Relation, tokens: &[Token]) -> Result<Translation, Refusal> {
+pub fn index_condition(table: &Relation, tokens: &[Token]) -> Result<Translation, Untranslatable> {
     in_table(table, ExprUse::Stored, |scope| scope.truth(&scope.whole(tokens)?))
 }
 
 /// An expression in the key of an index.
-pub fn index_key(table: &Relation, tokens: &[Token]) -> Result<Translation, Refusal> {
+pub fn index_key(table: &Relation, tokens: &[Token]) -> Result<Translation, Untranslatable> {
     in_table(table, ExprUse::IndexKey, |scope| Ok(scope.key(&scope.whole(tokens)?)))
 }
 
 /// The default of a column.
-pub fn default(column: &Column, tokens: &[Token]) -> Result<Translation, Refusal> {
+pub fn default(column: &Column, tokens: &[Token]) -> Result<Translation, Untranslatable> {
     in_table(&Relation::default(), ExprUse::Query, |scope| scope.default_of(column, tokens))
 }
 
 /// The type and the expression of a generated column.
-pub fn generated(table: &Relation, column: &Column, tokens: &[Token]) -> Result<(&'static str, Translation), Refusal> {
-    let context = Context::new(&[], ExprUse::Stored);
+pub fn generated(
+    table: &Relation,
+    column: &Column,
+    tokens: &[Token],
+) -> Result<(&'static str, Translation), Untranslatable> {
+    let context = TranslationContext::new(&[], ExprUse::Stored);
     let value = Scope::of_table(&context, table).generated(column, tokens)?;
     Ok((value.type_name(), context.finish(value.sql)))
 }
 
 /// The statement that creates a view, and the view as later ones see it.
-pub fn view(view: &View, known: &[Relation]) -> Result<(Translation, Relation), Refusal> {
-    let context = Context::new(known, ExprUse::Query);
+pub fn view(view: &View, known: &[Relation]) -> Result<(Translation, Relation), Untranslatable> {
+    let context = TranslationContext::new(known, ExprUse::Query);
     let query = Scope::new(&context).query(&view.query, None)?;
     let relation = Relation::of_query(&view.name, &view.columns, &query.fields)?;
     let sql = format!("CREATE VIEW {} ({}) AS {}", quoted(&view.name), relation.column_list(), query.sql);
@@ -103,9 +107,9 @@ pub fn view(view: &View, known: &[Relation]) -> Result<(Translation, Relation), 
 fn in_table(
     table: &Relation,
     place: ExprUse,
-    translate: impl FnOnce(&Scope<'_>) -> Result<String, Refusal>,
-) -> Result<Translation, Refusal> {
-    let context = Context::new(&[], place);
+    translate: impl FnOnce(&Scope<'_>) -> Result<String, Untranslatable>,
+) -> Result<Translation, Untranslatable> {
+    let context = TranslationContext::new(&[], place);
     let sql = translate(&Scope::of_table(&context, table))?;
     Ok(context.finish(sql))
 }

@@ -1,7 +1,7 @@
 //! The grammar of expressions, with SQLite's precedence. PostgreSQL's differs, so each operator gets parentheses.
 
-use super::Refusal;
-use super::expr::{Collation, Expr, Kind};
+use super::Untranslatable;
+use super::expr::{Collation, Expr, ValueKind};
 use super::query::is_query;
 use super::scope::{ExprUse, Scope};
 use crate::import::lex::{Cursor, Token, list};
@@ -40,22 +40,22 @@ const OPERATORS: [(Level, &[&str]); 11] = [
 
 impl Scope<'_> {
     /// Translates tokens that are one expression.
-    pub fn whole(&self, tokens: &[Token]) -> Result<Expr, Refusal> {
+    pub fn whole(&self, tokens: &[Token]) -> Result<Expr, Untranslatable> {
         let mut cursor = Cursor(tokens);
         let value = self.expression(&mut cursor)?;
         finish(&cursor).map(|()| value)
     }
 
-    pub fn expressions(&self, tokens: &[Token]) -> Result<Vec<Expr>, Refusal> {
+    pub fn expressions(&self, tokens: &[Token]) -> Result<Vec<Expr>, Untranslatable> {
         list(tokens).map(|item| self.whole(item)).collect()
     }
 
-    pub fn expression(&self, cursor: &mut Cursor<'_>) -> Result<Expr, Refusal> {
+    pub fn expression(&self, cursor: &mut Cursor<'_>) -> Result<Expr, Untranslatable> {
         self.above(Level::Any, cursor)
     }
 
     /// Reads an operand, and the operators that bind more tightly than `floor`.
-    fn above(&self, floor: Level, cursor: &mut Cursor<'_>) -> Result<Expr, Refusal> {
+    fn above(&self, floor: Level, cursor: &mut Cursor<'_>) -> Result<Expr, Untranslatable> {
         self.descend(|| {
             let (mut left, mut previous) = (self.prefixed(cursor)?, "");
             loop {
@@ -75,7 +75,7 @@ impl Scope<'_> {
         })
     }
 
-    fn prefixed(&self, cursor: &mut Cursor<'_>) -> Result<Expr, Refusal> {
+    fn prefixed(&self, cursor: &mut Cursor<'_>) -> Result<Expr, Untranslatable> {
         if let [Token::Symbol("-"), Token::Number(_), ..] = cursor.0 {
             return constant(cursor.0.split_off(..2).unwrap_or_default());
         }
@@ -83,16 +83,24 @@ impl Scope<'_> {
         let operand = self.above(if operator == "NOT" { Level::Not } else { Level::Collate }, cursor)?;
         match operator {
             "NOT" => Ok(not(&self.truth(&operand)?)),
-            "-" if self.context.place == ExprUse::IndexKey && matches!(operand.kind, Kind::Integer | Kind::Real) => {
+            "-" if self.context.place == ExprUse::IndexKey
+                && matches!(operand.kind, ValueKind::Integer | ValueKind::Real) =>
+            {
                 Ok(Expr::new(operand.kind, format!("(- {})", operand.sql)))
             }
             "-" => self.arithmetic(&Expr::of_value(Value::Integer(0))?, "-", &operand),
-            "~" => Ok(Expr::new(Kind::Integer, format!("(~ {})", self.integer(&operand)?))),
+            "~" => Ok(Expr::new(ValueKind::Integer, format!("(~ {})", self.integer(&operand)?))),
             _ => Ok(operand.without_affinity()),
         }
     }
 
-    fn infix(&self, left: &Expr, operator: &str, level: Level, cursor: &mut Cursor<'_>) -> Result<Expr, Refusal> {
+    fn infix(
+        &self,
+        left: &Expr,
+        operator: &str,
+        level: Level,
+        cursor: &mut Cursor<'_>,
+    ) -> Result<Expr, Untranslatable> {
         if let Some(positive) = operator.strip_prefix("NOT ").filter(|rest| *rest != "NULL") {
             return Ok(not(&self.infix(left, positive, level, cursor)?.sql));
         }
@@ -128,18 +136,18 @@ impl Scope<'_> {
             "COLLATE" => return self.collate(left, &cursor.name().unwrap_or_default()),
             _ => return Err(format!("SQLite's operator {operator} has no translation")),
         };
-        Ok(Expr::new(Kind::Boolean, condition))
+        Ok(Expr::new(ValueKind::Boolean, condition))
     }
 
-    fn concat(&self, left: &Expr, right: &Expr) -> Result<Expr, Refusal> {
-        if left.kind == Kind::Blob && right.kind == Kind::Blob {
+    fn concat(&self, left: &Expr, right: &Expr) -> Result<Expr, Untranslatable> {
+        if left.kind == ValueKind::Blob && right.kind == ValueKind::Blob {
             self.doubt("|| of two blobs gives a blob, where SQLite has a text");
-            return Ok(Expr::new(Kind::Blob, format!("({} || {})", left.sql, right.sql)));
+            return Ok(Expr::new(ValueKind::Blob, format!("({} || {})", left.sql, right.sql)));
         }
-        Ok(Expr::new(Kind::Text, format!("({} || {})", self.text(left)?, self.text(right)?)))
+        Ok(Expr::new(ValueKind::Text, format!("({} || {})", self.text(left)?, self.text(right)?)))
     }
 
-    fn primary(&self, cursor: &mut Cursor<'_>) -> Result<Expr, Refusal> {
+    fn primary(&self, cursor: &mut Cursor<'_>) -> Result<Expr, Untranslatable> {
         let dots = cursor.0.iter().skip(1).step_by(2).take_while(|token| token.is(".")).count();
         let tokens = cursor.0.split_off(..2 * dots + 1).ok_or("an expression is incomplete")?;
         match tokens {
@@ -147,7 +155,7 @@ impl Scope<'_> {
             [word] if word.is("case") => self.case(cursor),
             [word] if word.is("null") => constant(tokens),
             [word] if word.is_any(&["true", "false"]) && self.field(tokens).is_none() => {
-                Ok(Expr { kind: Kind::Boolean, sql: word.is("true").to_string(), ..constant(tokens)? })
+                Ok(Expr { kind: ValueKind::Boolean, sql: word.is("true").to_string(), ..constant(tokens)? })
             }
             [word] if word.is_any(&["current_date", "current_time", "current_timestamp"]) => {
                 let name = word.name().unwrap_or_default();
@@ -162,13 +170,13 @@ impl Scope<'_> {
         }
     }
 
-    fn parenthesized(&self, inner: &[Token]) -> Result<Expr, Refusal> {
+    fn parenthesized(&self, inner: &[Token]) -> Result<Expr, Untranslatable> {
         if !is_query(inner) {
             return match &self.expressions(inner)?[..] {
                 [value] => Ok(value.clone()),
                 values => {
                     let values: Vec<&str> = values.iter().map(|value| &*value.sql).collect();
-                    Ok(Expr::new(Kind::Row, format!("({})", values.join(", "))))
+                    Ok(Expr::new(ValueKind::Row, format!("({})", values.join(", "))))
                 }
             };
         }
@@ -179,13 +187,13 @@ impl Scope<'_> {
         } else {
             format!("({} LIMIT 1)", query.sql)
         };
-        let [field] = &query.fields[..] else { return Ok(Expr::new(Kind::Row, sql)) };
+        let [field] = &query.fields[..] else { return Ok(Expr::new(ValueKind::Row, sql)) };
         let value = self.operand(field);
         let sql = if value.is_nocase { sql + "::text" } else { sql };
         Ok(Expr { collation: Collation::None, is_nocase: false, name: value.name.clone(), ..value.renamed(sql) })
     }
 
-    fn case(&self, cursor: &mut Cursor<'_>) -> Result<Expr, Refusal> {
+    fn case(&self, cursor: &mut Cursor<'_>) -> Result<Expr, Untranslatable> {
         let has_subject = !cursor.0.first().is_some_and(|word| word.is("when"));
         let subject = has_subject.then(|| self.expression(cursor)).transpose()?;
         let (mut conditions, mut results) = (Vec::new(), Vec::new());
@@ -205,7 +213,7 @@ impl Scope<'_> {
     }
 
     /// A `CASE`; a result beyond the conditions is that of `ELSE`.
-    pub fn choice(&self, conditions: &[String], results: &[Expr]) -> Result<Expr, Refusal> {
+    pub fn choice(&self, conditions: &[String], results: &[Expr]) -> Result<Expr, Untranslatable> {
         let (kind, results) = self.unify(results)?;
         let branch = |(at, result): (usize, &String)| match conditions.get(at) {
             Some(condition) => format!("WHEN {condition} THEN {result}"),
@@ -217,19 +225,19 @@ impl Scope<'_> {
 }
 
 fn not(condition: &str) -> Expr {
-    Expr::new(Kind::Boolean, format!("(NOT {condition})"))
+    Expr::new(ValueKind::Boolean, format!("(NOT {condition})"))
 }
 
-fn constant(tokens: &[Token]) -> Result<Expr, Refusal> {
+fn constant(tokens: &[Token]) -> Result<Expr, Untranslatable> {
     Expr::of_value(Value::of(tokens).ok_or("it holds a malformed number or a misplaced symbol")?)
 }
 
-pub fn expect(cursor: &mut Cursor<'_>, word: &str) -> Result<(), Refusal> {
+pub fn expect(cursor: &mut Cursor<'_>, word: &str) -> Result<(), Untranslatable> {
     if cursor.eat(word) { Ok(()) } else { Err(format!("{word} is missing")) }
 }
 
 /// Refuses the tokens that the grammar has left over.
-pub fn finish(cursor: &Cursor<'_>) -> Result<(), Refusal> {
+pub fn finish(cursor: &Cursor<'_>) -> Result<(), Untranslatable> {
     match cursor.0.first() {
         None => Ok(()),
         Some(Token::Word(word)) => Err(format!("{word} has no translation in this place")),

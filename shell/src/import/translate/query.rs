@@ -1,7 +1,7 @@
 //! The grammar of queries. `FROM` is read first, since the result columns need the kinds of its columns.
 
-use super::Refusal;
-use super::expr::{Affinity, Expr, Kind};
+use super::Untranslatable;
+use super::expr::{Affinity, Expr, ValueKind};
 use super::from::alias;
 use super::parse::{expect, finish};
 use super::scope::{Field, Relation, Scope};
@@ -14,10 +14,10 @@ const COMPOUNDS: [&str; 4] = ["UNION ALL", "UNION", "INTERSECT", "EXCEPT"];
 const CLAUSES: [&str; 10] =
     ["from", "where", "group", "having", "window", "union", "intersect", "except", "order", "limit"];
 /// SQLite's limits.
-const MOST_COLUMNS: usize = 2000;
-const MOST_SELECTS: usize = 500;
+const MAX_COLUMNS: usize = 2000;
+const MAX_SELECTS: usize = 500;
 /// Maximum number of times that a recursive query is translated.
-const MOST_ROUNDS: usize = 4;
+const MAX_ROUNDS: usize = 4;
 
 pub struct Query {
     pub sql: String,
@@ -43,7 +43,7 @@ pub fn is_query(tokens: &[Token]) -> bool {
 }
 
 impl Scope<'_> {
-    pub fn query(&self, tokens: &[Token], head: Option<Head<'_>>) -> Result<Query, Refusal> {
+    pub fn query(&self, tokens: &[Token], head: Option<Head<'_>>) -> Result<Query, Untranslatable> {
         self.descend(|| {
             let (mut scope, mut cursor) = (self.inner(), Cursor(tokens));
             let with = scope.with(&mut cursor)?;
@@ -67,7 +67,7 @@ impl Scope<'_> {
         })
     }
 
-    fn with(&mut self, cursor: &mut Cursor<'_>) -> Result<String, Refusal> {
+    fn with(&mut self, cursor: &mut Cursor<'_>) -> Result<String, Untranslatable> {
         if !cursor.eat("with") {
             return Ok(String::new());
         }
@@ -97,9 +97,14 @@ impl Scope<'_> {
 
     /// Translates a recursive query repeatedly, until the kinds of its result equal the kinds that it reads. The first
     /// round, `query`, assumed those of the non-recursive part.
-    fn recursive(&self, tokens: &[Token], (name, columns): Head<'_>, mut query: Query) -> Result<Query, Refusal> {
+    fn recursive(
+        &self,
+        tokens: &[Token],
+        (name, columns): Head<'_>,
+        mut query: Query,
+    ) -> Result<Query, Untranslatable> {
         let kinds = |query: &Query| query.fields.iter().map(|field| field.value.kind).collect::<Vec<_>>();
-        for _ in 0..MOST_ROUNDS {
+        for _ in 0..MAX_ROUNDS {
             let mut scope = self.inner();
             scope.defined.push(Relation::of_query(name, columns, &query.fields)?);
             let before = std::mem::replace(&mut query, scope.query(tokens, None)?);
@@ -110,7 +115,7 @@ impl Scope<'_> {
         Err(format!("the types of {} change with each step", quoted(name)))
     }
 
-    fn select(&mut self, operator: &'static str, cursor: &mut Cursor<'_>) -> Result<Vec<Select>, Refusal> {
+    fn select(&mut self, operator: &'static str, cursor: &mut Cursor<'_>) -> Result<Vec<Select>, Untranslatable> {
         if cursor.eat("values") {
             return self.values(operator, clause(cursor));
         }
@@ -145,7 +150,7 @@ impl Scope<'_> {
 
     /// The keys of `GROUP BY` that the translation of an operator would split up, so that the database would not
     /// recognize them in a result.
-    fn divisible_keys(&self, tokens: &[Token], fields: &[Field]) -> Result<Vec<String>, Refusal> {
+    fn divisible_keys(&self, tokens: &[Token], fields: &[Field]) -> Result<Vec<String>, Untranslatable> {
         let keys = self.expressions(tokens)?;
         let keys =
             keys.iter().map(|key| key.as_integer().and_then(|it| at_place(fields, it)).map_or(key, |it| &it.value));
@@ -153,7 +158,7 @@ impl Scope<'_> {
     }
 
     /// The rows of `VALUES`; those after the first have a comma as their operator.
-    fn values(&self, operator: &'static str, rows: &[Token]) -> Result<Vec<Select>, Refusal> {
+    fn values(&self, operator: &'static str, rows: &[Token]) -> Result<Vec<Select>, Untranslatable> {
         let row = |(at, row): (usize, &[Token])| {
             let values = self.expressions(Cursor(row).group().ok_or("a row of VALUES lacks its parentheses")?)?;
             let field = |(value, place)| Field { name: format!("column{place}"), value, ..Field::default() };
@@ -169,7 +174,7 @@ impl Scope<'_> {
     }
 
     /// Translates the result columns, and makes their aliases known.
-    fn results(&mut self, tokens: &[Token]) -> Result<Vec<Field>, Refusal> {
+    fn results(&mut self, tokens: &[Token]) -> Result<Vec<Field>, Untranslatable> {
         let (mut fields, mut aliases) = (Vec::new(), Vec::new());
         for item in list(tokens) {
             match item {
@@ -190,7 +195,7 @@ impl Scope<'_> {
                     fields.push(field);
                 }
             }
-            if fields.len() > MOST_COLUMNS {
+            if fields.len() > MAX_COLUMNS {
                 return Err("it has too many columns".to_owned());
             }
         }
@@ -199,7 +204,7 @@ impl Scope<'_> {
     }
 
     /// One result column, and whether it has an alias.
-    fn result(&self, item: &[Token]) -> Result<(Field, bool), Refusal> {
+    fn result(&self, item: &[Token]) -> Result<(Field, bool), Untranslatable> {
         // A column that is only passed through causes no warning yet.
         let name = match item {
             [name @ .., word, _] if word.is("as") => name,
@@ -224,7 +229,7 @@ impl Scope<'_> {
     }
 
     /// A term of `GROUP BY` or `ORDER BY`: a number in it is the place of a result column.
-    fn term(&self, value: Expr, tokens: &[Token], fields: &[Field]) -> Result<String, Refusal> {
+    fn term(&self, value: Expr, tokens: &[Token], fields: &[Field]) -> Result<String, Untranslatable> {
         let is_place = self.field(tokens).is_none();
         match value.as_integer().filter(|_| is_place) {
             Some(place) => {
@@ -243,7 +248,7 @@ impl Scope<'_> {
         }
     }
 
-    fn order_by(&self, tokens: &[Token], selects: &[Select]) -> Result<String, Refusal> {
+    fn order_by(&self, tokens: &[Token], selects: &[Select]) -> Result<String, Untranslatable> {
         let fields = selects.last().map_or(&[][..], |select| &select.fields);
         let term = |tokens: &[Token]| {
             let mut cursor = Cursor(tokens);
@@ -274,7 +279,7 @@ impl Scope<'_> {
         Some(found)
     }
 
-    fn limit(&self, cursor: &mut Cursor<'_>) -> Result<String, Refusal> {
+    fn limit(&self, cursor: &mut Cursor<'_>) -> Result<String, Untranslatable> {
         if !cursor.eat("limit") {
             return Ok(String::new());
         }
@@ -292,9 +297,9 @@ impl Scope<'_> {
     }
 
     /// Joins the parts of a query from left to right; PostgreSQL would take `INTERSECT` first.
-    fn compound(&self, mut selects: Vec<Select>) -> Result<(String, Vec<Field>), Refusal> {
+    fn compound(&self, mut selects: Vec<Select>) -> Result<(String, Vec<Field>), Untranslatable> {
         let compares = selects.iter().any(|select| !matches!(select.operator, "" | "," | "UNION ALL"));
-        if selects.iter().filter(|select| select.operator != ",").count() > MOST_SELECTS {
+        if selects.iter().filter(|select| select.operator != ",").count() > MAX_SELECTS {
             return Err("it joins too many queries".to_owned());
         }
         for field in selects.iter().filter(|select| select.is_distinct || compares).flat_map(|select| &select.fields) {
@@ -323,7 +328,7 @@ impl Scope<'_> {
     }
 
     /// Converts each column of all parts to one kind. The first part gives the column its name, affinity and collation.
-    fn unify_columns(&self, selects: &mut [Select]) -> Result<(), Refusal> {
+    fn unify_columns(&self, selects: &mut [Select]) -> Result<(), Untranslatable> {
         let width = selects.first().map_or(0, |first| first.fields.len());
         if selects.iter().any(|select| select.fields.len() != width) {
             return Err("the parts of a query differ in their number of columns".to_owned());
@@ -332,12 +337,12 @@ impl Scope<'_> {
             let values: Vec<Expr> = selects.iter().map(|select| select.fields[at].value.clone()).collect();
             let doubt = selects.iter().find_map(|select| select.fields[at].doubt.clone());
             let (kind, converted) = self.unify(&values)?;
-            let (affinity, is_nocase) = (values[0].affinity, values[0].is_nocase && kind == Kind::Text);
+            let (affinity, is_nocase) = (values[0].affinity, values[0].is_nocase && kind == ValueKind::Text);
             let (is_ascii, is_iso) = (values.iter().all(|it| it.is_ascii), values.iter().all(|it| it.is_iso));
             for (select, sql) in selects.iter_mut().zip(converted) {
                 let field = &mut select.fields[at];
                 // The parts of a recursive query must have the very same type.
-                let is_narrow = kind == Kind::Integer && field.value.affinity != Affinity::Number;
+                let is_narrow = kind == ValueKind::Integer && field.value.affinity != Affinity::Number;
                 let cast = if is_nocase {
                     "::citext"
                 } else if is_narrow {

@@ -1,7 +1,7 @@
 //! The names that an expression may use. SQLite ignores their case; here each is spelled as it was declared.
 
 use super::expr::Expr;
-use super::{Refusal, Translation};
+use super::{Translation, Untranslatable};
 use crate::import::lex::Token;
 use crate::import::value::Value;
 use crate::render::quoted;
@@ -9,9 +9,9 @@ use std::cell::{Cell, RefCell};
 use std::collections::BTreeSet;
 
 /// Maximum nesting of expressions and queries.
-const DEEPEST: usize = 200;
+const MAX_DEPTH: usize = 200;
 /// Maximum bytes of SQL for one expression, and for all parts of a definition together.
-const LONGEST: usize = 1 << 20;
+const MAX_SQL_BYTES: usize = 1 << 20;
 const BUDGET: usize = 64 << 20;
 
 /// The names of the column that SQLite adds to a table.
@@ -47,7 +47,7 @@ pub struct Relation {
 
 impl Relation {
     /// The result of a query, whose columns get `names` unless that is empty.
-    pub(super) fn of_query(name: &str, names: &[String], results: &[Field]) -> Result<Relation, Refusal> {
+    pub(super) fn of_query(name: &str, names: &[String], results: &[Field]) -> Result<Relation, Untranslatable> {
         if !names.is_empty() && names.len() != results.len() {
             return Err(format!("{} names {} of {} columns", quoted(name), names.len(), results.len()));
         }
@@ -97,7 +97,7 @@ pub enum ExprUse {
 }
 
 /// The state of one translation.
-pub struct Context<'a> {
+pub struct TranslationContext<'a> {
     known: &'a [Relation],
     pub place: ExprUse,
     doubts: RefCell<BTreeSet<String>>,
@@ -106,9 +106,9 @@ pub struct Context<'a> {
     subqueries: Cell<usize>,
 }
 
-impl Context<'_> {
-    pub fn new(known: &[Relation], place: ExprUse) -> Context<'_> {
-        Context {
+impl TranslationContext<'_> {
+    pub fn new(known: &[Relation], place: ExprUse) -> TranslationContext<'_> {
+        TranslationContext {
             known,
             place,
             doubts: RefCell::default(),
@@ -125,7 +125,7 @@ impl Context<'_> {
 
 /// The names of one query, or of one table.
 pub struct Scope<'a> {
-    pub context: &'a Context<'a>,
+    pub context: &'a TranslationContext<'a>,
     outer: Option<&'a Scope<'a>>,
     /// The queries of `WITH`.
     pub defined: Vec<Relation>,
@@ -138,11 +138,11 @@ pub struct Scope<'a> {
 }
 
 impl<'a> Scope<'a> {
-    pub fn new(context: &'a Context<'a>) -> Scope<'a> {
+    pub fn new(context: &'a TranslationContext<'a>) -> Scope<'a> {
         Scope { context, outer: None, defined: Vec::new(), sources: Vec::new(), aliases: Vec::new(), keys: Vec::new() }
     }
 
-    pub fn of_table(context: &'a Context<'a>, table: &Relation) -> Scope<'a> {
+    pub fn of_table(context: &'a TranslationContext<'a>, table: &Relation) -> Scope<'a> {
         Scope { sources: vec![table.clone()], ..Scope::new(context) }
     }
 
@@ -156,9 +156,9 @@ impl<'a> Scope<'a> {
     }
 
     /// Counts generated SQL against the size limit.
-    pub fn spend(&self, sql: &str) -> Result<(), Refusal> {
+    pub fn spend(&self, sql: &str) -> Result<(), Untranslatable> {
         self.context.spent.set(self.context.spent.get() + sql.len());
-        if sql.len() > LONGEST || self.context.spent.get() > BUDGET {
+        if sql.len() > MAX_SQL_BYTES || self.context.spent.get() > BUDGET {
             return Err("its translation is too long".to_owned());
         }
         Ok(())
@@ -173,9 +173,9 @@ impl<'a> Scope<'a> {
         std::iter::successors(Some(self), |scope| scope.outer)
     }
 
-    pub fn descend<T>(&self, step: impl FnOnce() -> Result<T, Refusal>) -> Result<T, Refusal> {
+    pub fn descend<T>(&self, step: impl FnOnce() -> Result<T, Untranslatable>) -> Result<T, Untranslatable> {
         let depth = self.context.depth.get();
-        if depth == DEEPEST {
+        if depth == MAX_DEPTH {
             return Err("it nests too deeply".to_owned());
         }
         self.context.depth.set(depth + 1);
@@ -184,7 +184,7 @@ impl<'a> Scope<'a> {
         result
     }
 
-    pub fn relation(&self, name: &str) -> Result<&Relation, Refusal> {
+    pub fn relation(&self, name: &str) -> Result<&Relation, Untranslatable> {
         let mut relations = self.levels().flat_map(|scope| &scope.defined).chain(self.context.known);
         relations
             .find(|it| it.name.eq_ignore_ascii_case(name))
@@ -220,7 +220,7 @@ impl<'a> Scope<'a> {
     }
 
     /// The value of a name with its qualifiers.
-    pub fn name(&self, tokens: &[Token]) -> Result<Expr, Refusal> {
+    pub fn name(&self, tokens: &[Token]) -> Result<Expr, Untranslatable> {
         if let Some(field) = self.field(tokens) {
             return Ok(self.operand(&field));
         }

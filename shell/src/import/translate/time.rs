@@ -1,8 +1,8 @@
 //! Dates and times. SQLite keeps them as texts in UTC; here they are computed as `timestamp`, and become texts only on
 //! demand.
 
-use super::Refusal;
-use super::expr::{Expr, Kind};
+use super::Untranslatable;
+use super::expr::{Expr, ValueKind};
 use super::scope::{ExprUse, Scope};
 use crate::import::spelling::Spelling;
 use crate::import::types::Type;
@@ -29,29 +29,29 @@ const FIELDS: [(char, &str, &str, u8); 7] = [
 ];
 
 impl Scope<'_> {
-    pub fn time_function(&self, name: &str, arguments: &[Expr]) -> Result<Expr, Refusal> {
+    pub fn time_function(&self, name: &str, arguments: &[Expr]) -> Result<Expr, Untranslatable> {
         if let ("strftime", [format, arguments @ ..]) = (name, arguments) {
             let format = format.as_text().ok_or("strftime with a computed format has no translation")?;
             return self.strftime(format, &self.modified(arguments)?);
         }
         let time = self.modified(arguments)?;
-        let parsed = |ty: Type, sql: String| Expr::new(Kind::Parsed(ty, Spelling::usual(ty)), sql);
+        let parsed = |ty: Type, sql: String| Expr::new(ValueKind::Parsed(ty, Spelling::usual(ty)), sql);
         Ok(match name {
             "date" => parsed(Type::Date, format!("{time}::date")),
             "time" => parsed(Type::Time, format!("date_trunc('second', {time})::time")),
             "datetime" => parsed(Type::Timestamp, format!("date_trunc('second', {time})")),
-            "unixepoch" => Expr::new(Kind::Integer, whole_field("epoch", &time)),
+            "unixepoch" => Expr::new(ValueKind::Integer, whole_field("epoch", &time)),
             // SQLite counts milliseconds from noon of the first Julian day.
             "julianday" => {
                 let milliseconds = format!("(round(extract(epoch FROM {time}) * 1000) + 210866760000000)");
-                Expr::new(Kind::Real, format!("({milliseconds}::float8 / 86400000)"))
+                Expr::new(ValueKind::Real, format!("({milliseconds}::float8 / 86400000)"))
             }
             _ => return Err(format!("{name} lacks its arguments")),
         })
     }
 
     /// The `timestamp` of a time value with its modifiers.
-    fn modified(&self, arguments: &[Expr]) -> Result<String, Refusal> {
+    fn modified(&self, arguments: &[Expr]) -> Result<String, Untranslatable> {
         let (mut time, modifiers) = match arguments {
             [] => return Ok(NOW.to_owned()),
             [seconds, unit, rest @ ..] if unit.as_text().is_some_and(|it| it.eq_ignore_ascii_case("unixepoch")) => {
@@ -68,8 +68,8 @@ impl Scope<'_> {
         Ok(time)
     }
 
-    fn of_epoch(&self, seconds: &Expr) -> Result<String, Refusal> {
-        if seconds.kind != Kind::Integer {
+    fn of_epoch(&self, seconds: &Expr) -> Result<String, Untranslatable> {
+        if seconds.kind != ValueKind::Integer {
             self.doubt("'unixepoch' reads whole seconds");
         }
         let seconds = self.integer(seconds)?;
@@ -79,13 +79,13 @@ impl Scope<'_> {
     }
 
     /// The `timestamp` in UTC that a value stands for.
-    pub fn instant(&self, value: &Expr) -> Result<String, Refusal> {
+    pub fn instant(&self, value: &Expr) -> Result<String, Untranslatable> {
         let of_time = |time: String| format!("(DATE '2000-01-01' + {time})");
         Ok(match (value.kind, &value.constant) {
-            (Kind::Null | Kind::Parsed(Type::Date, _), _) => value.cast("timestamp"),
-            (Kind::Parsed(Type::Timestamp, _), _) => value.sql.clone(),
-            (Kind::Parsed(Type::Timestamptz, _), _) => format!("({} AT TIME ZONE 'UTC')", value.sql),
-            (Kind::Parsed(Type::Time, _), _) => of_time(value.sql.clone()),
+            (ValueKind::Null | ValueKind::Parsed(Type::Date, _), _) => value.cast("timestamp"),
+            (ValueKind::Parsed(Type::Timestamp, _), _) => value.sql.clone(),
+            (ValueKind::Parsed(Type::Timestamptz, _), _) => format!("({} AT TIME ZONE 'UTC')", value.sql),
+            (ValueKind::Parsed(Type::Time, _), _) => of_time(value.sql.clone()),
             (_, Some(Value::Text(text))) if text.eq_ignore_ascii_case(b"now") => NOW.to_owned(),
             (_, Some(text)) if Type::Timestamp.fits(text) => value.cast("timestamp"),
             (_, Some(text)) if Type::Time.fits(text) => of_time(value.cast("time")),
@@ -100,7 +100,7 @@ impl Scope<'_> {
     }
 
     /// The text that SQLite has for a date or a time.
-    pub fn time_text(&self, value: &Expr, spelling: Spelling) -> Result<String, Refusal> {
+    pub fn time_text(&self, value: &Expr, spelling: Spelling) -> Result<String, Untranslatable> {
         let Spelling::Fixed { length, has_t, zone } = spelling else {
             self.doubt("dates are written in one format, but SQLite has their texts, which have several");
             return self.time_text(value, Spelling::usual(value.kind.ty()));
@@ -122,7 +122,7 @@ impl Scope<'_> {
         Ok(if zone.is_empty() { text } else { format!("({text} || '{zone}')") })
     }
 
-    fn strftime(&self, format: &str, time: &str) -> Result<Expr, Refusal> {
+    fn strftime(&self, format: &str, time: &str) -> Result<Expr, Untranslatable> {
         // Each piece as SQL, and as a pattern of `to_char` if it has one.
         let (mut pieces, mut chars) = (Vec::new(), format.chars());
         let mut digits = None;
@@ -163,7 +163,7 @@ impl Scope<'_> {
             _ if pieces.is_empty() => return Err("strftime lacks its format".to_owned()),
             _ => format!("CASE WHEN {time} IS NOT NULL THEN {} END", pieces.join(" || ")),
         };
-        Ok(Expr { digits, ..Expr::new(Kind::Text, sql) })
+        Ok(Expr { digits, ..Expr::new(ValueKind::Text, sql) })
     }
 }
 

@@ -15,13 +15,13 @@
 mod record;
 mod value;
 
-pub(super) use record::Record;
-pub(super) use value::{Kind, Spelling, Writer};
+pub(super) use record::CsvRecord;
+pub(super) use value::{CsvKind, CsvProducer, ValueSpelling};
 
 use crate::client::SqlError;
-use record::Field;
+use record::CsvField;
 use std::fmt::Display;
-use value::Values;
+use value::ValueReader;
 
 pub(super) const SKIP_TITLE: &str = "If a title stands above the header, pass over it with --skip LINES.";
 const CHOOSE_QUOTES: &str =
@@ -32,15 +32,15 @@ const EMPTY_ROWS: &str = "Spreadsheets write a line of delimiters for an empty r
 
 /// How a file is laid out.
 #[derive(Debug)]
-pub(super) struct Layout {
+pub(super) struct CsvLayout {
     pub(super) delimiter: u8,
     /// Whether quotes enclose values, if the user has said so.
     pub(super) quotes: Option<bool>,
-    /// The number of lines that were skipped before the first one that [`Tidy`] gets.
+    /// The number of lines that were skipped before the first one that [`CsvNormalizer`] gets.
     pub(super) skipped: usize,
     pub(super) has_header: bool,
     /// The column of each field; `None` leaves the field out.
-    pub(super) fields: Vec<Option<Kind>>,
+    pub(super) fields: Vec<Option<CsvKind>>,
 }
 
 /// Messages with their hints. Only the first message of each hint is kept.
@@ -57,10 +57,10 @@ impl Warnings {
 
 /// Normalizes the lines of one file for COPY.
 #[derive(Debug)]
-pub(super) struct Tidy {
-    layout: Layout,
-    record: Record,
-    values: Values,
+pub(super) struct CsvNormalizer {
+    layout: CsvLayout,
+    record: CsvRecord,
+    values: ValueReader,
     pub(super) warnings: Warnings,
     /// Lines of the file so far, and the one on which `record` begins.
     lines: usize,
@@ -73,11 +73,11 @@ pub(super) struct Tidy {
     header_width: usize,
 }
 
-impl Tidy {
-    pub(super) fn new(layout: Layout, spelling: Spelling) -> Tidy {
-        Tidy {
-            record: Record::new(layout.delimiter, layout.quotes != Some(false)),
-            values: Values::new(spelling),
+impl CsvNormalizer {
+    pub(super) fn new(layout: CsvLayout, spelling: ValueSpelling) -> CsvNormalizer {
+        CsvNormalizer {
+            record: CsvRecord::new(layout.delimiter, layout.quotes != Some(false)),
+            values: ValueReader::new(spelling),
             warnings: Warnings::default(),
             lines: layout.skipped,
             start: 0,
@@ -138,15 +138,15 @@ impl Tidy {
             return Ok(());
         }
         // COPY drops such quotes.
-        let has_kept = |field: Field<'_>| !field.is_quoted && field.text.trim_ascii_start().starts_with(b"\"");
+        let has_kept = |field: CsvField<'_>| !field.is_quoted && field.text.trim_ascii_start().starts_with(b"\"");
         if let Some(at) = self.record.fields().position(has_kept) {
             self.warnings.add(self.start, format_args!("the quotes in field {} were kept", at + 1), KEPT_QUOTES);
         }
         // Quotes in the header show that the program knows quoting.
-        if self.layout.delimiter != b'\t' || self.values.spelling.writer != Writer::Unknown {
+        if self.layout.delimiter != b'\t' || self.values.spelling.writer != CsvProducer::Unknown {
             return Ok(());
         }
-        for (at, Field { text, .. }) in self.record.fields().enumerate().filter(|(_, field)| field.is_quoted) {
+        for (at, CsvField { text, .. }) in self.record.fields().enumerate().filter(|(_, field)| field.is_quoted) {
             let has = |bytes: &[u8]| text.iter().any(|byte| bytes.contains(byte));
             if has(b"\t") && has(b"\r\n") {
                 let (first, last, field) = (self.start, self.lines, at + 1);
@@ -177,7 +177,7 @@ impl Tidy {
         let (expected, hint) = match self.width {
             Some(width) if width != found => (width, "A value that holds the delimiter needs quotes."),
             Some(_) => (columns, "The rows before it have nothing after the last column."),
-            None if found == columns + 1 && self.values.spelling.writer == Writer::Quoting => {
+            None if found == columns + 1 && self.values.spelling.writer == CsvProducer::Quoting => {
                 (columns, "R's write.table gives row names no field in the header: write with col.names = NA.")
             }
             None if columns > 1 && found == self.header_width => {
@@ -221,13 +221,13 @@ fn push_value(value: &[u8], out: &mut Vec<u8>) {
 mod tests {
     use super::*;
 
-    fn tidy(skipped: usize, kinds: [Kind; 2]) -> Tidy {
+    fn tidy(skipped: usize, kinds: [CsvKind; 2]) -> CsvNormalizer {
         let layout =
-            Layout { delimiter: b',', quotes: None, skipped, has_header: false, fields: kinds.map(Some).into() };
-        Tidy::new(layout, Spelling { doubts_dates: true, ..Spelling::default() })
+            CsvLayout { delimiter: b',', quotes: None, skipped, has_header: false, fields: kinds.map(Some).into() };
+        CsvNormalizer::new(layout, ValueSpelling { doubts_dates: true, ..ValueSpelling::default() })
     }
 
-    fn tidied(tidy: &mut Tidy, text: &str) -> Result<String, String> {
+    fn tidied(tidy: &mut CsvNormalizer, text: &str) -> Result<String, String> {
         let mut out = Vec::new();
         for line in text.split_inclusive('\n').chain([""]) {
             tidy.line(line.as_bytes(), &mut out).map_err(|error| error.message)?;
@@ -237,7 +237,7 @@ mod tests {
 
     #[test]
     fn only_what_copy_would_misread_is_changed() {
-        let of = |text| tidied(&mut tidy(0, [Kind::Text, Kind::Date]), text);
+        let of = |text| tidied(&mut tidy(0, [CsvKind::Text, CsvKind::Date]), text);
         for same in ["a,\"b\r\nc\"\n,\n", "\"a,\"\"\n\n\"\"\",\"b,c\"\n", "\"\",\n", "04.03.2024,03.03.2024\n"] {
             assert_eq!(of(same).as_deref(), Ok(same));
         }
@@ -250,7 +250,7 @@ mod tests {
 
     #[test]
     fn lines_are_counted_as_in_the_file() {
-        let mut tidy = tidy(1, [Kind::Date, Kind::Text]);
+        let mut tidy = tidy(1, [CsvKind::Date, CsvKind::Text]);
         tidied(&mut tidy, "a,b\n\n\n2024-03-04,\n\n4/3/2024,\n").unwrap();
         assert_eq!([1, 2, 3].map(|line| tidy.line_in_file(line)), [2, 5, 7]);
         assert_eq!(tidy.warnings.0[0].0, "line 7: \"4/3/2024\" was read month first");

@@ -3,20 +3,20 @@
 use crate::client::SqlError;
 
 /// Maximum bytes of a record, which is the database's limit for a row of COPY.
-const LONGEST: usize = 64 << 20;
+const MAX_RECORD_BYTES: usize = 64 << 20;
 const QUOTES_OFF: &str =
     "Within quotes, a quote is written twice. If quotes are plain characters in this file, say --quotes off.";
 
 /// A field without its quotes.
 #[derive(Clone, Copy, Debug)]
-pub(in crate::repl) struct Field<'a> {
+pub(in crate::repl) struct CsvField<'a> {
     pub(in crate::repl) text: &'a [u8],
     pub(in crate::repl) is_quoted: bool,
 }
 
 /// The record that is being read.
 #[derive(Debug)]
-pub(in crate::repl) struct Record {
+pub(in crate::repl) struct CsvRecord {
     delimiter: u8,
     has_quotes: bool,
     /// All fields, one after the other.
@@ -27,10 +27,10 @@ pub(in crate::repl) struct Record {
     open: Option<usize>,
 }
 
-impl Record {
+impl CsvRecord {
     /// Without `has_quotes`, a quote is a character like any other.
-    pub(in crate::repl) fn new(delimiter: u8, has_quotes: bool) -> Record {
-        Record { delimiter, has_quotes, text: Vec::new(), ends: Vec::new(), open: None }
+    pub(in crate::repl) fn new(delimiter: u8, has_quotes: bool) -> CsvRecord {
+        CsvRecord { delimiter, has_quotes, text: Vec::new(), ends: Vec::new(), open: None }
     }
 
     /// Whether the last line has ended within quotes.
@@ -38,10 +38,10 @@ impl Record {
         self.open.is_some()
     }
 
-    pub(in crate::repl) fn fields(&self) -> impl ExactSizeIterator<Item = Field<'_>> {
+    pub(in crate::repl) fn fields(&self) -> impl ExactSizeIterator<Item = CsvField<'_>> {
         self.ends.iter().enumerate().map(|(at, (end, is_quoted))| {
             let start = at.checked_sub(1).map_or(0, |before| self.ends[before].0);
-            Field { text: &self.text[start..*end], is_quoted: *is_quoted }
+            CsvField { text: &self.text[start..*end], is_quoted: *is_quoted }
         })
     }
 
@@ -59,7 +59,7 @@ impl Record {
         if self.is_open() {
             self.text.extend_from_slice(ending);
         }
-        if self.text.len() > LONGEST { self.expect_closed() } else { Ok(()) }
+        if self.text.len() > MAX_RECORD_BYTES { self.expect_closed() } else { Ok(()) }
     }
 
     /// Fails if quotes are open.

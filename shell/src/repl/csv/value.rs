@@ -9,7 +9,7 @@
 //! | `04.03.2024` | dates | an error, unless the order was chosen |
 
 use super::Warnings;
-use super::record::Field;
+use super::record::CsvField;
 use crate::client::SqlError;
 use std::borrow::Cow;
 
@@ -19,7 +19,7 @@ const NO_GROUPS: &str = "Save the numbers with one kind of decimal mark, and wit
 
 /// The types of columns, as far as they are read differently.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
-pub(in crate::repl) enum Kind {
+pub(in crate::repl) enum CsvKind {
     /// Any word may be a value.
     Text,
     /// `numeric`, `real` and `double precision`.
@@ -32,7 +32,7 @@ pub(in crate::repl) enum Kind {
 
 /// The program that has written the file, judged by its first field.
 #[derive(Clone, Copy, Debug, Default, PartialEq, Eq)]
-pub(in crate::repl) enum Writer {
+pub(in crate::repl) enum CsvProducer {
     /// The header begins with `""`.
     R,
     /// The first field has quotes, so other text probably has them too.
@@ -43,8 +43,8 @@ pub(in crate::repl) enum Writer {
 
 /// How the file spells values, as far as that is known before it is read.
 #[derive(Debug, Default)]
-pub(in crate::repl) struct Spelling {
-    pub(in crate::repl) writer: Writer,
+pub(in crate::repl) struct ValueSpelling {
+    pub(in crate::repl) writer: CsvProducer,
     /// The user's word for a missing value.
     pub(in crate::repl) null: Option<String>,
     /// The user has said that a comma is the decimal mark.
@@ -58,8 +58,8 @@ type Example = Option<(usize, String)>;
 
 /// The state between the values of one file.
 #[derive(Debug, Default)]
-pub(super) struct Values {
-    pub(super) spelling: Spelling,
+pub(super) struct ValueReader {
+    pub(super) spelling: ValueSpelling,
     /// The first fractions with a point and with a comma.
     point: Example,
     comma: Example,
@@ -67,16 +67,16 @@ pub(super) struct Values {
     has_decimal_comma: bool,
 }
 
-impl Values {
-    pub(super) fn new(spelling: Spelling) -> Values {
-        Values { spelling, ..Values::default() }
+impl ValueReader {
+    pub(super) fn new(spelling: ValueSpelling) -> ValueReader {
+        ValueReader { spelling, ..ValueReader::default() }
     }
 
     /// The text that COPY gets for a field; `None` for NULL.
     pub(super) fn read<'a>(
         &mut self,
-        field: Field<'a>,
-        kind: Kind,
+        field: CsvField<'a>,
+        kind: CsvKind,
         line: usize,
         warnings: &mut Warnings,
     ) -> Result<Option<Cow<'a, [u8]>>, SqlError> {
@@ -84,8 +84,8 @@ impl Values {
             return Ok(None);
         }
         match kind {
-            Kind::Fraction => return self.fraction(field.text, line).map(Some),
-            Kind::Date if self.spelling.doubts_dates => check_date(field.text, line, warnings)?,
+            CsvKind::Fraction => return self.fraction(field.text, line).map(Some),
+            CsvKind::Date if self.spelling.doubts_dates => check_date(field.text, line, warnings)?,
             _ => {}
         }
         Ok(Some(field.text.into()))
@@ -101,8 +101,8 @@ impl Values {
         Err(SqlError::usage(message).with_hint(hint))
     }
 
-    fn is_null(&self, field: Field<'_>, kind: Kind, line: usize, warnings: &mut Warnings) -> bool {
-        let is_text = kind == Kind::Text;
+    fn is_null(&self, field: CsvField<'_>, kind: CsvKind, line: usize, warnings: &mut Warnings) -> bool {
+        let is_text = kind == CsvKind::Text;
         if is_text && field.is_quoted {
             return false;
         }
@@ -111,8 +111,8 @@ impl Values {
             _ if text.is_empty() => true,
             (Some(null), _) => text == null.as_bytes(),
             _ if text != b"NA" => false,
-            (None, Writer::Unknown) if is_text => false,
-            (None, Writer::Quoting) if is_text => {
+            (None, CsvProducer::Unknown) if is_text => false,
+            (None, CsvProducer::Quoting) if is_text => {
                 warnings.add(line, "NA was kept as text, although it has no quotes", CHOOSE_NULL);
                 false
             }

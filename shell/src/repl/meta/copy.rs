@@ -2,13 +2,13 @@
 
 use super::words::path;
 use crate::client::SqlError;
-use crate::repl::copy::{CopyData, Origin};
-use crate::repl::lex::{Token, outermost};
+use crate::repl::copy::{CopyData, CopyOrigin};
+use crate::repl::lex::{TokenKind, outermost};
 use crate::repl::output::Output;
 use crate::repl::printer::Printer;
 use crate::repl::script::Script;
 use crate::repl::shell::Shell;
-use crate::repl::source::Source;
+use crate::repl::source::LineSource;
 use std::fs::File;
 use std::io::{self, BufWriter, Write};
 use std::path::PathBuf;
@@ -28,7 +28,7 @@ pub(super) fn run(shell: &mut Shell, text: &str, script: &mut Script) -> Result<
             .with_hint("Use a pipe: zcat a.gz | quorate sql DIR -e 'COPY t FROM STDIN'")),
         (true, "stdin") | (false, "stdout") => shell.statement(sql, false, CopyData::after(script)),
         (true, "pstdin") => shell.show(sql, false),
-        (true, _) => shell.statement(sql, false, CopyData::new(Origin::File(Source::open(&path(&file))?))),
+        (true, _) => shell.statement(sql, false, CopyData::new(CopyOrigin::File(LineSource::open(&path(&file))?))),
         (false, "pstdout") => {
             let chosen = std::mem::replace(&mut shell.output, Output::stdout());
             let done = shell.show(sql, false);
@@ -41,7 +41,7 @@ pub(super) fn run(shell: &mut Shell, text: &str, script: &mut Script) -> Result<
 
 fn file_and_options(text: &str) -> (String, &str) {
     match outermost(text).next().filter(|_| text.starts_with(['\'', '"'])) {
-        Some(name) if name.token == Token::Text => (text[1..name.end - 1].replace("''", "'"), &text[name.end..]),
+        Some(name) if name.token == TokenKind::Text => (text[1..name.end - 1].replace("''", "'"), &text[name.end..]),
         Some(name) => (name.text(text).to_owned(), &text[name.end..]),
         None => {
             let (file, options) = text.split_once(char::is_whitespace).unwrap_or((text, ""));
@@ -57,7 +57,7 @@ fn usage() -> SqlError {
 fn to_file(shell: &mut Shell, sql: &str, path: PathBuf) -> Result<(), SqlError> {
     let (started, mut file) = (Instant::now(), LazyFile { path, file: None });
     let mut printer = Printer::new(shell.style(false), shell.errors(), &mut file);
-    shell.submit(sql, &mut printer, &mut CopyData::new(Origin::StandardInput))?;
+    shell.submit(sql, &mut printer, &mut CopyData::new(CopyOrigin::StandardInput))?;
     let tag = printer.tag.take();
     file.flush().map_err(|error| SqlError::output(&error))?;
     shell.footer(tag, None, false, started.elapsed())

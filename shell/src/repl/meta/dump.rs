@@ -5,8 +5,8 @@
 
 use super::definitions::Definitions;
 use super::literal;
-use crate::client::{SqlError, Status};
-use crate::repl::copy::{CopyData, Origin};
+use crate::client::{PromptStatus, SqlError};
+use crate::repl::copy::{CopyData, CopyOrigin};
 use crate::repl::shell::Shell;
 
 /// The settings under which a dump is written, and loaded again.
@@ -27,7 +27,7 @@ pub(super) fn dump(shell: &mut Shell, patterns: &[&str]) -> Result<(), SqlError>
         write(shell, &definitions.before_rows)?;
         for table in definitions.tables.iter().filter(|table| !definitions.partitioned.contains_key(*table)) {
             shell.say(&format!("COPY {table} FROM stdin;"))?;
-            shell.execute(&format!("COPY {table} TO STDOUT"), false, &mut CopyData::new(Origin::StandardInput))?;
+            shell.execute(&format!("COPY {table} TO STDOUT"), false, &mut CopyData::new(CopyOrigin::StandardInput))?;
             shell.say("\\.")?;
         }
         write(shell, &definitions.after_rows)?;
@@ -48,8 +48,8 @@ fn write(shell: &mut Shell, statements: &[String]) -> Result<(), SqlError> {
 /// Runs `work` in a transaction or under a savepoint, with settings that print values losslessly.
 fn in_snapshot<T>(shell: &mut Shell, work: impl FnOnce(&mut Shell) -> Result<T, SqlError>) -> Result<T, SqlError> {
     let (begin, end) = match shell.session()?.status() {
-        Status::Open | Status::Failed => ("SAVEPOINT dump", "ROLLBACK TO dump; RELEASE dump"),
-        Status::Idle | Status::Unknown => ("BEGIN ISOLATION LEVEL REPEATABLE READ READ ONLY", "ROLLBACK"),
+        PromptStatus::Open | PromptStatus::Failed => ("SAVEPOINT dump", "ROLLBACK TO dump; RELEASE dump"),
+        PromptStatus::Idle | PromptStatus::Unknown => ("BEGIN ISOLATION LEVEL REPEATABLE READ READ ONLY", "ROLLBACK"),
     };
     shell.rows(begin)?;
     // With `row_security` off, a table whose policies would hide rows is an error.

@@ -9,7 +9,7 @@
 //! delimiters. A new table has columns for those as far as some row has a value there.
 
 use crate::client::SqlError;
-use crate::repl::csv::{Kind, SKIP_TITLE};
+use crate::repl::csv::{CsvKind, SKIP_TITLE};
 use std::collections::{BTreeMap, BTreeSet};
 
 /// The bytes of a name that the server keeps.
@@ -17,9 +17,9 @@ const MAX_NAME: usize = 63;
 
 /// A column that takes values.
 #[derive(Clone, Debug)]
-pub(super) struct Column {
+pub(super) struct HeaderColumn {
     pub(super) name: String,
-    pub(super) kind: Kind,
+    pub(super) kind: CsvKind,
     pub(super) has_default: bool,
 }
 
@@ -39,8 +39,11 @@ pub(super) fn default_name(at: usize) -> String {
 }
 
 /// The columns of a new table, with names in lower case as SQL would fold them.
-pub(super) fn new_columns(fields: &[String]) -> Vec<Column> {
-    distinct_names(fields).into_iter().map(|name| Column { name, kind: Kind::Text, has_default: false }).collect()
+pub(super) fn new_columns(fields: &[String]) -> Vec<HeaderColumn> {
+    distinct_names(fields)
+        .into_iter()
+        .map(|name| HeaderColumn { name, kind: CsvKind::Text, has_default: false })
+        .collect()
 }
 
 /// A name of its own for each field. The second `note` is `note_2`.
@@ -72,9 +75,9 @@ fn distinct_names(fields: &[String]) -> Vec<String> {
 /// pandas must not take the place of a serial key.
 pub(super) fn named_columns(
     fields: &[String],
-    columns: &[Column],
+    columns: &[HeaderColumn],
     skip: Option<usize>,
-) -> Result<Option<Vec<Option<Column>>>, SqlError> {
+) -> Result<Option<Vec<Option<HeaderColumn>>>, SqlError> {
     if skip == Some(0) && fields.iter().any(String::is_empty) {
         return Ok(None);
     }
@@ -93,7 +96,7 @@ pub(super) fn named_columns(
     let has_column = |at: &usize| columns.iter().any(|column| column.name == default_name(*at));
     let fields = &fields[..named_end + (named_end..fields.len()).take_while(has_column).count()];
     let (unnamed, names) = fields.split_at(unnamed(fields));
-    let (mut named, mut stranger) = (Vec::<&Column>::new(), None);
+    let (mut named, mut stranger) = (Vec::<&HeaderColumn>::new(), None);
     // A repeated or unnamed field goes to the column that a new table would have for it.
     for (name, distinct) in names.iter().zip(&distinct_names(fields)[unnamed.len()..]) {
         let (own, made) = (column(name), columns.iter().find(|column| column.name == *distinct));
@@ -111,7 +114,7 @@ pub(super) fn named_columns(
             SqlError::usage(message).with_hint("To load by position, use --skip 1; if the line is a row, --skip 0.")
         );
     }
-    let is_free = |column: &&Column| !column.has_default && named.iter().all(|taken| taken.name != column.name);
+    let is_free = |column: &&HeaderColumn| !column.has_default && named.iter().all(|taken| taken.name != column.name);
     let leading = (0..unnamed.len()).map(|at| columns.get(at).filter(is_free));
     Ok(Some(leading.chain(named.iter().copied().map(Some)).map(|column| column.cloned()).collect()))
 }

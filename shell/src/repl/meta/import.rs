@@ -3,24 +3,24 @@
 //! Invariant: the table and its rows come in one transaction.
 
 use super::header::{
-    Column, check_gaps, default_name, is_like_names, named_columns, new_columns, unnamed, without_trailing,
+    HeaderColumn, check_gaps, default_name, is_like_names, named_columns, new_columns, unnamed, without_trailing,
 };
 use super::literal;
 use super::words::{path, table_name, unquoted};
 use crate::client::{Row, SqlError};
 use crate::render::harmless;
-use crate::repl::copy::{CopyData, Origin};
-use crate::repl::csv::{Kind, Layout, Record, SKIP_TITLE, Spelling, Tidy, Writer};
+use crate::repl::copy::{CopyData, CopyOrigin};
+use crate::repl::csv::{CsvKind, CsvLayout, CsvNormalizer, CsvProducer, CsvRecord, SKIP_TITLE, ValueSpelling};
 use crate::repl::qualified;
 use crate::repl::shell::Shell;
-use crate::repl::source::{Source, with_encoding_hint};
+use crate::repl::source::{LineSource, with_encoding_hint};
 use quorate::sql::catalog::quote_ident;
 use quorate::sql::types::Encoding;
 use std::path::Path;
 
 const DELIMITERS: [u8; 4] = *b",;\t|";
 /// A first line with an open quote is read up to this size.
-const LONGEST_FIRST: usize = 1 << 20;
+const MAX_FIRST: usize = 1 << 20;
 const OPTIONS: &str = "The options are --skip LINES, --delimiter CHARACTER, --quotes on|off, --null TEXT, --decimal-comma and --dates dmy|mdy|ymd.";
 const SKIP_HEADER: &str =
     "If the first line is a header, load by position with --skip 1; if it is a row, say --skip 0.";
@@ -42,8 +42,8 @@ struct Options {
 }
 
 impl Options {
-    fn record(&self, delimiter: u8) -> Record {
-        Record::new(delimiter, self.quotes != Some(false))
+    fn record(&self, delimiter: u8) -> CsvRecord {
+        CsvRecord::new(delimiter, self.quotes != Some(false))
     }
 }
 
@@ -68,7 +68,7 @@ fn load(
     options: &mut Options,
     doubts_dates: bool,
 ) -> Result<(), SqlError> {
-    let mut source = Source::open(file)?;
+    let mut source = LineSource::open(file)?;
     let (first, skipped) = first_line(&mut source, options, shell.encoding)?;
     let columns = columns_of(shell, table)?;
     let (delimiter, fields) = fields_of(&first, skipped + 1, options, columns.len())?;
@@ -82,7 +82,7 @@ fn load(
     };
     let has_header = header.is_some();
     let may_be_header = !has_header && options.skip.is_none() && is_like_names(&fields, columns.len());
-    let targets: Vec<Option<Column>> = header.unwrap_or_else(|| columns.iter().cloned().map(Some).collect());
+    let targets: Vec<Option<HeaderColumn>> = header.unwrap_or_else(|| columns.iter().cloned().map(Some).collect());
 
     let names: Vec<String> = targets.iter().flatten().map(|column| quote_ident(&column.name)).collect();
     let create = columns.is_empty().then(|| format!("CREATE TABLE {table} ({} text);\n", names.join(" text, ")));
@@ -90,16 +90,16 @@ fn load(
         format!("{}COPY {table} ({}) FROM STDIN (FORMAT csv)", create.as_deref().unwrap_or_default(), names.join(", "));
     let kinds = targets.iter().map(|column| column.as_ref().map(|column| column.kind)).collect();
     let writer = match first.as_bytes() {
-        [b'"', b'"', next, ..] if has_header && *next == delimiter => Writer::R,
-        [b'"', ..] if has_header => Writer::Quoting,
-        _ => Writer::Unknown,
+        [b'"', b'"', next, ..] if has_header && *next == delimiter => CsvProducer::R,
+        [b'"', ..] if has_header => CsvProducer::Quoting,
+        _ => CsvProducer::Unknown,
     };
-    let mut tidy = Tidy::new(
-        Layout { delimiter, quotes: options.quotes, skipped, has_header, fields: kinds },
-        Spelling { writer, null: options.null.take(), decimal_comma: options.decimal_comma, doubts_dates },
+    let mut tidy = CsvNormalizer::new(
+        CsvLayout { delimiter, quotes: options.quotes, skipped, has_header, fields: kinds },
+        ValueSpelling { writer, null: options.null.take(), decimal_comma: options.decimal_comma, doubts_dates },
     );
     let done =
-        shell.statement(&sql, false, CopyData::new(Origin::File(source)).starting_with(first).through(&mut tidy));
+        shell.statement(&sql, false, CopyData::new(CopyOrigin::File(source)).starting_with(first).through(&mut tidy));
     done.map_err(|error| explained(error, &tidy, may_be_header))?;
 
     match create {
@@ -123,7 +123,7 @@ fn load(
 
 /// Warns about the columns that unnamed fields were loaded into, unless an earlier import has created a column for
 /// them.
-fn warn_of_unnamed(shell: &mut Shell, targets: &[Option<Column>]) {
+fn warn_of_unnamed(shell: &mut Shell, targets: &[Option<HeaderColumn>]) {
     for (at, target) in targets.iter().enumerate() {
         let fate = match target {
             Some(column) if column.name == default_name(at) => continue,
@@ -167,7 +167,7 @@ fn parse<'a>(args: &[&'a str]) -> Option<(Options, [&'a str; 2])> {
 }
 
 /// The first line with fields, and the number of lines before it: skipped ones, empty ones, and Excel's `sep=;`.
-fn first_line(source: &mut Source, options: &mut Options, encoding: Encoding) -> Result<(String, usize), SqlError> {
+fn first_line(source: &mut LineSource, options: &mut Options, encoding: Encoding) -> Result<(String, usize), SqlError> {
     let mut skipped = 0;
     let mut first = loop {
         let line = source.text_line(encoding)?.trim_start_matches('\u{feff}').to_owned();
@@ -180,13 +180,13 @@ fn first_line(source: &mut Source, options: &mut Options, encoding: Encoding) ->
         skipped += 1;
     };
     let delimiters = options.delimiter.map_or(DELIMITERS.to_vec(), |given| vec![given]);
-    let mut readings: Vec<Record> = delimiters.into_iter().map(|delimiter| options.record(delimiter)).collect();
+    let mut readings: Vec<CsvRecord> = delimiters.into_iter().map(|delimiter| options.record(delimiter)).collect();
     let mut last = first.clone();
     loop {
         // The line goes on while a quote lacks its partner, and some delimiter puts that quote at the start of a field.
         readings.retain_mut(|record| record.read(last.as_bytes(), skipped + 1).is_ok() && record.is_open());
         let is_paired = first.matches('"').count().is_multiple_of(2);
-        if is_paired || readings.is_empty() || first.len() >= LONGEST_FIRST || source.ahead().is_empty() {
+        if is_paired || readings.is_empty() || first.len() >= MAX_FIRST || source.ahead().is_empty() {
             return Ok((first, skipped));
         }
         last = source.text_line(encoding)?;
@@ -209,7 +209,7 @@ fn used_fields<'f>(
     if width == header.len() || !can_be_read_twice() {
         return Ok(&header[..width]);
     }
-    let mut source = Source::open(file)?;
+    let mut source = LineSource::open(file)?;
     let (first, skipped) = first_line(&mut source, options, encoding)?;
     let (mut record, mut number) = (options.record(delimiter), skipped + first.lines().count());
     while width < header.len() {
@@ -226,7 +226,7 @@ fn used_fields<'f>(
 }
 
 /// The columns of a table that take values; none if it does not exist.
-fn columns_of(shell: &mut Shell, table: &str) -> Result<Vec<Column>, SqlError> {
+fn columns_of(shell: &mut Shell, table: &str) -> Result<Vec<HeaderColumn>, SqlError> {
     let sql = format!(
         "SELECT attname, format_type(coalesce(nullif(typbasetype, 0), atttypid), NULL), atthasdef OR attidentity <> '' \
          FROM pg_attribute JOIN pg_type t ON t.oid = atttypid \
@@ -235,18 +235,18 @@ fn columns_of(shell: &mut Shell, table: &str) -> Result<Vec<Column>, SqlError> {
     );
     let column = |row: Row| {
         let [name, ty, has_default] = <[Option<String>; 3]>::try_from(row).ok()?;
-        Some(Column { name: name?, kind: kind_of(&ty?), has_default: has_default? == "t" })
+        Some(HeaderColumn { name: name?, kind: kind_of(&ty?), has_default: has_default? == "t" })
     };
     Ok(shell.rows(&qualified(&sql))?.rows.into_iter().filter_map(column).collect())
 }
 
-fn kind_of(ty: &str) -> Kind {
+fn kind_of(ty: &str) -> CsvKind {
     match ty {
-        "numeric" | "real" | "double precision" => Kind::Fraction,
-        "date" | "timestamp without time zone" | "timestamp with time zone" => Kind::Date,
-        "smallint" | "integer" | "bigint" | "boolean" | "uuid" | "interval" => Kind::Scalar,
-        "time without time zone" | "time with time zone" => Kind::Scalar,
-        _ => Kind::Text,
+        "numeric" | "real" | "double precision" => CsvKind::Fraction,
+        "date" | "timestamp without time zone" | "timestamp with time zone" => CsvKind::Date,
+        "smallint" | "integer" | "bigint" | "boolean" | "uuid" | "interval" => CsvKind::Scalar,
+        "time without time zone" | "time with time zone" => CsvKind::Scalar,
+        _ => CsvKind::Text,
     }
 }
 
@@ -286,7 +286,7 @@ fn fields_of(line: &str, number: usize, options: &Options, columns: usize) -> Re
 }
 
 /// The error of the COPY with the line of the file, and with hints that name this command's options.
-fn explained(mut error: SqlError, tidy: &Tidy, may_be_header: bool) -> SqlError {
+fn explained(mut error: SqlError, tidy: &CsvNormalizer, may_be_header: bool) -> SqlError {
     let context = error.context.clone().unwrap_or_default();
     let Some((table, rest)) = context.split_once(", line ") else { return error };
     let (digits, rest) = rest.split_at(rest.find(|c: char| !c.is_ascii_digit()).unwrap_or(rest.len()));

@@ -1,7 +1,7 @@
 //! Commands that run the statement before them, or else the last one: `\g`, `\gexec`, `\gset`, `\watch`.
 
 use crate::client::SqlError;
-use crate::repl::keyboard::Keyboard;
+use crate::repl::keyboard::InterruptListener;
 use crate::repl::shell::Shell;
 use std::time::Duration;
 use tokio::time::{Instant, sleep};
@@ -24,7 +24,7 @@ pub(super) fn again(shell: &mut Shell, vertical: bool) -> Result<(), SqlError> {
 /// `\gexec`: each value is SQL, never a meta-command. They run row by row, up to the first error.
 pub(super) fn gexec(shell: &mut Shell) -> Result<(), SqlError> {
     let Some(sql) = statement(shell)? else { return Ok(()) };
-    let mut keyboard = Keyboard::new(&shell.runtime)?;
+    let mut keyboard = InterruptListener::new(&shell.runtime)?;
     for generated in shell.rows(&sql)?.rows.into_iter().flatten().flatten() {
         keyboard.check()?;
         if !shell.is_confirmed(&generated) {
@@ -56,7 +56,7 @@ pub(super) fn gset(shell: &mut Shell, prefix: &str) -> Result<(), SqlError> {
 pub(super) fn watch(shell: &mut Shell, args: &[&str]) -> Result<(), SqlError> {
     let (interval, count) = schedule(args).ok_or_else(|| super::unknown("\\watch"))?;
     let Some(sql) = statement(shell)? else { return Ok(()) };
-    let mut keyboard = Keyboard::new(&shell.runtime)?;
+    let mut keyboard = InterruptListener::new(&shell.runtime)?;
     for run in 1..=count {
         let started = Instant::now();
         if shell.settings.format.is_for_people() {

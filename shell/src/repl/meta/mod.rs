@@ -30,7 +30,7 @@ mod syntax;
 mod words;
 
 use super::lex::literal;
-use super::run::Stop;
+use super::run::StopReason;
 use super::script::Script;
 use super::shell::Shell;
 use crate::client::SqlError;
@@ -38,10 +38,10 @@ use quorate::sql::catalog::closest;
 use words::{path, words};
 
 /// How deep `\i` may nest.
-const MOST_DEPTH: usize = 16;
+const MAX_DEPTH: usize = 16;
 
 /// A meta-command.
-pub(super) struct Meta {
+pub(super) struct MetaCommand {
     /// The command's name with the backslash.
     pub(super) name: &'static str,
     /// The command's arguments, as the help shows them.
@@ -50,12 +50,12 @@ pub(super) struct Meta {
     pub(super) help: &'static str,
 }
 
-const fn meta(name: &'static str, args: &'static str, help: &'static str) -> Meta {
-    Meta { name, args, help }
+const fn meta(name: &'static str, args: &'static str, help: &'static str) -> MetaCommand {
+    MetaCommand { name, args, help }
 }
 
 /// All meta-commands, as `\?` lists them.
-pub(super) const COMMANDS: &[Meta] = &[
+pub(super) const COMMANDS: &[MetaCommand] = &[
     meta("\\d", "[NAME]", "tables, or one table: columns, indexes, constraints"),
     meta("\\dt", "[PATTERN]", "tables"),
     meta("\\di", "[PATTERN]", "indexes"),
@@ -117,7 +117,7 @@ const DOTS: &[(&str, &str)] = &[
 ];
 
 /// Runs a meta-command; `Some` if it ends the script.
-pub(super) fn run(shell: &mut Shell, text: &str, script: &mut Script) -> Result<Option<Stop>, SqlError> {
+pub(super) fn run(shell: &mut Shell, text: &str, script: &mut Script) -> Result<Option<StopReason>, SqlError> {
     let text = unaliased(text);
     if shell.restricted.is_some() {
         return unrestrict(shell, &text).map(|()| None);
@@ -133,7 +133,7 @@ pub(super) fn run(shell: &mut Shell, text: &str, script: &mut Script) -> Result<
     let args: Vec<&str> = words.iter().map(String::as_str).collect();
     let first = args.first().copied();
     match (name, args.as_slice()) {
-        ("\\q" | "\\quit", _) => return Ok(Some(Stop::Quit)),
+        ("\\q" | "\\quit", _) => return Ok(Some(StopReason::Quit)),
         ("\\x", _) => display::expanded(shell, first)?,
         ("\\timing", _) => display::timing(shell, first)?,
         ("\\pset", args) => display::set(shell, args)?,
@@ -233,9 +233,9 @@ fn conninfo(shell: &mut Shell) -> Result<(), SqlError> {
     shell.say(&text)
 }
 
-fn include(shell: &mut Shell, file: &str) -> Result<Option<Stop>, SqlError> {
-    if shell.depth > MOST_DEPTH {
-        return Err(SqlError::usage(format!("files include each other more than {MOST_DEPTH} deep")));
+fn include(shell: &mut Shell, file: &str) -> Result<Option<StopReason>, SqlError> {
+    if shell.depth > MAX_DEPTH {
+        return Err(SqlError::usage(format!("files include each other more than {MAX_DEPTH} deep")));
     }
     let done = shell.run_script(&mut Script::open(&path(file))?);
     // A dump that failed has not come to its `\unrestrict`.
@@ -243,7 +243,7 @@ fn include(shell: &mut Shell, file: &str) -> Result<Option<Stop>, SqlError> {
     match done {
         Ok(()) => Ok(None),
         // An interactive session continues after a file that failed.
-        Err(Stop::Failed(_)) if shell.options.interactive => Ok(None),
+        Err(StopReason::Failed(_)) if shell.options.interactive => Ok(None),
         Err(stop) => Ok(Some(stop)),
     }
 }

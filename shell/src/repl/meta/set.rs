@@ -3,7 +3,7 @@
 use super::display::{self, switch};
 use super::literal;
 use crate::client::SqlError;
-use crate::repl::lex::{Token, pieces};
+use crate::repl::lex::{TokenKind, pieces};
 use crate::repl::shell::Shell;
 
 /// `\set [NAME [VALUE...]]`; `text` is the arguments as they were written.
@@ -43,7 +43,7 @@ impl Shell {
     /// # Errors
     /// The name is not one word, or is that of a mode of psql which this shell does not have.
     pub fn set_variable(&mut self, name: &str, value: &str) -> Result<(), SqlError> {
-        if !pieces(name).map(|piece| piece.token).eq([Token::Word]) {
+        if !pieces(name).map(|piece| piece.token).eq([TokenKind::Word]) {
             return Err(SqlError::usage(format!("\"{name}\" is not a name for a variable")));
         }
         let is_on = || switch(Some(value).filter(|value| !value.is_empty()), false);

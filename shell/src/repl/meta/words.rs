@@ -1,7 +1,7 @@
 //! The arguments of meta-commands.
 
 use crate::client::SqlError;
-use crate::repl::lex::{Token, pieces};
+use crate::repl::lex::{TokenKind, pieces};
 use crate::repl::variables::Variables;
 use std::path::PathBuf;
 
@@ -22,8 +22,10 @@ fn first_word<'a>(mut rest: &'a str, variables: &Variables) -> (String, &'a str)
     let mut word = String::new();
     while let Some(first) = rest.chars().next().filter(|first| !first.is_whitespace()) {
         let (text, length) = match (first, pieces(rest).next()) {
-            ('\'', Some(piece)) if piece.token == Token::Text => (rest[1..piece.end - 1].replace("''", "'"), piece.end),
-            ('"', Some(piece)) if piece.token == Token::Quoted => (piece.text(rest).to_owned(), piece.end),
+            ('\'', Some(piece)) if piece.token == TokenKind::Text => {
+                (rest[1..piece.end - 1].replace("''", "'"), piece.end)
+            }
+            ('"', Some(piece)) if piece.token == TokenKind::Quoted => (piece.text(rest).to_owned(), piece.end),
             _ => variables.reference(rest).unwrap_or_else(|| (first.to_string(), first.len_utf8())),
         };
         word.push_str(&text);
@@ -45,7 +47,7 @@ pub(super) fn unquoted(word: &str) -> &str {
 
 /// A word that is to stand in a statement as a table: `name` or `schema.name`, quoted or not.
 pub(super) fn table_name(word: &str) -> Result<String, SqlError> {
-    let is_name = |token| matches!(token, Token::Word | Token::Quoted);
+    let is_name = |token| matches!(token, TokenKind::Word | TokenKind::Quoted);
     match pieces(word).collect::<Vec<_>>()[..] {
         [name] if is_name(name.token) => Ok(word.to_owned()),
         [schema, dot, name] if is_name(schema.token) && dot.is(word, &["."]) && is_name(name.token) => {

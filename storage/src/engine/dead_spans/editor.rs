@@ -8,7 +8,7 @@
 //! always a seed. Of other deletions a sample is enough: a long run of them soon has one.
 
 use super::map::DeadSpan;
-use super::{DeadSpans, Entries, Host, deletion_id, is_successor};
+use super::{DeadSpanHost, DeadSpans, RawEntries, deletion_id, is_successor};
 use crate::engine::Op;
 use crate::mutation::planted;
 use crate::{Error, Keyspace, Span, invariant};
@@ -32,14 +32,14 @@ const REVIEWED_SPANS: usize = 64;
 
 /// The state that editors hand on to each other.
 #[derive(Debug, Default)]
-pub(super) struct Upkeep {
+pub(super) struct EditorState {
     deletions: u64,
     /// The clock at the last review, and the key at which the next one begins.
     reviewed_at: u64,
     review_from: Vec<u8>,
 }
 
-impl Upkeep {
+impl EditorState {
     /// Picks one in `odds` deletions. The count is hashed, since a statement deletes from its indexes in a fixed rhythm.
     fn samples(&mut self, odds: u64) -> bool {
         const GOLDEN_RATIO: u64 = 0x9e37_79b9_7f4a_7c15;
@@ -51,10 +51,10 @@ impl Upkeep {
 
 /// The exclusive right to change dead spans. Values are put into Data only under it, so a span cannot grow over a key that is
 /// about to appear.
-pub(in crate::engine) struct Editor<'a> {
-    host: &'a dyn Host,
+pub(in crate::engine) struct DeadSpanEditor<'a> {
+    host: &'a dyn DeadSpanHost,
     spans: &'a DeadSpans,
-    upkeep: MutexGuard<'a, Upkeep>,
+    upkeep: MutexGuard<'a, EditorState>,
     /// The spans that were cut, with the entries that they had.
     cut: Vec<(Span, u64)>,
     /// The number of puts that have met a span.
@@ -79,7 +79,7 @@ struct Run {
 }
 
 impl Run {
-    fn read(entries: &mut Entries<'_>, max_entries: u64, is_beyond: impl Fn(&[u8]) -> bool) -> Result<Run, Error> {
+    fn read(entries: &mut RawEntries<'_>, max_entries: u64, is_beyond: impl Fn(&[u8]) -> bool) -> Result<Run, Error> {
         let mut run = Run::default();
         for entry in entries {
             let (key, value) = entry?;
@@ -96,19 +96,19 @@ impl Run {
     }
 }
 
-impl<'a> Editor<'a> {
-    pub(in crate::engine) fn new(host: &'a dyn Host) -> Editor<'a> {
-        Editor::holding(host, host.dead_spans().upkeep.lock())
+impl<'a> DeadSpanEditor<'a> {
+    pub(in crate::engine) fn new(host: &'a dyn DeadSpanHost) -> DeadSpanEditor<'a> {
+        DeadSpanEditor::holding(host, host.dead_spans().upkeep.lock())
     }
 
     /// An editor, unless there is another.
-    pub(super) fn try_new(host: &'a dyn Host) -> Option<Editor<'a>> {
-        Some(Editor::holding(host, host.dead_spans().upkeep.try_lock()?))
+    pub(super) fn try_new(host: &'a dyn DeadSpanHost) -> Option<DeadSpanEditor<'a>> {
+        Some(DeadSpanEditor::holding(host, host.dead_spans().upkeep.try_lock()?))
     }
 
-    fn holding(host: &'a dyn Host, upkeep: MutexGuard<'a, Upkeep>) -> Editor<'a> {
+    fn holding(host: &'a dyn DeadSpanHost, upkeep: MutexGuard<'a, EditorState>) -> DeadSpanEditor<'a> {
         let (cut, cuts, seeds, samples, clear) = Default::default();
-        Editor { host, spans: host.dead_spans(), upkeep, cut, cuts, seeds, samples, clear }
+        DeadSpanEditor { host, spans: host.dead_spans(), upkeep, cut, cuts, seeds, samples, clear }
     }
 
     /// Announces the writes of a batch, before it is visible.
@@ -211,7 +211,7 @@ impl<'a> Editor<'a> {
             within.map(|(start, span)| Span::new(start.clone(), span.end.clone())).collect()
         };
         let mut long = Vec::new();
-        let mut open: Option<(Bytes, Entries<'_>)> = None;
+        let mut open: Option<(Bytes, RawEntries<'_>)> = None;
         let mut follows_append = false;
         for Span { mut start, end } in pieces {
             // After a short piece, the scan stands at the start of the next.
@@ -307,9 +307,9 @@ impl LoadSeeds {
     }
 
     /// Grows the spans once the load is visible, one at a time, so that the writer gets its turns.
-    pub(in crate::engine) fn grow(self, host: &dyn Host) {
+    pub(in crate::engine) fn grow(self, host: &dyn DeadSpanHost) {
         for seed in self.seeds {
-            let mut editor = Editor::new(host);
+            let mut editor = DeadSpanEditor::new(host);
             editor.seed(seed);
             editor.finish();
         }

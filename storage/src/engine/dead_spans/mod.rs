@@ -6,7 +6,7 @@
 //!   scan at 65   a ────────────────► k  †60  m  †70 †71 †72  z
 //! ```
 //! A deleted row leaves a tombstone for the whole retention, and then a marker until a compaction drops it. Both stay where
-//! they are: lookups, guards, images and the search for changes need the tombstones. Moving them elsewhere would leave a
+//! they are: lookups, guards, snapshots and the search for changes need the tombstones. Moving them elsewhere would leave a
 //! marker for each, and a queue would need a compaction every few thousand rows.
 //!
 //! The writer maintains the spans with each batch, so every replica has them, whether or not it was ever read. An engine on
@@ -29,35 +29,35 @@ mod skipper;
 #[cfg(test)]
 mod tests;
 
-use self::editor::Upkeep;
+use self::editor::EditorState;
 use self::map::{DeadSpan, SpanMap};
 use crate::{Error, Span};
 use bytes::Bytes;
 use parking_lot::{Mutex, RwLock};
 use std::sync::atomic::{AtomicU64, Ordering};
 
-pub(super) use self::editor::{Editor, LoadSeeds};
-pub(super) use self::skipper::Skipper;
+pub(super) use self::editor::{DeadSpanEditor, LoadSeeds};
+pub(super) use self::skipper::DeadSpanSkipper;
 
 /// Keys with their values in scan order; a deletion marker has no value.
-pub(super) type Entries<'a> = Box<dyn Iterator<Item = Result<(Bytes, Option<Bytes>), Error>> + 'a>;
+pub(super) type RawEntries<'a> = Box<dyn Iterator<Item = Result<(Bytes, Option<Bytes>), Error>> + 'a>;
 
 /// Dead spans with their first keys, ascending.
 pub(super) type SpanList = Vec<(Vec<u8>, DeadSpan)>;
 
 /// An engine that keeps dead spans.
-pub(super) trait Host: Sync {
+pub(super) trait DeadSpanHost: Sync {
     fn dead_spans(&self) -> &DeadSpans;
 
     /// The newest entries of Data in `span`, which is not empty.
-    fn entries(&self, span: &Span, reverse: bool) -> Entries<'_>;
+    fn entries(&self, span: &Span, reverse: bool) -> RawEntries<'_>;
 }
 
 /// The dead spans of an engine.
 #[derive(Debug)]
 pub(super) struct DeadSpans {
-    /// Held by an [`Editor`], and taken before `map`.
-    upkeep: Mutex<Upkeep>,
+    /// Held by an [`DeadSpanEditor`], and taken before `map`.
+    upkeep: Mutex<EditorState>,
     /// Never held while the engine is read.
     map: RwLock<SpanMap>,
     clock: AtomicU64,

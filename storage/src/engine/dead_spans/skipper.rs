@@ -1,7 +1,7 @@
 //! A scan's side of dead spans. A live entry costs one comparison of its length; only dead ones look for a span.
 
 use super::map::{DeadSpan, SpanMap};
-use super::{Editor, Host, deletion_id};
+use super::{DeadSpanEditor, DeadSpanHost, deletion_id};
 use crate::mutation::planted;
 
 /// Of consecutive dead entries, the first looks for a span, and then one in so many.
@@ -12,8 +12,8 @@ const REPAIR_FACTOR: u64 = 16;
 
 /// Tells one scan where to seek.
 #[derive(Clone, Copy)]
-pub(in crate::engine) struct Skipper<'a> {
-    host: &'a dyn Host,
+pub(in crate::engine) struct DeadSpanSkipper<'a> {
+    host: &'a dyn DeadSpanHost,
     reverse: bool,
     /// The scan needs the tombstones from this ID on.
     needed_from: u64,
@@ -22,10 +22,10 @@ pub(in crate::engine) struct Skipper<'a> {
     streak: u64,
 }
 
-impl<'a> Skipper<'a> {
+impl<'a> DeadSpanSkipper<'a> {
     /// To be called before the scan takes its view.
-    pub(in crate::engine) fn new(host: &'a dyn Host, reverse: bool, needed_from: u64) -> Skipper<'a> {
-        Skipper { host, reverse, needed_from, clock: host.dead_spans().clock(), streak: 0 }
+    pub(in crate::engine) fn new(host: &'a dyn DeadSpanHost, reverse: bool, needed_from: u64) -> DeadSpanSkipper<'a> {
+        DeadSpanSkipper { host, reverse, needed_from, clock: host.dead_spans().clock(), streak: 0 }
     }
 
     /// Takes note of the scan's next entry. If that can be skipped, returns the new start of the scan's span, or the new end
@@ -70,7 +70,7 @@ impl<'a> Skipper<'a> {
 
     fn repair(&mut self, key: &[u8]) {
         if self.streak > REPAIR_FACTOR * self.host.dead_spans().min_entries
-            && let Some(mut editor) = Editor::try_new(self.host)
+            && let Some(mut editor) = DeadSpanEditor::try_new(self.host)
         {
             self.streak = 0;
             editor.seed(key.to_vec());

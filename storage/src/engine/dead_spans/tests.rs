@@ -1,6 +1,6 @@
 //! Dead spans in both engines: scans stay exact, and their steps do not grow with the deleted keys.
 
-use super::{Editor, Host, Skipper, deletion_id};
+use super::{DeadSpanEditor, DeadSpanHost, DeadSpanSkipper, deletion_id};
 use crate::engine::{Engine, EngineSettings, LsmEngine, MemoryEngine, Op};
 use crate::mutation::assert_noticed;
 use crate::{Keyspace, Span};
@@ -32,9 +32,9 @@ fn marker(key: u32) -> Op {
 }
 
 /// The entries that a scan of everything visits, markers included, in the direction that needs more.
-fn steps(host: &dyn Host, needed_from: u64) -> usize {
+fn steps(host: &dyn DeadSpanHost, needed_from: u64) -> usize {
     let count = |reverse| {
-        let (mut skipper, mut span, mut steps) = (Skipper::new(host, reverse, needed_from), Span::all(), 0);
+        let (mut skipper, mut span, mut steps) = (DeadSpanSkipper::new(host, reverse, needed_from), Span::all(), 0);
         while span.start < span.end {
             let mut entries = host.entries(&span, reverse).map(Result::unwrap).inspect(|_| steps += 1);
             let Some(bound) = entries.find_map(|(key, value)| skipper.visit(&key, value.as_deref())) else { break };
@@ -46,7 +46,7 @@ fn steps(host: &dyn Host, needed_from: u64) -> usize {
 }
 
 /// Passes 10,000 jobs through a queue with a backlog of 20. Ten jobs stay.
-fn run_queue(engine: &(impl Engine + Host), key_of: fn(u32) -> u32) {
+fn run_queue(engine: &(impl Engine + DeadSpanHost), key_of: fn(u32) -> u32) {
     for job in 0..10_020_u32 {
         let done = job.checked_sub(20).filter(|done| done % 1_000 != 500).map(|done| tombstone(key_of(done), job));
         engine.write(done.into_iter().chain([row(key_of(job))]).collect()).unwrap();
@@ -111,7 +111,7 @@ fn stale_spans_are_ignored_and_a_scan_replaces_them() {
 }
 
 #[test]
-fn an_image_arrives_with_its_spans() {
+fn a_snapshot_arrives_with_its_spans() {
     let directory = tempfile::tempdir().unwrap();
     let engine = open(directory.path());
     let pairs = (0..20_001).map(|key| if key % 10_000 == 0 { row(key) } else { tombstone(key, 2) });
@@ -155,7 +155,7 @@ fn a_load_into_a_gap_cuts_a_few_times_and_leaves_the_tombstones_covered() {
     let engine = MemoryEngine::new();
     engine.write((0..100).chain(5_000..5_100).map(|key| tombstone(key, 2)).collect()).unwrap();
     let load = || Vec::from_iter((1_000..2_000).map(row));
-    let mut editor = Editor::new(&engine);
+    let mut editor = DeadSpanEditor::new(&engine);
     editor.before_ops(&load());
     assert!(engine.dead_spans().map.read().count() < 8);
     editor.finish();

@@ -7,10 +7,10 @@
 //! Every lookup searches each row, so there are only a few. A block that fits into none goes into the skip list.
 
 use super::cursor::BlockPart;
-use super::memtable::Key;
-use super::scan::Written;
+use super::memtable::MemtableKey;
+use super::scan::BatchWrite;
 use crate::Span;
-use crate::sorted::{Block, Disjoint, Heads, KeyBounds, Source, directed};
+use crate::sorted::{DisjointBlocks, KeyBounds, KeyHeads, MergeSource, SortedBlock, directed};
 use parking_lot::RwLock;
 use std::sync::{Arc, OnceLock};
 
@@ -19,22 +19,23 @@ const ROWS: usize = 12;
 #[derive(Clone)]
 struct Stamped {
     batch: u64,
-    block: Block,
+    block: SortedBlock,
     /// Copies of the block's bounds, so that the search of a row touches no block.
-    first_key: Key,
-    last_key: Key,
+    first_key: MemtableKey,
+    last_key: MemtableKey,
     /// Made by the first lookup: most blocks are only scanned.
-    heads: Arc<OnceLock<Heads>>,
+    heads: Arc<OnceLock<KeyHeads>>,
 }
 
 impl Stamped {
-    fn new(block: &Block, batch: u64) -> Stamped {
-        let (first_key, last_key) = (Key::from_slice(block.first_key()), Key::from_slice(block.last_key()));
+    fn new(block: &SortedBlock, batch: u64) -> Stamped {
+        let (first_key, last_key) =
+            (MemtableKey::from_slice(block.first_key()), MemtableKey::from_slice(block.last_key()));
         Stamped { batch, block: block.clone(), first_key, last_key, heads: Arc::default() }
     }
 
     fn find(&self, key: &[u8]) -> Option<usize> {
-        self.heads.get_or_init(|| Heads::of(&self.block)).find(&self.block, key)
+        self.heads.get_or_init(|| KeyHeads::of(&self.block)).find(&self.block, key)
     }
 }
 
@@ -51,18 +52,18 @@ impl KeyBounds for Stamped {
 /// The blocks of one keyspace. The lock is held for one search, which may have to make the heads of its blocks first.
 /// A memtable without blocks has no lock to take.
 #[derive(Default)]
-pub(super) struct Blocks(OnceLock<RwLock<Rows>>);
+pub(super) struct KeyspaceBlocks(OnceLock<RwLock<Rows>>);
 
-type Rows = [Arc<Disjoint<Stamped>>; ROWS];
+type Rows = [Arc<DisjointBlocks<Stamped>>; ROWS];
 
 /// The rows that have blocks: an empty one has room for any, so they come first.
-fn used(rows: &Rows) -> impl Iterator<Item = &Arc<Disjoint<Stamped>>> {
+fn used(rows: &Rows) -> impl Iterator<Item = &Arc<DisjointBlocks<Stamped>>> {
     rows.iter().take_while(|row| !row.is_empty())
 }
 
-impl Blocks {
+impl KeyspaceBlocks {
     /// Keeps a block; `false` if no row has room for it.
-    pub(super) fn add(&self, block: &Block, batch: u64) -> bool {
+    pub(super) fn add(&self, block: &SortedBlock, batch: u64) -> bool {
         let stamped = Stamped::new(block, batch);
         let mut rows = self.0.get_or_init(RwLock::default).write();
         let Some(row) = rows.iter_mut().find(|row| row.has_room_for(&stamped)) else { return false };
@@ -76,21 +77,21 @@ impl Blocks {
     }
 
     /// The newest value of `key` as of `batch`.
-    pub(super) fn get(&self, key: &[u8], batch: u64) -> Option<Written> {
+    pub(super) fn get(&self, key: &[u8], batch: u64) -> Option<BatchWrite> {
         let rows = self.0.get()?.read();
         let around = used(&rows).filter_map(|row| row.around(key)).filter(|stamped| stamped.batch <= batch);
         let found = around.filter_map(|stamped| Some((stamped, stamped.find(key)?)));
         let (stamped, place) = found.max_by_key(|(stamped, _)| stamped.batch)?;
-        Some(Written {
+        Some(BatchWrite {
             batch: stamped.batch,
             value: Some(stamped.block.bytes().slice(stamped.block.value_range(place))),
         })
     }
 
     /// The pairs of `span` as of `batch`: one source for each row that overlaps it.
-    pub(super) fn sources(&self, span: &Span, reverse: bool, batch: u64) -> Vec<Source<'static, Written>> {
+    pub(super) fn sources(&self, span: &Span, reverse: bool, batch: u64) -> Vec<MergeSource<'static, BatchWrite>> {
         let Some(rows) = self.0.get() else { return Vec::new() };
-        let source = |row: &Arc<Disjoint<Stamped>>| -> Option<Source<'static, Written>> {
+        let source = |row: &Arc<DisjointBlocks<Stamped>>| -> Option<MergeSource<'static, BatchWrite>> {
             let count = Some(row.overlapping(span).len()).filter(|count| *count > 0)?;
             let (row, span) = (Arc::clone(row), span.clone());
             Some(Box::new(directed(0..count, reverse).flat_map(move |number| {
@@ -99,7 +100,7 @@ impl Blocks {
                 let places = if written <= batch { block.within(&span) } else { 0..0 };
                 directed(places, reverse).map(move |place| {
                     let (key, value) = block.pair(place);
-                    Ok((key, Written { batch: written, value: Some(value) }))
+                    Ok((key, BatchWrite { batch: written, value: Some(value) }))
                 })
             })))
         };
@@ -110,7 +111,7 @@ impl Blocks {
     pub(super) fn parts(&self, span: &Span, batch: u64) -> Vec<Vec<BlockPart>> {
         let Some(rows) = self.0.get() else { return Vec::new() };
         let rows = rows.read().clone();
-        let parts = |row: &Arc<Disjoint<Stamped>>| -> Vec<BlockPart> {
+        let parts = |row: &Arc<DisjointBlocks<Stamped>>| -> Vec<BlockPart> {
             let visible = row.overlapping(span).iter().filter(|stamped| stamped.batch <= batch);
             visible.map(|stamped| (stamped.block.clone(), stamped.block.within(span), stamped.batch)).collect()
         };

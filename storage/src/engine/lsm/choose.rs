@@ -1,71 +1,71 @@
-//! Chooses the tables to merge next; `compact.rs` carries the merge out.
+//! Chooses the tables to compact next; `compact.rs` carries the compaction out.
 //!
 //! ```text
 //!   level 6   all that is old           1,000 MiB
-//!   level 5   a tenth of it               100 MiB      the highest level in use: what level 0 is merged into
-//!   level 0   flushes                     4 tables, then they are merged
+//!   level 5   a tenth of it               100 MiB      the highest level in use: what level 0 is compacted into
+//!   level 0   flushes                     4 tables, then they are compacted
 //! ```
 //! The target sizes follow from the last level, so that a small keyspace has one sorted level and a large one no more
 //! than it needs. The level that is furthest above its target comes first, and within it the table that overlaps the
 //! fewest bytes below.
 //!
-//! A damaged table takes part in no merge. Flushed tables that overlap it are merged among themselves until it is gone.
+//! A damaged table takes part in no compaction. Flushed tables that overlap it are compacted among themselves until it is gone.
 
 use super::inventory::TableRecord;
-use super::version::{LEVELS, Levels, Placed, Version};
+use super::version::{LEVELS, Levels, LiveTable, Version};
 use crate::Keyspace;
 use std::collections::BTreeSet;
 
-/// The number of tables in level 0 that triggers a merge.
-const FLUSHES: u64 = 4;
+/// The number of tables in level 0 that triggers a compaction.
+const L0_COMPACTION_TRIGGER: u64 = 4;
 /// How much larger a level is than the one above.
-const RATIO: u64 = 10;
+const LEVEL_RATIO: u64 = 10;
 
 /// The minimum bytes that a deletion is assumed to free when it is merged with the value that it hides.
-const FREED: u64 = 100;
+const MIN_FREED_BYTES: u64 = 100;
 
 /// A planned compaction of one keyspace.
-pub(super) struct Merge {
+pub(super) struct Compaction {
     pub(super) keyspace: Keyspace,
     /// The chosen tables of one level, and all tables of the next that they overlap.
-    pub(super) inputs: Vec<Placed>,
+    pub(super) inputs: Vec<LiveTable>,
     /// The level of the result.
     pub(super) to: usize,
     /// The smallest keys of the other tables in that level, ascending: no new table may span one of them.
     pub(super) fences: Vec<Vec<u8>>,
 }
 
-impl Merge {
+impl Compaction {
     /// Whether one of these tables is among the inputs.
     pub(super) fn has_any(&self, tables: &BTreeSet<u64>) -> bool {
         has_any(&self.inputs, tables)
     }
 }
 
-fn has_any(inputs: &[Placed], tables: &BTreeSet<u64>) -> bool {
+fn has_any(inputs: &[LiveTable], tables: &BTreeSet<u64>) -> bool {
     inputs.iter().any(|input| tables.contains(&input.table.id))
 }
 
-/// The most urgent merge, if any is due. A level whose target is below `smallest` bytes is not used.
-pub(super) fn choose(version: &Version, smallest: u64, damaged: &BTreeSet<u64>) -> Option<Merge> {
+/// The most urgent compaction, if any is due. A level whose target is below `smallest` bytes is not used.
+pub(super) fn choose(version: &Version, smallest: u64, damaged: &BTreeSet<u64>) -> Option<Compaction> {
     let due = Keyspace::ALL.into_iter().flat_map(|keyspace| {
         let levels = urgencies(version.levels(keyspace), smallest).filter(|(urgency, _)| *urgency >= 100);
         levels.map(move |(urgency, level)| (urgency, keyspace, level))
     });
     let due: BTreeSet<_> = due.collect();
-    let merge = due.into_iter().rev().find_map(|(_, keyspace, level)| {
+    let compaction = due.into_iter().rev().find_map(|(_, keyspace, level)| {
         let levels = version.levels(keyspace);
         let (inputs, to) = match level {
             0 => flushes(levels, smallest, damaged).or_else(|| newest_flushes(levels, damaged))?,
             _ => one_table(levels, level, damaged)?,
         };
-        Some(merge_of(levels, keyspace, inputs, to))
+        Some(compaction_of(levels, keyspace, inputs, to))
     });
-    merge.or_else(|| Keyspace::ALL.into_iter().find_map(|keyspace| reclaim(version, keyspace, smallest, damaged)))
+    compaction.or_else(|| Keyspace::ALL.into_iter().find_map(|keyspace| reclaim(version, keyspace, smallest, damaged)))
 }
 
 /// Rewrites a table of which a part was discarded: only that frees the part's disk space.
-fn reclaim(version: &Version, keyspace: Keyspace, smallest: u64, damaged: &BTreeSet<u64>) -> Option<Merge> {
+fn reclaim(version: &Version, keyspace: Keyspace, smallest: u64, damaged: &BTreeSet<u64>) -> Option<Compaction> {
     let levels = version.levels(keyspace);
     let tables = levels.iter().enumerate().flat_map(|(level, tables)| tables.iter().map(move |table| (level, table)));
     let mut tables = tables.filter(|(_, table)| !table.record.gone.is_empty() && !damaged.contains(&table.table.id));
@@ -73,25 +73,25 @@ fn reclaim(version: &Version, keyspace: Keyspace, smallest: u64, damaged: &BTree
         0 => flushes(levels, smallest, damaged),
         _ => Some((vec![table.clone()], level)),
     })?;
-    Some(merge_of(levels, keyspace, inputs, to))
+    Some(compaction_of(levels, keyspace, inputs, to))
 }
 
-fn merge_of(levels: &Levels, keyspace: Keyspace, inputs: Vec<Placed>, to: usize) -> Merge {
-    let is_input = |table: &&Placed| inputs.iter().any(|input| input.table.id == table.table.id);
+fn compaction_of(levels: &Levels, keyspace: Keyspace, inputs: Vec<LiveTable>, to: usize) -> Compaction {
+    let is_input = |table: &&LiveTable| inputs.iter().any(|input| input.table.id == table.table.id);
     let others = levels[to].iter().filter(|table| to > 0 && !is_input(table));
     let fences = others.map(|other| other.record.smallest.clone()).collect();
-    Merge { keyspace, inputs, to, fences }
+    Compaction { keyspace, inputs, to, fences }
 }
 
-fn bytes<'a>(tables: impl IntoIterator<Item = &'a Placed>) -> u64 {
+fn bytes<'a>(tables: impl IntoIterator<Item = &'a LiveTable>) -> u64 {
     tables.into_iter().map(|placed| placed.record.bytes).sum()
 }
 
-/// The bytes that merging a level downwards is expected to free. Deletions are small, so by their size alone they would
+/// The bytes that compacting a level downwards is expected to free. Deletions are small, so by their size alone they would
 /// wait long.
 fn freed(levels: &Levels, level: usize) -> u64 {
     let deletions: u64 = levels[level].iter().map(|placed| placed.table.deletions()).sum();
-    hidden(levels, deletions).max(deletions * FREED)
+    hidden(levels, deletions).max(deletions * MIN_FREED_BYTES)
 }
 
 /// The bytes of a keyspace's tables that this many deletions are expected to hide. One value can be large: a
@@ -109,7 +109,7 @@ fn urgencies(levels: &Levels, smallest: u64) -> impl Iterator<Item = (u64, usize
         .map(move |level| ((bytes(&levels[level]) + freed(levels, level)) * 100 / targets[level].max(1), level));
     // Freeing half of a small keyspace is cheap, and an idle store may get no further flush that would trigger it.
     let worth = (bytes(levels.iter().flatten()) / 2).clamp(smallest.div_ceil(8), smallest);
-    let flushes = ((levels[0].len() as u64 * 100 / FLUSHES).max(freed(levels, 0) * 100 / worth), 0);
+    let flushes = ((levels[0].len() as u64 * 100 / L0_COMPACTION_TRIGGER).max(freed(levels, 0) * 100 / worth), 0);
     sorted.chain([flushes])
 }
 
@@ -118,7 +118,7 @@ fn targets(last: u64, smallest: u64) -> [u64; LEVELS] {
     let mut targets = [0; LEVELS];
     let mut target = last;
     for level in (1..LEVELS - 1).rev() {
-        target /= RATIO;
+        target /= LEVEL_RATIO;
         if target < smallest {
             break;
         }
@@ -128,19 +128,19 @@ fn targets(last: u64, smallest: u64) -> [u64; LEVELS] {
 }
 
 /// All tables of level 0, with those that they overlap in the first level in use; `None` if one of them is damaged.
-fn flushes(levels: &Levels, smallest: u64, damaged: &BTreeSet<u64>) -> Option<(Vec<Placed>, usize)> {
+fn flushes(levels: &Levels, smallest: u64, damaged: &BTreeSet<u64>) -> Option<(Vec<LiveTable>, usize)> {
     let targets = targets(bytes(&levels[LEVELS - 1]), smallest);
     let is_used = |level: &usize| targets[*level] > 0 || !levels[*level].is_empty();
     let to = (1..LEVELS - 1).find(is_used).unwrap_or(LEVELS - 1);
     let mut inputs = levels[0].clone();
     let met = levels[to].iter().filter(|below| levels[0].iter().any(|flush| meet(&flush.record, &below.record)));
-    let met: Vec<Placed> = met.cloned().collect();
+    let met: Vec<LiveTable> = met.cloned().collect();
     if has_any(&inputs, damaged) || has_any(&met, damaged) {
         return None;
     }
     let (new, old) = (bytes(&inputs) + freed(levels, 0), bytes(&met));
-    // Keep small tables in level 0: merging them down would rewrite tables that are many times larger.
-    if new < smallest && new * RATIO < old {
+    // Keep small tables in level 0: compacting them down would rewrite tables that are many times larger.
+    if new < smallest && new * LEVEL_RATIO < old {
         return Some((inputs, 0));
     }
     inputs.extend(met);
@@ -149,24 +149,26 @@ fn flushes(levels: &Levels, smallest: u64, damaged: &BTreeSet<u64>) -> Option<(V
 
 /// The newest tables of level 0 that are of similar size, if there are enough. A large result is left alone until half
 /// as much has been added after it, so each byte is rewritten only a few times.
-fn newest_flushes(levels: &Levels, damaged: &BTreeSet<u64>) -> Option<(Vec<Placed>, usize)> {
-    let mut inputs: Vec<Placed> = Vec::new();
+fn newest_flushes(levels: &Levels, damaged: &BTreeSet<u64>) -> Option<(Vec<LiveTable>, usize)> {
+    let mut inputs: Vec<LiveTable> = Vec::new();
     for flush in levels[0].iter().take_while(|flush| !damaged.contains(&flush.table.id)) {
         if !inputs.is_empty() && flush.record.bytes > 2 * bytes(&inputs) {
             break;
         }
         inputs.push(flush.clone());
     }
-    (inputs.len() as u64 >= FLUSHES).then_some((inputs, 0))
+    (inputs.len() as u64 >= L0_COMPACTION_TRIGGER).then_some((inputs, 0))
 }
 
 /// The table of a level that overlaps the fewest bytes in the next level relative to its size, and the tables that it
 /// overlaps.
-fn one_table(levels: &Levels, level: usize, damaged: &BTreeSet<u64>) -> Option<(Vec<Placed>, usize)> {
+fn one_table(levels: &Levels, level: usize, damaged: &BTreeSet<u64>) -> Option<(Vec<LiveTable>, usize)> {
     let to = level + 1;
-    let met = |table: &Placed| levels[to].iter().filter(|below| meet(&table.record, &below.record)).cloned().collect();
-    let cost = |table: &(Placed, Vec<Placed>)| bytes(&table.1) * 100 / table.0.record.bytes.max(1);
-    let is_sound = |(table, met): &(Placed, Vec<Placed>)| !damaged.contains(&table.table.id) && !has_any(met, damaged);
+    let met =
+        |table: &LiveTable| levels[to].iter().filter(|below| meet(&table.record, &below.record)).cloned().collect();
+    let cost = |table: &(LiveTable, Vec<LiveTable>)| bytes(&table.1) * 100 / table.0.record.bytes.max(1);
+    let is_sound =
+        |(table, met): &(LiveTable, Vec<LiveTable>)| !damaged.contains(&table.table.id) && !has_any(met, damaged);
     let (table, met) =
         levels[level].iter().map(|table| (table.clone(), met(table))).filter(is_sound).min_by_key(cost)?;
     Some((std::iter::once(table).chain(met).collect(), to))

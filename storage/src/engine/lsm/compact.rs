@@ -1,4 +1,4 @@
-//! Merges tables: the newest version of each key remains, and a deletion is dropped once no lower level may hold its
+//! Compacts tables: the newest version of each key remains, and a deletion is dropped once no lower level may hold its
 //! key.
 //!
 //! An input is not rewritten if no other input has a key within its bounds; it only changes its level. So the flushes of a load
@@ -7,12 +7,12 @@
 //! The result replaces its inputs in one edit. If a part of them was discarded meanwhile, the result would bring it
 //! back, so it is thrown away and the next choice starts from the remaining tables.
 
-use super::choose::{Merge, choose};
-use super::cursor::Entry;
-use super::inventory::Edit;
-use super::table::{Series, table_error};
+use super::choose::{Compaction, choose};
+use super::cursor::LaneEntry;
+use super::inventory::InventoryEdit;
+use super::table::{TableSeriesWriter, table_error};
 use super::table_cursor::TableCursor;
-use super::version::{Placed, Version};
+use super::version::{LiveTable, Version};
 use super::{LsmEngine, NewTable};
 use crate::Error;
 use lsm_tree::InternalValue;
@@ -22,95 +22,96 @@ use std::sync::Arc;
 type Entries = Box<dyn Iterator<Item = lsm_tree::Result<InternalValue>>>;
 
 /// A table of less than [`super::Sizes::small`] divided by this is always rewritten, so that tiny ones do not pile up.
-const TINY: u64 = 4;
+const TINY_TABLE_DIVISOR: u64 = 4;
 /// So is one of less than the bytes of the engine divided by this, unless it is half full: each edit lists all tables.
 const MANY_TABLES: u64 = 4_000;
 /// A table with fewer values than this for each deletion is always rewritten: only that drops deletions.
 const MIN_VALUES_PER_DELETION: u64 = 8;
 
 impl LsmEngine {
-    /// Does the most urgent merge; `false` if none is due.
+    /// Does the most urgent compaction; `false` if none is due.
     pub(super) fn compact(&self) -> Result<bool, Error> {
         let _one = self.compacting.lock();
         self.check_alive()?;
-        let (version, merge) = {
+        let (version, compaction) = {
             let mut book = self.book.lock();
             let version = self.layers().tables.clone();
-            let Some(merge) = choose(&version, self.sizes.level, &self.tables.marks.numbers()) else {
+            let Some(compaction) = choose(&version, self.sizes.level, &self.tables.marks.numbers()) else {
                 return Ok(false);
             };
-            book.merging = Some(merge.keyspace);
-            (version, merge)
+            book.compacting_keyspace = Some(compaction.keyspace);
+            (version, compaction)
         };
-        let done = self.replace(&merge, &version);
-        self.book.lock().merging = None;
+        let done = self.replace(&compaction, &version);
+        self.book.lock().compacting_keyspace = None;
         done.map_err(|error| self.fail(error))?;
-        drop((version, merge));
+        drop((version, compaction));
         self.tables.remove_unused().map_err(|error| self.fail(error))?;
         Ok(true)
     }
 
-    fn replace(&self, merge: &Merge, version: &Version) -> Result<(), Error> {
-        let (intact, inputs): (Vec<Placed>, Vec<Placed>) =
-            merge.inputs.iter().cloned().partition(|input| self.stays_intact(input, merge, version));
-        let mut fences = merge.fences.clone();
+    fn replace(&self, compaction: &Compaction, version: &Version) -> Result<(), Error> {
+        let (intact, inputs): (Vec<LiveTable>, Vec<LiveTable>) =
+            compaction.inputs.iter().cloned().partition(|input| self.stays_intact(input, compaction, version));
+        let mut fences = compaction.fences.clone();
         fences.extend(intact.iter().map(|input| input.record.smallest.clone()));
         fences.sort_unstable();
-        let rewritten = Merge { inputs, fences, ..*merge };
-        let Some(new) = self.merge(&rewritten, version)? else { return Ok(()) };
-        let moved = intact.iter().filter(|input| usize::from(input.record.level) != merge.to);
-        let mut edit = Edit {
+        let rewritten = Compaction { inputs, fences, ..*compaction };
+        let Some(new) = self.rewrite(&rewritten, version)? else { return Ok(()) };
+        let moved = intact.iter().filter(|input| usize::from(input.record.level) != compaction.to);
+        let mut edit = InventoryEdit {
             removed: rewritten.inputs.iter().map(|input| input.table.id).collect(),
-            moved: moved.map(|input| (input.table.id, merge.to as u8)).collect(),
-            ..Edit::default()
+            moved: moved.map(|input| (input.table.id, compaction.to as u8)).collect(),
+            ..InventoryEdit::default()
         };
         let mut tables = Vec::with_capacity(new.len());
         for NewTable { table, mut record } in new {
-            record.level = merge.to as u8;
+            record.level = compaction.to as u8;
             edit.added.push((table.id, record));
             tables.push(table);
         }
-        self.install(&merge.inputs, edit, tables, |_| {}).map(|_| ())
+        self.install(&compaction.inputs, edit, tables, |_| {}).map(|_| ())
     }
 
     /// Whether an input can be part of the result as it is.
-    fn stays_intact(&self, input: &Placed, merge: &Merge, version: &Version) -> bool {
-        let min_bytes = (version.bytes() / MANY_TABLES).min(self.sizes.table / 2).max(self.sizes.small / TINY);
-        let Placed { table, record } = input;
+    fn stays_intact(&self, input: &LiveTable, compaction: &Compaction, version: &Version) -> bool {
+        let min_bytes =
+            (version.bytes() / MANY_TABLES).min(self.sizes.table / 2).max(self.sizes.small / TINY_TABLE_DIVISOR);
+        let LiveTable { table, record } = input;
         let has_garbage = !record.gone.is_empty() || table.deletions() > table.values() / MIN_VALUES_PER_DELETION;
-        if merge.to == 0 || has_garbage || record.bytes < min_bytes {
+        if compaction.to == 0 || has_garbage || record.bytes < min_bytes {
             return false;
         }
         let bounds = record.bounds();
         let mut others =
-            merge.inputs.iter().filter(|other| other.table.id != table.id && other.record.overlaps(&bounds));
+            compaction.inputs.iter().filter(|other| other.table.id != table.id && other.record.overlaps(&bounds));
         others.all(|other| {
             let mut within = TableCursor::new(vec![(other.table.clone(), bounds.clone())]);
-            // After an error both are merged, and the merge handles it.
-            matches!(within.advance(&mut Entry::default()), Ok(false))
+            // After an error both are compacted, and the compaction handles it.
+            matches!(within.advance(&mut LaneEntry::default()), Ok(false))
         })
     }
 
-    /// The merged tables; `None` if the engine is closed meanwhile, or an input turns out to be damaged.
-    fn merge(&self, merge: &Merge, version: &Version) -> Result<Option<Vec<NewTable>>, Error> {
-        let newest = merge.inputs.iter().map(|input| input.record.newest).max().unwrap_or(0);
-        let mut series = Series::new(&self.tables, merge.keyspace, newest);
-        if merge.to == 0 {
+    /// The compacted tables; `None` if the engine is closed meanwhile, or an input turns out to be damaged.
+    fn rewrite(&self, compaction: &Compaction, version: &Version) -> Result<Option<Vec<NewTable>>, Error> {
+        let newest = compaction.inputs.iter().map(|input| input.record.newest).max().unwrap_or(0);
+        let mut series = TableSeriesWriter::new(&self.tables, compaction.keyspace, newest);
+        if compaction.to == 0 {
             // The result must be fewer tables than before.
             series = series.undivided();
         }
-        let mut fences = merge.fences.iter().peekable();
+        let mut fences = compaction.fences.iter().peekable();
         let (mut last, mut step) = (None, 0);
         // Older tables that stay in level 0 may hold what a deletion hides.
-        let leaves_older = merge.to == 0 && merge.inputs.len() < version.levels(merge.keyspace)[0].len();
-        for entry in Merger::new(sources(merge)) {
+        let leaves_older = compaction.to == 0 && compaction.inputs.len() < version.levels(compaction.keyspace)[0].len();
+        for entry in Merger::new(sources(compaction)) {
             let entry = match entry {
                 Ok(entry) => entry,
-                Err(_) if merge.has_any(&self.tables.marks.numbers()) => return Ok(None),
-                Err(error) => return Err(table_error(error, &self.path, "merging tables of")),
+                Err(_) if compaction.has_any(&self.tables.marks.numbers()) => return Ok(None),
+                Err(error) => return Err(table_error(error, &self.path, "compacting tables of")),
             };
             step += (entry.key.user_key.len() + entry.value.len()) as u64;
-            if step >= self.sizes.step && !self.pace.merged(std::mem::take(&mut step)) {
+            if step >= self.sizes.step && !self.pace.compacted(std::mem::take(&mut step)) {
                 return Ok(None);
             }
             // The newest version comes first.
@@ -118,7 +119,10 @@ impl LsmEngine {
                 continue;
             }
             last = Some(entry.key.user_key.clone());
-            if entry.is_tombstone() && !leaves_older && version.ends_at(merge.keyspace, merge.to, &entry.key.user_key) {
+            if entry.is_tombstone()
+                && !leaves_older
+                && version.ends_at(compaction.keyspace, compaction.to, &entry.key.user_key)
+            {
                 continue;
             }
             while fences.next_if(|fence| fence.as_slice() <= &*entry.key.user_key).is_some() {
@@ -132,15 +136,15 @@ impl LsmEngine {
 
 /// The entries of all inputs. The tables of the target level are disjoint, so they form one source, and each entry is
 /// compared with few others.
-fn sources(merge: &Merge) -> Vec<Entries> {
-    let follows = |input: &Placed| merge.to > 0 && usize::from(input.record.level) == merge.to;
-    let (sorted, others): (Vec<Placed>, Vec<Placed>) = merge.inputs.iter().cloned().partition(follows);
+fn sources(compaction: &Compaction) -> Vec<Entries> {
+    let follows = |input: &LiveTable| compaction.to > 0 && usize::from(input.record.level) == compaction.to;
+    let (sorted, others): (Vec<LiveTable>, Vec<LiveTable>) = compaction.inputs.iter().cloned().partition(follows);
     let sorted: Entries = Box::new(sorted.into_iter().flat_map(|input| entries(&input)));
     others.iter().map(entries).chain([sorted]).collect()
 }
 
 /// The entries of a table, without the discarded ones.
-fn entries(input: &Placed) -> Entries {
+fn entries(input: &LiveTable) -> Entries {
     let table = Arc::clone(&input.table);
     // The merger passes on lsm-tree's errors only, which name no table.
     let failed = move |error| lsm_tree::Error::from(std::io::Error::other(table.error(error)));

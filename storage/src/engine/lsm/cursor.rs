@@ -10,11 +10,11 @@
 //! Invariant: no two lanes are at the same key. The older one advances as soon as they meet.
 
 use super::dead_spans::LiveView;
-use super::memtable::Walk;
-use super::scan::Written;
+use super::memtable::MemtableIter;
+use super::scan::BatchWrite;
 use super::table_cursor::TableCursor;
 use crate::engine::{Pair, PairCursor, SpanCursor};
-use crate::sorted::Block;
+use crate::sorted::SortedBlock;
 use crate::{Error, Keyspace, Span, invariant};
 use bytes::Bytes;
 use std::cmp::Ordering;
@@ -22,7 +22,7 @@ use std::ops::Range;
 
 /// The current entry of a lane.
 #[derive(Default)]
-pub(super) struct Entry {
+pub(super) struct LaneEntry {
     pub key: Vec<u8>,
     pub batch: u64,
     /// The block that holds the value.
@@ -31,25 +31,25 @@ pub(super) struct Entry {
     pub value: Option<Range<usize>>,
 }
 
-impl Entry {
+impl LaneEntry {
     /// The key and the write as owned values; the value shares the block.
-    pub(super) fn to_written(&self) -> (Bytes, Written) {
+    pub(super) fn to_written(&self) -> (Bytes, BatchWrite) {
         let value = self.value.clone().map(|value| self.block.slice(value));
-        (Bytes::copy_from_slice(&self.key), Written { batch: self.batch, value })
+        (Bytes::copy_from_slice(&self.key), BatchWrite { batch: self.batch, value })
     }
 }
 
 /// Pairs of a block that a memtable keeps, with the batch that wrote them.
-pub(super) type BlockPart = (Block, Range<usize>, u64);
+pub(super) type BlockPart = (SortedBlock, Range<usize>, u64);
 
 enum Input {
     Tables(TableCursor),
     Blocks { current: Option<BlockPart>, rest: std::vec::IntoIter<BlockPart> },
-    List(Box<Walk>),
+    List(Box<MemtableIter>),
 }
 
 struct Lane {
-    entry: Entry,
+    entry: LaneEntry,
     input: Input,
 }
 
@@ -119,7 +119,7 @@ pub(super) struct MergeCursor<'a> {
     is_taken: bool,
     live: LiveView<'a>,
     /// The current entry, if it was looked up between two dead spans.
-    lone: Entry,
+    lone: LaneEntry,
 }
 
 impl<'a> MergeCursor<'a> {
@@ -135,13 +135,13 @@ impl<'a> MergeCursor<'a> {
             let runs = layers.tables.runs(Keyspace::Data, span);
             unread.extend(runs.into_iter().map(|run| Input::Tables(TableCursor::new(run))));
         }
-        MergeCursor { lanes: Vec::new(), unread, is_taken: false, live, lone: Entry::default() }
+        MergeCursor { lanes: Vec::new(), unread, is_taken: false, live, lone: LaneEntry::default() }
     }
 
     #[cold]
     fn start(&mut self) -> Result<(), Error> {
         while let Some(input) = self.unread.pop() {
-            self.lanes.insert(0, Lane { entry: Entry::default(), input });
+            self.lanes.insert(0, Lane { entry: LaneEntry::default(), input });
             self.advance_first()?;
         }
         Ok(())
@@ -182,7 +182,7 @@ impl<'a> MergeCursor<'a> {
 
     /// Moves to the next entry that has a value and is not skipped. Returns it with the position of that value.
     #[inline]
-    fn next_value(&mut self, end: Option<&[u8]>) -> Result<Option<(&Entry, Range<usize>)>, Error> {
+    fn next_value(&mut self, end: Option<&[u8]>) -> Result<Option<(&LaneEntry, Range<usize>)>, Error> {
         loop {
             if self.live.is_seek_due() {
                 if let Some(pair) = self.live.next_lone(end)? {
@@ -239,19 +239,19 @@ impl PairCursor for MergeCursor<'_> {
 }
 
 /// A cursor that jumps from span to span.
-pub(super) struct Seeking<'a> {
+pub(super) struct SeekingCursor<'a> {
     cursor: MergeCursor<'a>,
     /// The end of the current span.
     end: Vec<u8>,
 }
 
-impl<'a> Seeking<'a> {
-    pub(super) fn new(cursor: MergeCursor<'a>, end: Vec<u8>) -> Seeking<'a> {
-        Seeking { cursor, end }
+impl<'a> SeekingCursor<'a> {
+    pub(super) fn new(cursor: MergeCursor<'a>, end: Vec<u8>) -> SeekingCursor<'a> {
+        SeekingCursor { cursor, end }
     }
 }
 
-impl SpanCursor for Seeking<'_> {
+impl SpanCursor for SeekingCursor<'_> {
     fn seek(&mut self, span: &Span) -> Result<(), Error> {
         self.end.clone_from(&span.end);
         self.cursor.start()?;
@@ -262,7 +262,7 @@ impl SpanCursor for Seeking<'_> {
     }
 }
 
-impl Iterator for Seeking<'_> {
+impl Iterator for SeekingCursor<'_> {
     type Item = Result<Pair, Error>;
 
     fn next(&mut self) -> Option<Self::Item> {

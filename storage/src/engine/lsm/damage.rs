@@ -10,9 +10,9 @@
 
 use super::LsmEngine;
 use super::files::{read_note, sealed_note};
-use super::inventory::Inventory;
+use super::inventory::TableInventory;
 use crate::directory::replace_file;
-use crate::engine::Damage;
+use crate::engine::TableDamage;
 use parking_lot::Mutex;
 use std::collections::{BTreeMap, BTreeSet};
 use std::path::{Path, PathBuf};
@@ -20,19 +20,19 @@ use std::path::{Path, PathBuf};
 const FILE: &str = "damaged";
 
 /// The damaged tables. A mark that is lost costs time only: the damage is found again.
-pub(super) struct Marks {
+pub(super) struct DamagedTables {
     path: PathBuf,
     /// Each table's checksum by its number, since numbers are reused after a restart. Locked while the file is written.
     tables: Mutex<BTreeMap<u64, u128>>,
 }
 
-impl Marks {
-    pub(super) fn new(directory: &Path) -> Marks {
-        Marks { path: directory.join(FILE), tables: Mutex::default() }
+impl DamagedTables {
+    pub(super) fn new(directory: &Path) -> DamagedTables {
+        DamagedTables { path: directory.join(FILE), tables: Mutex::default() }
     }
 
     /// Loads the marks of an earlier process, and marks the tables that could not be opened. Writes nothing.
-    pub(super) fn load(&self, inventory: &Inventory, unopened: impl Iterator<Item = (u64, u128)>) {
+    pub(super) fn load(&self, inventory: &TableInventory, unopened: impl Iterator<Item = (u64, u128)>) {
         let stored: Vec<(u64, u128)> = read_note(&self.path).unwrap_or_default();
         let is_there =
             |(id, checksum): &(u64, u128)| inventory.tables.get(id).is_some_and(|it| it.checksum == *checksum);
@@ -70,14 +70,14 @@ impl Marks {
 }
 
 impl LsmEngine {
-    pub(super) fn damaged_tables(&self) -> Vec<Damage> {
+    pub(super) fn damaged_tables(&self) -> Vec<TableDamage> {
         let marked = self.tables.marks.numbers();
         if marked.is_empty() {
             return Vec::new();
         }
         let layers = self.layers();
         let damaged = layers.tables.all().filter(|placed| marked.contains(&placed.table.id));
-        let damage = damaged.map(|placed| Damage {
+        let damage = damaged.map(|placed| TableDamage {
             table: placed.table.id,
             keyspace: placed.record.keyspace,
             spans: placed.record.parts(&placed.record.bounds()),

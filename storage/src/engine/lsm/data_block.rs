@@ -13,14 +13,14 @@
 //! ```
 //! Every function returns `None` for a block that is malformed.
 
-use super::cursor::Entry;
+use super::cursor::LaneEntry;
 
 const END_OF_ENTRIES: u8 = 0xff;
 const TRAILER_BYTES: usize = 31;
 
 /// A position in a block.
 #[derive(Clone, Copy)]
-pub(super) struct Reader {
+pub(super) struct BlockReader {
     /// The first byte of the next entry.
     at: usize,
     /// Entries before the next restart, and from one to the next.
@@ -28,9 +28,9 @@ pub(super) struct Reader {
     restart_interval: u8,
 }
 
-impl Reader {
+impl BlockReader {
     /// A position behind the entries of any block.
-    pub(super) const END: Reader = Reader { at: usize::MAX, until_restart: 0, restart_interval: 1 };
+    pub(super) const END: BlockReader = BlockReader { at: usize::MAX, until_restart: 0, restart_interval: 1 };
 
     #[inline]
     pub(super) fn is_at_end(&self, block: &[u8]) -> bool {
@@ -44,7 +44,7 @@ impl Reader {
 
     /// Reads the next entry of `entry.block`. Unless that is a restart, `entry` must be the one before.
     #[inline]
-    pub(super) fn read(&mut self, entry: &mut Entry) -> Option<()> {
+    pub(super) fn read(&mut self, entry: &mut LaneEntry) -> Option<()> {
         let block = &entry.block[..];
         let kind = *block.get(self.at)?;
         let mut at = self.at + 1;
@@ -76,15 +76,15 @@ impl Reader {
 }
 
 /// The entries of a block at which reading can begin.
-pub(super) struct Restarts<'a> {
+pub(super) struct RestartPoints<'a> {
     block: &'a [u8],
     interval: u8,
     offset_bytes: usize,
     offsets: &'a [u8],
 }
 
-impl<'a> Restarts<'a> {
-    pub(super) fn of(block: &'a [u8]) -> Option<Restarts<'a>> {
+impl<'a> RestartPoints<'a> {
+    pub(super) fn of(block: &'a [u8]) -> Option<RestartPoints<'a>> {
         let &[interval @ 1..=u8::MAX, offset_bytes @ (2 | 4), ref rest @ ..] = block.last_chunk::<TRAILER_BYTES>()?
         else {
             return None;
@@ -92,14 +92,14 @@ impl<'a> Restarts<'a> {
         let number = |at: usize| Some(u32::from_le_bytes(*rest[at..].first_chunk()?) as usize);
         let (offset_bytes, count, start) = (usize::from(offset_bytes), number(0)?, number(4)?);
         let offsets = block.get(start..)?.get(..count.checked_mul(offset_bytes)?)?;
-        Some(Restarts { block, interval, offset_bytes, offsets })
+        Some(RestartPoints { block, interval, offset_bytes, offsets })
     }
 
     /// The position of a restart, by its number.
-    pub(super) fn reader(&self, number: usize) -> Option<Reader> {
+    pub(super) fn reader(&self, number: usize) -> Option<BlockReader> {
         let offset = self.offsets.chunks_exact(self.offset_bytes).nth(number)?;
         let at = offset.iter().rev().fold(0, |at, byte| at << 8 | usize::from(*byte));
-        Some(Reader { at, until_restart: 0, restart_interval: self.interval })
+        Some(BlockReader { at, until_restart: 0, restart_interval: self.interval })
     }
 
     /// The number of restarts whose keys are below `key`.

@@ -4,14 +4,14 @@
 //! an ingest brings new values into the tables, and each raises the manifest's batch. So a stale file is recognized, even if a
 //! release that ignores it has run in between. The spans of later batches return when the Raft log is replayed.
 
-use super::cursor::{MergeCursor, Seeking};
+use super::cursor::{MergeCursor, SeekingCursor};
 use super::files::{read_note, sealed_note};
-use super::memtable::{Key, Memtable};
-use super::scan::{self, Written};
+use super::memtable::{Memtable, MemtableKey};
+use super::scan::{self, BatchWrite};
 use super::{Layers, LsmEngine, OpenView};
 use crate::engine::Pair;
-use crate::engine::dead_spans::{DeadSpans, Entries, Host, Skipper, SpanList};
-use crate::sorted::Merge;
+use crate::engine::dead_spans::{DeadSpanHost, DeadSpanSkipper, DeadSpans, RawEntries, SpanList};
+use crate::sorted::MergeIter;
 use crate::{Error, Keyspace, Span};
 use bytes::Bytes;
 use std::path::Path;
@@ -49,13 +49,13 @@ impl LsmEngine {
     }
 }
 
-impl Host for LsmEngine {
+impl DeadSpanHost for LsmEngine {
     fn dead_spans(&self) -> &DeadSpans {
         &self.dead_spans
     }
 
     /// Needs no view, since no batch is written while an editor reads.
-    fn entries(&self, span: &Span, reverse: bool) -> Entries<'_> {
+    fn entries(&self, span: &Span, reverse: bool) -> RawEntries<'_> {
         let (layers, mut rest) = (self.layers(), span.clone());
         // Opening a scan lists all tables of its span, which here may be most of the engine.
         let parts = std::iter::from_fn(move || {
@@ -73,19 +73,19 @@ impl Host for LsmEngine {
 pub(super) struct LiveView<'a> {
     pub(super) layers: Arc<Layers>,
     pub(super) view: OpenView,
-    skipper: Skipper<'a>,
+    skipper: DeadSpanSkipper<'a>,
     /// The bound to which the scan has to seek.
     target: Option<Vec<u8>>,
     /// The bound of the span towards which the scan moves.
-    far: Key,
+    far: MemtableKey,
     reverse: bool,
 }
 
 impl<'a> LiveView<'a> {
     fn new(engine: &'a LsmEngine, span: &Span, reverse: bool, needed_from: u64) -> LiveView<'a> {
-        let skipper = Skipper::new(engine, reverse, needed_from);
+        let skipper = DeadSpanSkipper::new(engine, reverse, needed_from);
         let layers = engine.layers();
-        let far = Key::from_slice(if reverse { &span.start } else { &span.end });
+        let far = MemtableKey::from_slice(if reverse { &span.start } else { &span.end });
         LiveView { layers, view: engine.views.open(&engine.visible), skipper, target: None, far, reverse }
     }
 
@@ -123,7 +123,7 @@ impl<'a> LiveView<'a> {
         (rest.start < rest.end).then_some(rest)
     }
 
-    fn entries(&self, span: &Span) -> Merge<'static, Written> {
+    fn entries(&self, span: &Span) -> MergeIter<'static, BatchWrite> {
         scan::entries(&self.layers, self.view.batch, Keyspace::Data, span, self.reverse)
     }
 }
@@ -131,8 +131,8 @@ impl<'a> LiveView<'a> {
 /// A scan of Data that skips dead spans. It begins as a plain scan, which is the cheapest to open. At its first seek an
 /// ascending scan changes to a cursor; a descending one is opened again at each.
 pub(super) struct LiveScan<'a> {
-    plain: Option<(LiveView<'a>, Merge<'static, Written>)>,
-    cursor: Option<Box<Seeking<'a>>>,
+    plain: Option<(LiveView<'a>, MergeIter<'static, BatchWrite>)>,
+    cursor: Option<Box<SeekingCursor<'a>>>,
 }
 
 impl<'a> LiveScan<'a> {
@@ -150,7 +150,7 @@ impl<'a> LiveScan<'a> {
             let entries = live.entries(&rest);
             self.plain = Some((live, entries));
         } else {
-            self.cursor = Some(Box::new(Seeking::new(MergeCursor::new(live, &rest), rest.end)));
+            self.cursor = Some(Box::new(SeekingCursor::new(MergeCursor::new(live, &rest), rest.end)));
         }
     }
 }
@@ -167,7 +167,7 @@ impl Iterator for LiveScan<'_> {
                 self.seek();
                 continue;
             }
-            let (key, Written { value, .. }) = match entries.next()? {
+            let (key, BatchWrite { value, .. }) = match entries.next()? {
                 Ok(entry) => entry,
                 Err(error) => return Some(Err(error)),
             };

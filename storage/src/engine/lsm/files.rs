@@ -11,7 +11,7 @@ use std::io::{ErrorKind, Write};
 use std::path::Path;
 
 /// The engine's file operations. Tests implement them with a disk that fails.
-pub(super) trait Files: Send + Sync + 'static {
+pub(super) trait FileOperations: Send + Sync + 'static {
     /// Appends `bytes` to the open file at `path`; they are durable when it returns.
     fn append(&self, path: &Path, file: &File, bytes: &[u8]) -> Result<(), Error>;
 
@@ -27,9 +27,9 @@ pub(super) trait Files: Send + Sync + 'static {
 }
 
 /// The file system.
-pub(super) struct Disk;
+pub(super) struct DiskFiles;
 
-impl Files for Disk {
+impl FileOperations for DiskFiles {
     fn append(&self, path: &Path, mut file: &File, bytes: &[u8]) -> Result<(), Error> {
         let appended = file.write_all(bytes).and_then(|()| file.sync_data());
         appended.map_err(|error| Error::io(format!("appending to {}", path.display()), error))
@@ -101,6 +101,6 @@ mod tests {
         let offered = |code| !is_not_offered(&std::io::Error::from_raw_os_error(code));
         assert_eq!([libc::ENOSYS, libc::EIO, libc::ENOSPC].map(offered), [false, true, true]);
         let device = Path::new("/dev/null");
-        Disk.write_back(device, &File::open(device).unwrap()).unwrap();
+        DiskFiles.write_back(device, &File::open(device).unwrap()).unwrap();
     }
 }

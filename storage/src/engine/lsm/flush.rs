@@ -6,14 +6,14 @@
 //! A span is not written while it is ingested or discarded. So after one flush no memtable holds any of its keys, and
 //! the writer pauses only for the edit of an ingest, so that no dead span grows over the new keys.
 
-use super::inventory::Edit;
+use super::inventory::InventoryEdit;
 use super::memtable::Memtable;
-use super::scan::Written;
-use super::table::Series;
+use super::scan::BatchWrite;
+use super::table::TableSeriesWriter;
 use super::version::Version;
 use super::{LsmEngine, NewTable, Table};
-use crate::engine::dead_spans::{Editor, LoadSeeds};
-use crate::engine::{Batches, Duty, MAX_KEY_BYTES, Op};
+use crate::engine::dead_spans::{DeadSpanEditor, LoadSeeds};
+use crate::engine::{Batches, EngineTask, MAX_KEY_BYTES, Op};
 use crate::{Error, Keyspace, Span};
 use bytes::Bytes;
 use lsm_tree::{InternalValue, ValueType};
@@ -27,7 +27,7 @@ impl LsmEngine {
         self.flush_sealed(&self.flushing.lock(), false)
     }
 
-    /// Like [`LsmEngine::flush`]. That of a persist, as by a close or after an image, `may_divide` a large memtable between two
+    /// Like [`LsmEngine::flush`]. That of a persist, as by a close or after a snapshot, `may_divide` a large memtable between two
     /// threads. Others do not, since the halves may be too small for the last level.
     pub(super) fn flush_sealed(&self, _flushing: &MutexGuard<'_, ()>, may_divide: bool) -> Result<bool, Error> {
         self.check_alive()?;
@@ -35,7 +35,7 @@ impl LsmEngine {
         let Some(memtable) = layers.sealed.clone() else { return Ok(false) };
         // Remove unused files first: leftovers of an earlier start may be filling the disk.
         self.tables.remove_unused().map_err(|error| self.fail(error))?;
-        let is_divided = may_divide && memtable.written() >= 4 * self.sizes.small && self.pace.has(Duty::Flush);
+        let is_divided = may_divide && memtable.written() >= 4 * self.sizes.small && self.pace.has(EngineTask::Flush);
         let new = self.write_out(&memtable, &layers.tables, is_divided).map_err(|error| self.fail(error))?;
         let (edit, tables) = adding(new, memtable.newest());
         self.install(&[], edit, tables, |layers| {
@@ -80,13 +80,13 @@ impl LsmEngine {
         keyspace: Keyspace,
         span: &Span,
     ) -> Result<Vec<NewTable>, Error> {
-        let mut series = Series::new(&self.tables, keyspace, memtable.newest());
-        // A load gets tables of its own, which overlap no others and so are never merged.
+        let mut series = TableSeriesWriter::new(&self.tables, keyspace, memtable.newest());
+        // A load gets tables of its own, which overlap no others and so are never compacted.
         let load = memtable.extent_of_blocks(keyspace, self.sizes.small);
         let mut fences = load.into_iter().flat_map(|span| [span.start, span.end]).peekable();
         let mut step = 0;
         for entry in memtable.entries(keyspace, span) {
-            let (key, Written { batch, value }) = entry?;
+            let (key, BatchWrite { batch, value }) = entry?;
             step += (key.len() + value.as_ref().map_or(0, Bytes::len)) as u64;
             if step >= self.sizes.step {
                 self.pace.wrote_out(std::mem::take(&mut step));
@@ -116,7 +116,7 @@ impl LsmEngine {
         let ends = rows().next().zip(rows().next_back());
         let span = ends.map(|(first, last)| Span::new(first.smallest.clone(), Span::point(&last.greatest).end));
         let (edit, tables) = adding(new, batch);
-        let mut editor = Editor::new(self);
+        let mut editor = DeadSpanEditor::new(self);
         span.iter().for_each(|span| editor.before_load(span));
         self.install(&[], edit, tables, |_| {})?;
         editor.finish();
@@ -134,7 +134,7 @@ impl LsmEngine {
 
     fn write_runs(&self, batches: Batches<'_>, batch: u64, seeds: &mut LoadSeeds) -> Result<Vec<NewTable>, Error> {
         let mut new = Vec::new();
-        let mut series: Option<(Keyspace, Series<'_>)> = None;
+        let mut series: Option<(Keyspace, TableSeriesWriter<'_>)> = None;
         for op in batches.map(|batch| batch.map(Vec::into_iter)) {
             for op in op? {
                 let Op::Put { keyspace, key, value } = op else { continue };
@@ -142,7 +142,7 @@ impl LsmEngine {
                     seeds.offer(&self.dead_spans, &key, &value);
                 }
                 if series.as_ref().is_none_or(|(current, _)| *current != keyspace) {
-                    let next = (keyspace, Series::new(&self.tables, keyspace, batch));
+                    let next = (keyspace, TableSeriesWriter::new(&self.tables, keyspace, batch));
                     new.extend(
                         series.replace(next).map(|(_, complete)| complete.finish()).transpose()?.into_iter().flatten(),
                     );
@@ -175,7 +175,7 @@ impl LsmEngine {
             Err(error) => return Err(error),
         }
         drop(self.flush_beside_writer(false)?);
-        let edit = Edit { discarded: vec![(keyspace, span.clone())], ..Edit::default() };
+        let edit = InventoryEdit { discarded: vec![(keyspace, span.clone())], ..InventoryEdit::default() };
         self.install(&[], edit, Vec::new(), |_| {})?;
         self.pace.discarded();
         if keyspace == Keyspace::Data {
@@ -186,8 +186,8 @@ impl LsmEngine {
 }
 
 /// The edit that adds `new` when everything up to `batch` is in tables.
-fn adding(new: Vec<NewTable>, batch: u64) -> (Edit, Vec<Arc<Table>>) {
+fn adding(new: Vec<NewTable>, batch: u64) -> (InventoryEdit, Vec<Arc<Table>>) {
     let split = |NewTable { table, record }: NewTable| ((table.id, record), table);
     let (added, tables) = new.into_iter().map(split).unzip();
-    (Edit { batch, added, ..Edit::default() }, tables)
+    (InventoryEdit { batch, added, ..InventoryEdit::default() }, tables)
 }

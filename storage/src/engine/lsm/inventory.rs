@@ -60,7 +60,7 @@ impl TableRecord {
 
 /// A change of the inventory. The parts take effect in the order of the fields.
 #[derive(Clone, Debug, Default, PartialEq, Eq, Encode, Decode)]
-pub(super) struct Edit {
+pub(super) struct InventoryEdit {
     /// All batches up to this one are in tables; 0 if that has not changed.
     pub(super) batch: u64,
     pub(super) removed: Vec<u64>,
@@ -72,18 +72,18 @@ pub(super) struct Edit {
 
 /// The tables of the state, by number.
 #[derive(Clone, Debug, Default, PartialEq, Eq)]
-pub(super) struct Inventory {
+pub(super) struct TableInventory {
     /// All batches up to this one are in the tables, and no other.
     pub(super) batch: u64,
     pub(super) tables: BTreeMap<u64, Arc<TableRecord>>,
 }
 
-impl Inventory {
+impl TableInventory {
     /// Applies an edit.
     ///
     /// # Errors
     /// [`Error::Damaged`] if it names a table that is not there.
-    pub(super) fn apply(&mut self, edit: &Edit) -> Result<(), Error> {
+    pub(super) fn apply(&mut self, edit: &InventoryEdit) -> Result<(), Error> {
         let missing = |id: &u64| Error::Damaged(format!("the manifest changes table {id}, which it does not hold"));
         self.batch = self.batch.max(edit.batch);
         for id in &edit.removed {
@@ -115,9 +115,9 @@ impl Inventory {
     }
 
     /// The edit that makes this inventory out of an empty one.
-    pub(super) fn as_edit(&self) -> Edit {
+    pub(super) fn as_edit(&self) -> InventoryEdit {
         let added = self.tables.iter().map(|(id, record)| (*id, TableRecord::clone(record))).collect();
-        Edit { batch: self.batch, added, ..Edit::default() }
+        InventoryEdit { batch: self.batch, added, ..InventoryEdit::default() }
     }
 }
 
@@ -133,20 +133,20 @@ mod tests {
 
     #[test]
     fn a_discarded_span_takes_tables_or_parts_of_them() {
-        let mut inventory = Inventory::default();
+        let mut inventory = TableInventory::default();
         let added = vec![(1, record("a", "c")), (2, record("d", "f")), (3, record("g", "k"))];
-        inventory.apply(&Edit { added, ..Edit::default() }).unwrap();
+        inventory.apply(&InventoryEdit { added, ..InventoryEdit::default() }).unwrap();
         let discarded = vec![(Keyspace::Data, Span::new("c", "h")), (Keyspace::Lock, Span::new("a", "z"))];
-        inventory.apply(&Edit { discarded, ..Edit::default() }).unwrap();
+        inventory.apply(&InventoryEdit { discarded, ..InventoryEdit::default() }).unwrap();
         assert_eq!(inventory.tables.keys().copied().collect::<Vec<_>>(), [1, 3]);
         let all = Span::new("", "z");
         assert_eq!(inventory.tables[&1].parts(&all), [Span::new("", "c"), Span::new("h", "z")]);
         let discarded = vec![(Keyspace::Data, Span::new("i", "l")), (Keyspace::Data, Span::new("h", "i"))];
-        inventory.apply(&Edit { discarded, ..Edit::default() }).unwrap();
+        inventory.apply(&InventoryEdit { discarded, ..InventoryEdit::default() }).unwrap();
         assert_eq!(inventory.tables.keys().copied().collect::<Vec<_>>(), [1], "nothing is left of 3");
-        let mut again = Inventory::default();
+        let mut again = TableInventory::default();
         again.apply(&inventory.as_edit()).unwrap();
         assert_eq!(again, inventory);
-        assert!(inventory.apply(&Edit { removed: vec![3], ..Edit::default() }).is_err());
+        assert!(inventory.apply(&InventoryEdit { removed: vec![3], ..InventoryEdit::default() }).is_err());
     }
 }

@@ -10,8 +10,8 @@
 //!
 //! Invariant: opening changes nothing. A torn tail is removed by the first edit after it.
 
-use super::files::Files;
-use super::inventory::{Edit, Inventory};
+use super::files::FileOperations;
+use super::inventory::{InventoryEdit, TableInventory};
 use crate::directory::sync_dir;
 use crate::{Error, codec};
 use std::fs::{File, OpenOptions};
@@ -25,12 +25,12 @@ const END: u8 = 0xed;
 /// A crash leaves whole sectors.
 const SECTOR: usize = 512;
 /// Bytes after which the list is rewritten, unless the live tables alone account for much of them.
-const LONG: u64 = 4 << 20;
+const REWRITE_BYTES: u64 = 4 << 20;
 
 /// The open manifest.
 pub(super) struct Manifest {
     path: PathBuf,
-    files: Arc<dyn Files>,
+    files: Arc<dyn FileOperations>,
     /// `None` until the first edit after opening, if the end was torn.
     file: Option<File>,
     bytes: u64,
@@ -40,9 +40,9 @@ pub(super) struct Manifest {
 
 impl Manifest {
     /// Writes a manifest without tables.
-    pub(super) fn create(path: &Path, files: Arc<dyn Files>) -> Result<Manifest, Error> {
-        let mut manifest = Manifest { path: path.to_path_buf(), files, file: None, bytes: 0, limit: LONG };
-        manifest.rewrite(&Inventory::default())?;
+    pub(super) fn create(path: &Path, files: Arc<dyn FileOperations>) -> Result<Manifest, Error> {
+        let mut manifest = Manifest { path: path.to_path_buf(), files, file: None, bytes: 0, limit: REWRITE_BYTES };
+        manifest.rewrite(&TableInventory::default())?;
         Ok(manifest)
     }
 
@@ -50,11 +50,11 @@ impl Manifest {
     ///
     /// # Errors
     /// [`Error::Damaged`] if it is not as it was written.
-    pub(super) fn open(path: &Path, files: Arc<dyn Files>) -> Result<(Manifest, Inventory), Error> {
+    pub(super) fn open(path: &Path, files: Arc<dyn FileOperations>) -> Result<(Manifest, TableInventory), Error> {
         let bytes = std::fs::read(path).map_err(|error| Error::io(format!("reading {}", path.display()), error))?;
         let damaged = |what: &str| Error::Damaged(format!("{}: {what}", path.display()));
         let mut rest = bytes.strip_prefix(MAGIC).ok_or_else(|| damaged("it does not begin as a manifest"))?;
-        let mut inventory = Inventory::default();
+        let mut inventory = TableInventory::default();
         while !rest.is_empty() {
             let at = bytes.len() - rest.len();
             let Some((edit, next)) = read(rest) else {
@@ -74,11 +74,11 @@ impl Manifest {
         let file = rest.is_empty().then_some(file);
         let used = (bytes.len() - rest.len()) as u64;
         let path = path.to_path_buf();
-        Ok((Manifest { path, files, file, bytes: used, limit: LONG.max(2 * used) }, inventory))
+        Ok((Manifest { path, files, file, bytes: used, limit: REWRITE_BYTES.max(2 * used) }, inventory))
     }
 
     /// Makes `edit` durable; `after` is the resulting inventory. After an error the edit may or may not be durable.
-    pub(super) fn note(&mut self, edit: &Edit, after: &Inventory) -> Result<(), Error> {
+    pub(super) fn note(&mut self, edit: &InventoryEdit, after: &TableInventory) -> Result<(), Error> {
         let Some(file) = self.file.as_ref().filter(|_| self.bytes < self.limit) else {
             return self.rewrite(after);
         };
@@ -88,13 +88,13 @@ impl Manifest {
         Ok(())
     }
 
-    fn rewrite(&mut self, inventory: &Inventory) -> Result<(), Error> {
+    fn rewrite(&mut self, inventory: &TableInventory) -> Result<(), Error> {
         let mut bytes = MAGIC.to_vec();
         bytes.extend(record(&inventory.as_edit()));
         self.files.replace(&self.path, &bytes)?;
         self.file = Some(open_end(&self.path)?);
         self.bytes = bytes.len() as u64;
-        self.limit = LONG.max(4 * self.bytes);
+        self.limit = REWRITE_BYTES.max(4 * self.bytes);
         Ok(())
     }
 }
@@ -104,7 +104,7 @@ fn open_end(path: &Path) -> Result<File, Error> {
     opened.map_err(|error| Error::io(format!("opening {}", path.display()), error))
 }
 
-fn record(edit: &Edit) -> Vec<u8> {
+fn record(edit: &InventoryEdit) -> Vec<u8> {
     let edit = codec::encode(edit);
     let length = edit.len() as u32;
     let mut record = Vec::with_capacity(HEADER + edit.len() + 1);
@@ -145,26 +145,30 @@ fn is_torn(bytes: &[u8], at: usize) -> bool {
 
 #[cfg(test)]
 mod tests {
-    use super::super::files::Disk;
+    use super::super::files::DiskFiles;
     use super::*;
     use crate::{Keyspace, Span};
 
-    fn edit(batch: u64) -> Edit {
-        Edit { batch, discarded: vec![(Keyspace::Data, Span::new([1; 700], [2; 700]))], ..Edit::default() }
+    fn edit(batch: u64) -> InventoryEdit {
+        InventoryEdit {
+            batch,
+            discarded: vec![(Keyspace::Data, Span::new([1; 700], [2; 700]))],
+            ..InventoryEdit::default()
+        }
     }
 
     fn batch(path: &Path) -> Result<u64, Error> {
-        Ok(Manifest::open(path, Arc::new(Disk))?.1.batch)
+        Ok(Manifest::open(path, Arc::new(DiskFiles))?.1.batch)
     }
 
     #[test]
     fn an_end_is_torn_or_damaged() {
         let dir = tempfile::tempdir().unwrap();
         let path = dir.path().join("manifest");
-        let mut manifest = Manifest::create(&path, Arc::new(Disk)).unwrap();
-        manifest.note(&edit(1), &Inventory::default()).unwrap();
+        let mut manifest = Manifest::create(&path, Arc::new(DiskFiles)).unwrap();
+        manifest.note(&edit(1), &TableInventory::default()).unwrap();
         let before = std::fs::read(&path).unwrap().len();
-        manifest.note(&edit(2), &Inventory::default()).unwrap();
+        manifest.note(&edit(2), &TableInventory::default()).unwrap();
         let whole = std::fs::read(&path).unwrap();
         assert_eq!(batch(&path).unwrap(), 2);
         for cut in (before..whole.len()).step_by(7) {
@@ -188,12 +192,12 @@ mod tests {
     fn a_torn_end_goes_with_the_next_edit() {
         let dir = tempfile::tempdir().unwrap();
         let path = dir.path().join("manifest");
-        let mut manifest = Manifest::create(&path, Arc::new(Disk)).unwrap();
-        manifest.note(&edit(1), &Inventory::default()).unwrap();
+        let mut manifest = Manifest::create(&path, Arc::new(DiskFiles)).unwrap();
+        manifest.note(&edit(1), &TableInventory::default()).unwrap();
         let mut torn = std::fs::read(&path).unwrap();
         torn.truncate(torn.len() - 3);
         std::fs::write(&path, &torn).unwrap();
-        let (mut manifest, mut inventory) = Manifest::open(&path, Arc::new(Disk)).unwrap();
+        let (mut manifest, mut inventory) = Manifest::open(&path, Arc::new(DiskFiles)).unwrap();
         assert_eq!(std::fs::read(&path).unwrap(), torn, "opening changes nothing");
         inventory.apply(&edit(5)).unwrap();
         manifest.note(&edit(5), &inventory).unwrap();

@@ -13,12 +13,12 @@
 //!
 //! One thread writes. Readers hold the lock of a single key for as long as it takes to copy a reference.
 
-use super::blocks::Blocks;
+use super::blocks::KeyspaceBlocks;
 use super::cursor::BlockPart;
 use super::sample::WriteSamples;
-use super::scan::{self, Written};
+use super::scan::{self, BatchWrite};
 use super::table;
-use crate::sorted::{Block, Merge, Source};
+use crate::sorted::{MergeIter, MergeSource, SortedBlock};
 use crate::{Error, Keyspace, Span};
 use bytes::Bytes;
 use crossbeam_skiplist::SkipMap;
@@ -34,7 +34,7 @@ const FIRST_STEP: usize = 4;
 const MAX_STEP: usize = 256;
 
 /// Typical keys are stored inline in their nodes, so a comparison costs one CPU cache miss instead of two.
-pub(super) type Key = SmallVec<[u8; INLINE_KEY]>;
+pub(super) type MemtableKey = SmallVec<[u8; INLINE_KEY]>;
 const INLINE_KEY: usize = 36;
 
 /// One batch's write of a key: a value or a deletion.
@@ -54,7 +54,7 @@ struct Versions {
 }
 
 /// The result of looking up a key in one layer or in all.
-pub(super) enum Found {
+pub(super) enum LookupResult {
     /// The key's value, or `None` if it was deleted.
     Value(Option<Bytes>),
     /// The key's value, in a sorted block.
@@ -67,14 +67,14 @@ pub(super) enum Found {
 
 impl Versions {
     /// The version as of `batch`, unless it was written before the batch `since`.
-    fn as_of(&self, batch: u64, since: u64) -> Found {
+    fn as_of(&self, batch: u64, since: u64) -> LookupResult {
         match self.kept.iter().rev().find(|version| version.batch <= batch) {
-            Some(version) if batch < version.until && version.batch < since => Found::Nothing,
-            Some(version) if batch < version.until => Found::Value(version.value.clone()),
+            Some(version) if batch < version.until && version.batch < since => LookupResult::Nothing,
+            Some(version) if batch < version.until => LookupResult::Value(version.value.clone()),
             // Kept for an older view.
-            Some(_) => Found::Overwritten,
-            None if (1..=batch).contains(&self.first) => Found::Overwritten,
-            None => Found::Nothing,
+            Some(_) => LookupResult::Overwritten,
+            None if (1..=batch).contains(&self.first) => LookupResult::Overwritten,
+            None => LookupResult::Nothing,
         }
     }
 
@@ -99,7 +99,7 @@ impl Versions {
 const NODE_BYTES: u64 = 176;
 
 /// The expected bytes written per key. Only the size of the filter depends on it.
-const TYPICAL: u64 = 128;
+const TYPICAL_KEY_BYTES: u64 = 128;
 
 /// A Bloom filter of a memtable's keys: three bits for each, in one word.
 struct Filter(Box<[AtomicU64]>);
@@ -107,7 +107,7 @@ struct Filter(Box<[AtomicU64]>);
 impl Filter {
     /// A filter with 12 bits or more for each key of a memtable of so many bytes.
     fn new(bytes: u64) -> Filter {
-        let words = usize::try_from(bytes / TYPICAL * 12 / 64).unwrap_or(0).next_power_of_two();
+        let words = usize::try_from(bytes / TYPICAL_KEY_BYTES * 12 / 64).unwrap_or(0).next_power_of_two();
         Filter(std::iter::repeat_with(AtomicU64::default).take(words).collect())
     }
 
@@ -132,8 +132,8 @@ impl Filter {
 
 /// The newest writes, in order.
 pub(super) struct Memtable {
-    maps: [SkipMap<Key, Mutex<Versions>>; Keyspace::ALL.len()],
-    blocks: [Blocks; Keyspace::ALL.len()],
+    maps: [SkipMap<MemtableKey, Mutex<Versions>>; Keyspace::ALL.len()],
+    blocks: [KeyspaceBlocks; Keyspace::ALL.len()],
     /// The filter of the keys in `maps`.
     filter: Filter,
     pub(super) samples: WriteSamples,
@@ -229,7 +229,7 @@ impl Memtable {
         }
         // Readers look for it only after the batch was published.
         self.filter.add(keyspace, hash);
-        let entry = self.maps[keyspace as usize].get_or_insert_with(Key::from_slice(key), Mutex::default);
+        let entry = self.maps[keyspace as usize].get_or_insert_with(MemtableKey::from_slice(key), Mutex::default);
         let mut versions = entry.value().lock();
         if versions.kept.is_empty() {
             self.keys.fetch_add(1, Ordering::Relaxed);
@@ -238,7 +238,7 @@ impl Memtable {
     }
 
     /// Sets the keys of a block.
-    pub(super) fn write_block(&self, keyspace: Keyspace, block: &Block, batch: u64, views: &[u64]) {
+    pub(super) fn write_block(&self, keyspace: Keyspace, block: &SortedBlock, batch: u64, views: &[u64]) {
         if self.blocks[keyspace as usize].add(block, batch) {
             self.samples.offer_block(keyspace, block);
         } else {
@@ -270,22 +270,22 @@ impl Memtable {
     }
 
     /// Looks up a key as of `batch`; `hash` is the key's [`table::hash`].
-    pub(super) fn get(&self, keyspace: Keyspace, key: &[u8], hash: u64, batch: u64) -> Found {
+    pub(super) fn get(&self, keyspace: Keyspace, key: &[u8], hash: u64, batch: u64) -> LookupResult {
         let in_block = self.blocks[keyspace as usize].get(key, batch);
         let since = in_block.as_ref().map_or(0, |written| written.batch);
         let entry = self.filter.may_have(keyspace, hash).then(|| self.maps[keyspace as usize].get(key)).flatten();
-        match (entry.map_or(Found::Nothing, |entry| entry.value().lock().as_of(batch, since)), in_block) {
-            (Found::Nothing, Some(written)) => Found::InBlock(written.value),
+        match (entry.map_or(LookupResult::Nothing, |entry| entry.value().lock().as_of(batch, since)), in_block) {
+            (LookupResult::Nothing, Some(written)) => LookupResult::InBlock(written.value),
             (found, _) => found,
         }
     }
 
     pub(super) fn knows(&self, keyspace: Keyspace, key: &[u8]) -> bool {
-        !matches!(self.get(keyspace, key, table::hash(key), self.newest()), Found::Nothing)
+        !matches!(self.get(keyspace, key, table::hash(key), self.newest()), LookupResult::Nothing)
     }
 
     /// The newest version of every key of `span`, which is not empty; for a memtable that is not written any more.
-    pub(super) fn entries(self: &Arc<Self>, keyspace: Keyspace, span: &Span) -> Merge<'static, Written> {
+    pub(super) fn entries(self: &Arc<Self>, keyspace: Keyspace, span: &Span) -> MergeIter<'static, BatchWrite> {
         scan::newest(self.sources(keyspace, span, false, self.newest()).collect(), false)
     }
 
@@ -296,8 +296,9 @@ impl Memtable {
         span: &Span,
         reverse: bool,
         batch: u64,
-    ) -> impl Iterator<Item = Source<'static, Written>> {
-        let walk: Source<'static, Written> = Box::new(Walk::new(self.clone(), keyspace, span, reverse, batch));
+    ) -> impl Iterator<Item = MergeSource<'static, BatchWrite>> {
+        let walk: MergeSource<'static, BatchWrite> =
+            Box::new(MemtableIter::new(self.clone(), keyspace, span, reverse, batch));
         self.blocks[keyspace as usize].sources(span, reverse, batch).into_iter().chain([walk])
     }
 
@@ -307,8 +308,8 @@ impl Memtable {
         keyspace: Keyspace,
         span: &Span,
         batch: u64,
-    ) -> (Vec<Vec<BlockPart>>, Box<Walk>) {
-        let list = Box::new(Walk::new(self.clone(), keyspace, span, false, batch));
+    ) -> (Vec<Vec<BlockPart>>, Box<MemtableIter>) {
+        let list = Box::new(MemtableIter::new(self.clone(), keyspace, span, false, batch));
         (self.blocks[keyspace as usize].parts(span, batch), list)
     }
 
@@ -336,7 +337,7 @@ impl Memtable {
         for entry in inside {
             let versions = entry.value().lock();
             let Some(version) = versions.kept.iter().rev().find(|version| version.batch <= batch) else { continue };
-            let written = Written { batch: version.batch, value: version.value.clone() };
+            let written = BatchWrite { batch: version.batch, value: version.value.clone() };
             drop(versions);
             if found.is_empty() {
                 found.reserve(most);
@@ -353,11 +354,11 @@ impl Memtable {
 }
 
 /// An entry of the skip list, with the position of its key in a buffer.
-type Listed = (Range<usize>, Written);
+type Listed = (Range<usize>, BatchWrite);
 type Bounds<'a> = (Bound<&'a [u8]>, Bound<&'a [u8]>);
 
 /// The entries of a span as of a batch that a view holds open, in steps that grow.
-pub(super) struct Walk {
+pub(super) struct MemtableIter {
     memtable: Arc<Memtable>,
     keyspace: Keyspace,
     low: Bound<Vec<u8>>,
@@ -371,12 +372,12 @@ pub(super) struct Walk {
     done: bool,
 }
 
-impl Walk {
+impl MemtableIter {
     /// `span` is not empty.
-    fn new(memtable: Arc<Memtable>, keyspace: Keyspace, span: &Span, reverse: bool, batch: u64) -> Walk {
+    fn new(memtable: Arc<Memtable>, keyspace: Keyspace, span: &Span, reverse: bool, batch: u64) -> MemtableIter {
         let (low, high) = (Bound::Included(span.start.clone()), Bound::Excluded(span.end.clone()));
         let (ready, keys) = (Vec::new().into_iter(), Bytes::new());
-        Walk { memtable, keyspace, low, high, reverse, batch, ready, keys, step: FIRST_STEP, done: false }
+        MemtableIter { memtable, keyspace, low, high, reverse, batch, ready, keys, step: FIRST_STEP, done: false }
     }
 
     /// Skips the entries below `key` in an ascending walk.
@@ -402,8 +403,8 @@ impl Walk {
     }
 }
 
-impl Iterator for Walk {
-    type Item = Result<(Bytes, Written), Error>;
+impl Iterator for MemtableIter {
+    type Item = Result<(Bytes, BatchWrite), Error>;
 
     fn next(&mut self) -> Option<Self::Item> {
         if self.ready.len() == 0 && !self.done {
@@ -427,9 +428,9 @@ mod tests {
             memtable.write(Keyspace::Data, &key, value, batch, &[4]);
         }
         let seen = |batch| match memtable.get(Keyspace::Data, &key, table::hash(&key), batch) {
-            Found::Value(value) | Found::InBlock(value) => value.map(|value| value[0]),
-            Found::Overwritten => Some(0),
-            Found::Nothing => None,
+            LookupResult::Value(value) | LookupResult::InBlock(value) => value.map(|value| value[0]),
+            LookupResult::Overwritten => Some(0),
+            LookupResult::Nothing => None,
         };
         let overwritten = Some(0);
         let expected = [None, overwritten, Some(4), overwritten, overwritten, Some(7), Some(8), Some(8)];

@@ -10,11 +10,11 @@
 use std::sync::atomic::{AtomicU32, Ordering};
 
 /// A fingerprint of the last block that was missed, for each slot.
-pub(super) struct Misses(Box<[AtomicU32]>);
+pub(super) struct RecentMisses(Box<[AtomicU32]>);
 
-impl Misses {
-    pub(super) fn new(slots: usize) -> Misses {
-        Misses((0..slots.max(1)).map(|_| AtomicU32::new(0)).collect())
+impl RecentMisses {
+    pub(super) fn new(slots: usize) -> RecentMisses {
+        RecentMisses((0..slots.max(1)).map(|_| AtomicU32::new(0)).collect())
     }
 
     /// Records the miss of the block with this hash, and returns whether it was missed recently.

@@ -23,7 +23,7 @@
 //! | `misses.rs` | which blocks scans read again, so that the cache keeps them |
 //! | `sample.rs` | estimates the size of a span without reading it |
 //! | `flush.rs` | flushes memtables, ingests sorted runs, discards whole spans |
-//! | `choose.rs`, `compact.rs` | which tables to merge, and the merge |
+//! | `choose.rs`, `compact.rs` | which tables to compact, and the compaction |
 //! | `table.rs` | table files, by lsm-tree |
 //! | `inventory.rs`, `manifest.rs` | which tables there are, as data and on disk |
 //! | `version.rs` | the open tables of one moment, for readers |
@@ -70,24 +70,27 @@ mod version;
 mod views;
 mod write;
 
-use self::cursor::Seeking;
+use self::cursor::SeekingCursor;
 use self::dead_spans::LiveScan;
-use self::files::{Disk, Files};
-use self::inventory::{Edit, Inventory};
+use self::files::{DiskFiles, FileOperations};
+use self::inventory::{InventoryEdit, TableInventory};
 use self::manifest::Manifest;
-use self::memtable::{Found, Memtable};
-use self::pace::Pace;
-use self::scan::Scan;
-use self::scrub::Scrub;
-use self::table::{NewTable, Table, Tables, is_damage};
-use self::version::{Placed, Version};
+use self::memtable::{LookupResult, Memtable};
+use self::pace::WriteThrottle;
+use self::scan::SpanScan;
+use self::scrub::ScrubState;
+use self::table::{NewTable, Table, TableDirectory, is_damage};
+use self::version::{LiveTable, Version};
 use self::views::{OpenView, OpenViews};
-use self::write::Writer;
+use self::write::WriterState;
 use super::dead_spans::DeadSpans;
-use super::recall::Recall;
-use super::{Batches, Damage, Duty, Engine, EngineSettings, EngineView, Op, PairCursor, Pairs, Sample, ScrubProgress};
+use super::recall::RowCache;
+use super::{
+    Batches, Engine, EngineSettings, EngineTask, EngineView, KeySample, Op, PairCursor, Pairs, ScrubProgress,
+    TableDamage,
+};
 use crate::directory::{lock, sync_dir};
-use crate::sorted::Block;
+use crate::sorted::SortedBlock;
 use crate::{Error, Keyspace, Span};
 use bytes::Bytes;
 use crossbeam_utils::CachePadded;
@@ -153,19 +156,19 @@ pub struct LsmEngine {
     begun: CachePadded<AtomicU64>,
     views: Arc<OpenViews>,
     /// A cache of the newest values of the data keyspace.
-    recall: Arc<Recall>,
+    recall: Arc<RowCache>,
     dead_spans: DeadSpans,
     /// Held for one batch.
-    writer: Mutex<Writer>,
+    writer: Mutex<WriterState>,
     /// Held for one flush, and from there to the edit of an ingest: the order of level 0 depends on it.
     flushing: Mutex<()>,
     /// Held for one compaction.
     compacting: Mutex<()>,
     /// Held while an edit becomes durable.
     book: Mutex<Book>,
-    tables: Arc<Tables>,
-    pace: Pace,
-    scrub: Scrub,
+    tables: Arc<TableDirectory>,
+    pace: WriteThrottle,
+    scrub: ScrubState,
     failure: OnceLock<Error>,
     /// Locked while the engine is open: a restarted node may open it before the last reader of the old one is gone.
     _lock: File,
@@ -183,10 +186,10 @@ struct Layers {
 /// The inventory of tables, and the manifest that records it.
 struct Book {
     manifest: Manifest,
-    inventory: Inventory,
+    inventory: TableInventory,
     open: BTreeMap<u64, Arc<Table>>,
     /// The keyspace that is being compacted: the result may cover any key between its inputs.
-    merging: Option<Keyspace>,
+    compacting_keyspace: Option<Keyspace>,
     /// The tables that could not be opened, with the reasons.
     unopened: BTreeMap<u64, Error>,
 }
@@ -208,16 +211,21 @@ impl LsmEngine {
     /// # Errors
     /// As [`LsmEngine::open`].
     pub fn open_despite_damage(path: &Path, settings: &EngineSettings) -> Result<LsmEngine, Error> {
-        LsmEngine::open_on(path, settings.cache_bytes, Sizes::of(settings), Arc::new(Disk))
+        LsmEngine::open_on(path, settings.cache_bytes, Sizes::of(settings), Arc::new(DiskFiles))
     }
 
-    fn open_on(path: &Path, cache_bytes: u64, sizes: Sizes, files: Arc<dyn Files>) -> Result<LsmEngine, Error> {
+    fn open_on(
+        path: &Path,
+        cache_bytes: u64,
+        sizes: Sizes,
+        files: Arc<dyn FileOperations>,
+    ) -> Result<LsmEngine, Error> {
         if !path.exists() {
             std::fs::create_dir(path).map_err(|error| Error::io(format!("creating {}", path.display()), error))?;
             sync_dir(path.parent().unwrap_or(path))?;
         }
         let lock = lock(path)?;
-        let tables = Arc::new(Tables::new(path, files.clone(), sizes, cache_bytes / 2)?);
+        let tables = Arc::new(TableDirectory::new(path, files.clone(), sizes, cache_bytes / 2)?);
         let book = Book::open(&path.join(MANIFEST), &tables, files)?;
         book.load_hints(path);
         let batch = book.inventory.batch;
@@ -231,15 +239,15 @@ impl LsmEngine {
             visible: CachePadded::new(AtomicU64::new(batch)),
             begun: CachePadded::new(AtomicU64::new(batch)),
             views: Arc::default(),
-            recall: Arc::new(Recall::new(cache_bytes / 2 - span_bytes)),
+            recall: Arc::new(RowCache::new(cache_bytes / 2 - span_bytes)),
             dead_spans: DeadSpans::new(sizes.dead_entries, span_bytes, dead_spans::load(path, batch)),
             writer: Mutex::default(),
             flushing: Mutex::default(),
             compacting: Mutex::default(),
             book: Mutex::new(book),
             tables,
-            pace: Pace::default(),
-            scrub: Scrub::open(path),
+            pace: WriteThrottle::default(),
+            scrub: ScrubState::open(path),
             failure: OnceLock::new(),
             _lock: lock,
         })
@@ -264,14 +272,14 @@ impl LsmEngine {
     /// `false` if the `inputs` have changed in the inventory, which means that some of their content was discarded.
     fn install(
         &self,
-        inputs: &[Placed],
-        mut edit: Edit,
+        inputs: &[LiveTable],
+        mut edit: InventoryEdit,
         new: Vec<Arc<Table>>,
         change: impl FnOnce(&mut Layers),
     ) -> Result<bool, Error> {
         let mut book = self.book.lock();
         self.check_alive()?;
-        let is_there = |input: &Placed| {
+        let is_there = |input: &LiveTable| {
             let record = book.inventory.tables.get(&input.table.id);
             record.is_some_and(|record| Arc::ptr_eq(record, &input.record))
         };
@@ -280,7 +288,7 @@ impl LsmEngine {
         }
         let version = self.layers().tables.clone();
         for (_, record) in edit.added.iter_mut().filter(|(_, record)| record.level == UNPLACED) {
-            record.level = if book.merging == Some(record.keyspace) { 0 } else { version.place(record) };
+            record.level = if book.compacting_keyspace == Some(record.keyspace) { 0 } else { version.place(record) };
         }
         // From here on the manifest may list the new tables, even if the write fails.
         new.iter().for_each(|table| table.set_in_use(true));
@@ -317,7 +325,7 @@ impl LsmEngine {
         // In this order: the view ends with a batch that the layers hold, or with their last.
         let layers = self.layers();
         let view = self.views.open(&self.visible);
-        let scan = Scan::new(&layers, view.batch, keyspace, span, reverse);
+        let scan = SpanScan::new(&layers, view.batch, keyspace, span, reverse);
         Box::new(scan.holding(view))
     }
 }
@@ -325,34 +333,40 @@ impl LsmEngine {
 impl Layers {
     fn get_in(&self, view: &OpenView, keyspace: Keyspace, key: &[u8]) -> Result<Option<Bytes>, Error> {
         match self.get(keyspace, key, view.batch)? {
-            Found::Value(value) | Found::InBlock(value) => Ok(value),
-            Found::Nothing => Ok(None),
-            Found::Overwritten => Err(Error::Poisoned("a version that a view sees was dropped".into())),
+            LookupResult::Value(value) | LookupResult::InBlock(value) => Ok(value),
+            LookupResult::Nothing => Ok(None),
+            LookupResult::Overwritten => Err(Error::Poisoned("a version that a view sees was dropped".into())),
         }
     }
 
     /// Looks up `key` as of `batch`.
-    fn get(&self, keyspace: Keyspace, key: &[u8], batch: u64) -> Result<Found, Error> {
+    fn get(&self, keyspace: Keyspace, key: &[u8], batch: u64) -> Result<LookupResult, Error> {
         let hash = table::hash(key);
         for memtable in [Some(&self.active), self.sealed.as_ref()].into_iter().flatten() {
             match memtable.get(keyspace, key, hash, batch) {
-                Found::Nothing => {}
+                LookupResult::Nothing => {}
                 found => return Ok(found),
             }
         }
-        Ok(self.tables.get(keyspace, key, hash)?.map_or(Found::Nothing, Found::Value))
+        Ok(self.tables.get(keyspace, key, hash)?.map_or(LookupResult::Nothing, LookupResult::Value))
     }
 }
 
 impl Book {
-    fn open(path: &Path, tables: &Arc<Tables>, files: Arc<dyn Files>) -> Result<Book, Error> {
+    fn open(path: &Path, tables: &Arc<TableDirectory>, files: Arc<dyn FileOperations>) -> Result<Book, Error> {
         if !path.exists() {
             if tables.has_unused() {
                 return Err(Error::Damaged(format!("{} is missing", path.display())));
             }
             let manifest = Manifest::create(path, files)?;
             let (open, unopened) = (BTreeMap::new(), BTreeMap::new());
-            return Ok(Book { manifest, inventory: Inventory::default(), open, merging: None, unopened });
+            return Ok(Book {
+                manifest,
+                inventory: TableInventory::default(),
+                open,
+                compacting_keyspace: None,
+                unopened,
+            });
         }
         let (manifest, inventory) = Manifest::open(path, files)?;
         let (mut open, mut unopened) = (BTreeMap::new(), BTreeMap::new());
@@ -370,11 +384,11 @@ impl Book {
         }
         let records = inventory.tables.iter().filter(|(id, _)| unopened.contains_key(*id));
         tables.marks.load(&inventory, records.map(|(id, record)| (*id, record.checksum)));
-        Ok(Book { manifest, inventory, open, merging: None, unopened })
+        Ok(Book { manifest, inventory, open, compacting_keyspace: None, unopened })
     }
 
     /// Applies an edit, and returns the tables that are no longer listed.
-    fn carry_out(&mut self, edit: &Edit, new: Vec<Arc<Table>>) -> Result<Vec<Arc<Table>>, Error> {
+    fn carry_out(&mut self, edit: &InventoryEdit, new: Vec<Arc<Table>>) -> Result<Vec<Arc<Table>>, Error> {
         self.inventory.apply(edit)?;
         self.manifest.note(edit, &self.inventory)?;
         self.open.extend(new.into_iter().map(|table| (table.id, table)));
@@ -392,11 +406,11 @@ impl Engine for LsmEngine {
                 return Ok(known);
             }
             let value = match self.layers().get(keyspace, key, batch)? {
-                Found::Overwritten => continue,
+                LookupResult::Overwritten => continue,
                 // Finding it again costs less than a copy for the cache.
-                Found::InBlock(value) => return Ok(value),
-                Found::Value(value) => value,
-                Found::Nothing => None,
+                LookupResult::InBlock(value) => return Ok(value),
+                LookupResult::Value(value) => value,
+                LookupResult::Nothing => None,
             };
             if let Some(recall) = recall {
                 recall.fill(key, value.as_ref(), batch, || self.begun.load(Ordering::Acquire) == batch);
@@ -429,7 +443,7 @@ impl Engine for LsmEngine {
     }
 
     fn span_cursor<'a>(&'a self, bounds: &Span, needed_from: u64) -> Box<dyn super::SpanCursor + 'a> {
-        Box::new(Seeking::new(self.merge_cursor(bounds, needed_from), Vec::new()))
+        Box::new(SeekingCursor::new(self.merge_cursor(bounds, needed_from), Vec::new()))
     }
 
     fn view(&self) -> Box<dyn EngineView> {
@@ -447,7 +461,7 @@ impl Engine for LsmEngine {
         self.write_batch(&[], ops)
     }
 
-    fn write_blocks(&self, blocks: Vec<(Keyspace, Block)>, ops: Vec<Op>) -> Result<(), Error> {
+    fn write_blocks(&self, blocks: Vec<(Keyspace, SortedBlock)>, ops: Vec<Op>) -> Result<(), Error> {
         self.write_batch(&blocks, ops)
     }
 
@@ -467,10 +481,10 @@ impl Engine for LsmEngine {
         true
     }
 
-    fn serve(&self, duty: Duty) {
+    fn serve(&self, duty: EngineTask) {
         self.pace.serve(duty, || match duty {
-            Duty::Flush => self.flush(),
-            Duty::Compact => self.compact(),
+            EngineTask::Flush => self.flush(),
+            EngineTask::Compact => self.compact(),
         });
     }
 
@@ -482,7 +496,7 @@ impl Engine for LsmEngine {
         Some(Box::new((self.layers().active.clone(), self.recall.clone())))
     }
 
-    fn sample(&self, keyspace: Keyspace, span: &Span) -> Result<Vec<Sample>, Error> {
+    fn sample(&self, keyspace: Keyspace, span: &Span) -> Result<Vec<KeySample>, Error> {
         self.sample_span(keyspace, span)
     }
 
@@ -492,7 +506,7 @@ impl Engine for LsmEngine {
 
     fn is_behind(&self) -> bool {
         let layers = self.layers();
-        layers.sealed.is_some() || layers.tables.depth() >= write::DEEP
+        layers.sealed.is_some() || layers.tables.depth() >= write::L0_THROTTLE_TRIGGER
     }
 
     fn has_garbage(&self) -> bool {
@@ -501,7 +515,7 @@ impl Engine for LsmEngine {
         self.tables.has_unused() || Keyspace::ALL.into_iter().map(hidden).sum::<u64>() >= self.sizes.small
     }
 
-    fn damage(&self) -> Vec<Damage> {
+    fn damage(&self) -> Vec<TableDamage> {
         self.damaged_tables()
     }
 
@@ -551,7 +565,7 @@ impl EngineView for LsmView {
             return Box::new(std::iter::empty());
         }
         let layers = Layers { tables: Arc::new(self.layers.tables.newer(span, id)), ..Layers::clone(&self.layers) };
-        Box::new(Scan::new(&layers, self.view.batch, Keyspace::Data, span, false))
+        Box::new(SpanScan::new(&layers, self.view.batch, Keyspace::Data, span, false))
     }
 
     fn get(&self, keyspace: Keyspace, key: &[u8]) -> Result<Option<Bytes>, Error> {
@@ -562,6 +576,6 @@ impl EngineView for LsmView {
         if span.start >= span.end {
             return Box::new(std::iter::empty());
         }
-        Box::new(Scan::new(&self.layers, self.view.batch, keyspace, span, false))
+        Box::new(SpanScan::new(&self.layers, self.view.batch, keyspace, span, false))
     }
 }

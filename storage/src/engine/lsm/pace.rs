@@ -5,20 +5,20 @@
 //!   active memtable   may hold:     75 %      85 %      95 %      100 %, then it is sealed
 //!
 //!   tables of level 0         up to 7    8             9              10
-//!   merged before a written   nothing    as much       twice as much  three times as much
+//!   compacted before a written   nothing    as much       twice as much  three times as much
 //!   megabyte is followed by the next
 //! ```
 //! So a writer that is too fast waits for a megabyte at a time, long before it would have to stop. No clock is
 //! involved: one side waits for the progress of the other. If the engine has no background threads, the writer does the
 //! work itself.
 
-use super::Duty;
+use super::EngineTask;
 use crate::Error;
 use parking_lot::{Condvar, Mutex};
 
 /// Shared by the writer and the threads of the engine.
 #[derive(Default)]
-pub(super) struct Pace {
+pub(super) struct WriteThrottle {
     /// Held for moments.
     state: Mutex<State>,
     changed: Condvar,
@@ -36,7 +36,7 @@ struct State {
     /// Bytes of the sealed memtable, and how many of them are in tables.
     sealed: Option<(u64, u64)>,
     /// Total bytes that compactions have read.
-    merged: u64,
+    compacted: u64,
 }
 
 #[derive(Clone, Copy, Default, PartialEq, Eq)]
@@ -48,10 +48,10 @@ enum Worker {
 }
 
 impl State {
-    fn worker(&mut self, duty: Duty) -> &mut Worker {
+    fn worker(&mut self, duty: EngineTask) -> &mut Worker {
         match duty {
-            Duty::Flush => &mut self.flusher,
-            Duty::Compact => &mut self.compactor,
+            EngineTask::Flush => &mut self.flusher,
+            EngineTask::Compact => &mut self.compactor,
         }
     }
 
@@ -62,7 +62,7 @@ impl State {
     }
 }
 
-impl Pace {
+impl WriteThrottle {
     fn change(&self, change: impl FnOnce(&mut State)) {
         change(&mut self.state.lock());
         self.changed.notify_all();
@@ -95,8 +95,8 @@ impl Pace {
     }
 
     /// Notes that a compaction has read this many more bytes. Returns `false` if its thread must stop.
-    pub(super) fn merged(&self, bytes: u64) -> bool {
-        self.change(|state| state.merged += bytes);
+    pub(super) fn compacted(&self, bytes: u64) -> bool {
+        self.change(|state| state.compacted += bytes);
         let state = self.state.lock();
         !state.ending || state.compactor == Worker::Absent
     }
@@ -115,9 +115,9 @@ impl Pace {
     }
 
     /// Waits for the progress of a compaction since `seen`; returns its bytes. `None` if no thread compacts.
-    pub(super) fn await_merge(&self, seen: &mut u64) -> Option<u64> {
+    pub(super) fn await_compaction(&self, seen: &mut u64) -> Option<u64> {
         let mut state = self.state.lock();
-        while state.merged == *seen {
+        while state.compacted == *seen {
             match state.compactor {
                 Worker::Absent => return None,
                 // The compactor is idle, so there is nothing to wait for.
@@ -125,19 +125,19 @@ impl Pace {
                 Worker::Works => self.changed.wait(&mut state),
             }
         }
-        let progress = state.merged - *seen;
-        *seen = state.merged;
+        let progress = state.compacted - *seen;
+        *seen = state.compacted;
         Some(progress)
     }
 
     /// Whether a thread has this duty.
-    pub(super) fn has(&self, duty: Duty) -> bool {
+    pub(super) fn has(&self, duty: EngineTask) -> bool {
         *self.state.lock().worker(duty) != Worker::Absent
     }
 
-    /// Runs `work` on this thread whenever there may be some, until [`end`](Pace::end) or a failure. `work` says whether it
+    /// Runs `work` on this thread whenever there may be some, until [`end`](WriteThrottle::end) or a failure. `work` says whether it
     /// has done something.
-    pub(super) fn serve(&self, duty: Duty, mut work: impl FnMut() -> Result<bool, Error>) {
+    pub(super) fn serve(&self, duty: EngineTask, mut work: impl FnMut() -> Result<bool, Error>) {
         let _present = Present { pace: self, duty };
         let mut state = self.state.lock();
         while !state.ending {
@@ -166,8 +166,8 @@ impl Pace {
 
 /// Notifies the writer when a thread ends, even by a panic.
 struct Present<'a> {
-    pace: &'a Pace,
-    duty: Duty,
+    pace: &'a WriteThrottle,
+    duty: EngineTask,
 }
 
 impl Drop for Present<'_> {

@@ -3,9 +3,9 @@
 //! Keys are compressed against earlier ones, so a block is read forwards, from one restart to the next, and the last
 //! restart comes first.
 
-use super::cursor::Entry;
-use super::data_block::Restarts;
-use super::scan::Written;
+use super::cursor::LaneEntry;
+use super::data_block::RestartPoints;
+use super::scan::BatchWrite;
 use super::table::Table;
 use super::table_blocks::TableBlocks;
 use crate::{Error, Span};
@@ -17,25 +17,25 @@ pub(super) struct ReverseCursor {
     /// The keys that are still to be read; its end moves down.
     span: Span,
     /// Holds the current block, which is empty before the first.
-    entry: Entry,
+    entry: LaneEntry,
     /// The restarts of that block that are still to be read.
     restarts: usize,
     /// The entries of the restart that was read last, ascending.
-    ready: Vec<(Bytes, Written)>,
+    ready: Vec<(Bytes, BatchWrite)>,
 }
 
 impl ReverseCursor {
     pub(super) fn new(table: Arc<Table>, span: Span) -> ReverseCursor {
-        let (blocks, entry) = (TableBlocks::new(table), Entry::default());
+        let (blocks, entry) = (TableBlocks::new(table), LaneEntry::default());
         ReverseCursor { blocks, span, entry, restarts: 0, ready: Vec::new() }
     }
 
-    fn advance(&mut self) -> Result<Option<(Bytes, Written)>, Error> {
+    fn advance(&mut self) -> Result<Option<(Bytes, BatchWrite)>, Error> {
         while self.ready.is_empty() && self.span.start < self.span.end {
             if self.restarts > 0 {
                 self.read_restart().ok_or_else(|| self.blocks.malformed())?;
             } else if let Some(block) = self.next_block().map_err(|error| self.blocks.table.error(error))? {
-                let restarts = Restarts::of(&block).and_then(|restarts| restarts.below(&self.span.end));
+                let restarts = RestartPoints::of(&block).and_then(|restarts| restarts.below(&self.span.end));
                 // Only the first block may have no key below the end; any other would be found again and again.
                 let restarts = restarts.filter(|count| *count > 0 || self.entry.block.is_empty());
                 (self.restarts, self.entry.block) = (restarts.ok_or_else(|| self.blocks.malformed())?, block);
@@ -58,7 +58,7 @@ impl ReverseCursor {
     /// Reads the entries of the last unread restart, and ends the span before them.
     fn read_restart(&mut self) -> Option<()> {
         self.restarts -= 1;
-        let mut reader = Restarts::of(&self.entry.block)?.reader(self.restarts)?;
+        let mut reader = RestartPoints::of(&self.entry.block)?.reader(self.restarts)?;
         reader.read(&mut self.entry)?;
         // Otherwise the search for this restart has been misled, and the cursor might never end.
         let first = (self.entry.key < self.span.end).then(|| self.entry.key.clone())?;
@@ -77,7 +77,7 @@ impl ReverseCursor {
 }
 
 impl Iterator for ReverseCursor {
-    type Item = Result<(Bytes, Written), Error>;
+    type Item = Result<(Bytes, BatchWrite), Error>;
 
     fn next(&mut self) -> Option<Self::Item> {
         self.advance().transpose()

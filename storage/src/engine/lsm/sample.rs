@@ -2,7 +2,7 @@
 
 use super::LsmEngine;
 use super::table::block_bytes;
-use crate::engine::sample::{Sample, merge_neighbours};
+use crate::engine::sample::{KeySample, merge_neighbours};
 use crate::{Error, Keyspace, Span, sorted};
 use bytes::Bytes;
 use lsm_tree::table::block::decoder::ParsedItem;
@@ -17,7 +17,7 @@ const MEMTABLE_STEP: u64 = 32 << 10;
 /// Maximum number of samples kept per table.
 const PER_TABLE: u64 = 128;
 /// A sample of a table stands for at least this many times the bytes of its own key.
-const LEAST_WEIGHT: u64 = 512;
+const MIN_WEIGHT: u64 = 512;
 
 /// The samples of a memtable, by keyspace. A lock is held for one insertion or one span.
 #[derive(Default)]
@@ -34,7 +34,7 @@ impl WriteSamples {
     }
 
     /// Samples a block at even distances.
-    pub(super) fn offer_block(&self, keyspace: Keyspace, block: &sorted::Block) {
+    pub(super) fn offer_block(&self, keyspace: Keyspace, block: &sorted::SortedBlock) {
         let bytes = block.bytes().len() as u64;
         let count = (bytes.div_ceil(MEMTABLE_STEP) as usize).min(block.count());
         let keys = (0..count).map(|sample| block.pair(sample * block.count() / count).0);
@@ -52,15 +52,15 @@ impl WriteSamples {
         upper.next().map(|(key, _)| key.clone())
     }
 
-    fn within(&self, keyspace: Keyspace, span: &Span) -> Vec<Sample> {
+    fn within(&self, keyspace: Keyspace, span: &Span) -> Vec<KeySample> {
         let bounds = (Bound::Included(span.start.as_slice()), Bound::Excluded(span.end.as_slice()));
         let samples = self.0[keyspace as usize].lock();
-        samples.range::<[u8], _>(bounds).map(|(key, bytes)| Sample { key: key.clone(), bytes: *bytes }).collect()
+        samples.range::<[u8], _>(bounds).map(|(key, bytes)| KeySample { key: key.clone(), bytes: *bytes }).collect()
     }
 }
 
 /// Samples a table by the top level of its index, ascending.
-pub(super) fn of_index(table: &lsm_tree::Table) -> lsm_tree::Result<Vec<Sample>> {
+pub(super) fn of_index(table: &lsm_tree::Table) -> lsm_tree::Result<Vec<KeySample>> {
     let (file, metadata) = (File::open(table.path.as_path())?, &table.metadata);
     let index = IndexBlock::new(Block::from_file(&file, table.regions.tli, metadata.index_block_compression)?);
     let key_bytes = index.as_slice().len() / index.len().max(1);
@@ -71,20 +71,21 @@ pub(super) fn of_index(table: &lsm_tree::Table) -> lsm_tree::Result<Vec<Sample>>
     let bytes = total / index.len().max(1) as u64;
     // The keys are copied, so that they do not keep the whole index in memory.
     let keys = index.iter().map(|entry| Bytes::copy_from_slice(entry.materialize(index.as_slice()).end_key()));
-    let mut samples = keys.map(|key| Sample { key, bytes }).collect();
-    merge_neighbours(&mut samples, (total / PER_TABLE).max(key_bytes as u64 * LEAST_WEIGHT));
+    let mut samples = keys.map(|key| KeySample { key, bytes }).collect();
+    merge_neighbours(&mut samples, (total / PER_TABLE).max(key_bytes as u64 * MIN_WEIGHT));
     samples.shrink_to_fit();
     Ok(samples)
 }
 
 impl LsmEngine {
-    pub(super) fn sample_span(&self, keyspace: Keyspace, span: &Span) -> Result<Vec<Sample>, Error> {
+    pub(super) fn sample_span(&self, keyspace: Keyspace, span: &Span) -> Result<Vec<KeySample>, Error> {
         if span.start >= span.end {
             return Ok(Vec::new());
         }
         let layers = self.layers();
         let memtables = layers.sealed.iter().chain([&layers.active]);
-        let mut samples: Vec<Sample> = memtables.flat_map(|memtable| memtable.samples.within(keyspace, span)).collect();
+        let mut samples: Vec<KeySample> =
+            memtables.flat_map(|memtable| memtable.samples.within(keyspace, span)).collect();
         for (table, part) in layers.tables.runs(keyspace, span).into_iter().flatten() {
             let of_table = match table.samples() {
                 // An estimate can do without one table.

@@ -1,25 +1,25 @@
 //! Reading a span: memtables and tables, merged, newest versions only.
 
-use super::cursor::Entry;
+use super::cursor::LaneEntry;
 use super::reverse_cursor::ReverseCursor;
 use super::table_cursor::TableCursor;
-use super::version::Run;
+use super::version::TableRun;
 use super::{Layers, OpenView};
 use crate::engine::Pair;
-use crate::sorted::{Merge, Source};
+use crate::sorted::{MergeIter, MergeSource};
 use crate::{Error, Keyspace, Span};
 use bytes::Bytes;
 
 /// One batch's write of a key.
-pub(super) struct Written {
+pub(super) struct BatchWrite {
     pub(super) batch: u64,
     /// `None` if it deleted the key.
     pub(super) value: Option<Bytes>,
 }
 
 /// Merges the sources, keeping the newest version of each key.
-pub(super) fn newest(sources: Vec<Source<'static, Written>>, reverse: bool) -> Merge<'static, Written> {
-    Merge::new(sources, reverse, |kept, other| {
+pub(super) fn newest(sources: Vec<MergeSource<'static, BatchWrite>>, reverse: bool) -> MergeIter<'static, BatchWrite> {
+    MergeIter::new(sources, reverse, |kept, other| {
         if other.batch > kept.batch {
             *kept = other;
         }
@@ -33,7 +33,7 @@ pub(super) fn entries(
     keyspace: Keyspace,
     span: &Span,
     reverse: bool,
-) -> Merge<'static, Written> {
+) -> MergeIter<'static, BatchWrite> {
     let memtables = layers.sealed.iter().chain([&layers.active]);
     let memtables = memtables.flat_map(|memtable| memtable.sources(keyspace, span, reverse, batch));
     let tables = layers.tables.runs(keyspace, span).into_iter().map(|run| tables(run, reverse));
@@ -41,32 +41,32 @@ pub(super) fn entries(
 }
 
 /// The pairs of a span as of a view, in one direction.
-pub(super) struct Scan {
-    entries: Merge<'static, Written>,
+pub(super) struct SpanScan {
+    entries: MergeIter<'static, BatchWrite>,
     /// Keeps the versions alive that the scan has not reached, unless the caller holds a view.
     _view: Option<OpenView>,
 }
 
-impl Scan {
+impl SpanScan {
     /// The pairs as of `batch`. `span` is not empty.
-    pub(super) fn new(layers: &Layers, batch: u64, keyspace: Keyspace, span: &Span, reverse: bool) -> Scan {
-        Scan { entries: entries(layers, batch, keyspace, span, reverse), _view: None }
+    pub(super) fn new(layers: &Layers, batch: u64, keyspace: Keyspace, span: &Span, reverse: bool) -> SpanScan {
+        SpanScan { entries: entries(layers, batch, keyspace, span, reverse), _view: None }
     }
 
     /// Attaches the view that the scan needs.
-    pub(super) fn holding(self, view: OpenView) -> Scan {
-        Scan { _view: Some(view), ..self }
+    pub(super) fn holding(self, view: OpenView) -> SpanScan {
+        SpanScan { _view: Some(view), ..self }
     }
 }
 
-impl Iterator for Scan {
+impl Iterator for SpanScan {
     type Item = Result<Pair, Error>;
 
     fn next(&mut self) -> Option<Self::Item> {
         loop {
             match self.entries.next()? {
-                Ok((_, Written { value: None, .. })) => {}
-                Ok((key, Written { value: Some(value), .. })) => return Some(Ok((key, value))),
+                Ok((_, BatchWrite { value: None, .. })) => {}
+                Ok((key, BatchWrite { value: Some(value), .. })) => return Some(Ok((key, value))),
                 Err(error) => return Some(Err(error)),
             }
         }
@@ -74,11 +74,11 @@ impl Iterator for Scan {
 }
 
 /// Reads tables in sequence, opening each when the scan reaches it.
-fn tables(run: Run, reverse: bool) -> Source<'static, Written> {
+fn tables(run: TableRun, reverse: bool) -> MergeSource<'static, BatchWrite> {
     if reverse {
         return Box::new(run.into_iter().rev().flat_map(|(table, span)| ReverseCursor::new(table, span)));
     }
-    let (mut cursor, mut entry) = (TableCursor::new(run), Entry::default());
+    let (mut cursor, mut entry) = (TableCursor::new(run), LaneEntry::default());
     Box::new(std::iter::from_fn(move || {
         cursor.advance(&mut entry).map(|is| is.then(|| entry.to_written())).transpose()
     }))

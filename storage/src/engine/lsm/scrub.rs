@@ -10,7 +10,7 @@
 use super::LsmEngine;
 use super::files::{read_note, sealed_note};
 use super::table::is_damage;
-use super::version::{Placed, Version};
+use super::version::{LiveTable, Version};
 use crate::Error;
 use crate::engine::ScrubProgress;
 use bincode::{Decode, Encode};
@@ -22,12 +22,12 @@ use std::path::{Path, PathBuf};
 
 const FILE: &str = "scrub";
 /// Bytes of one step.
-const STEP: usize = 2 << 20;
+const STEP_BYTES: usize = 2 << 20;
 /// Direct reads need a buffer at a multiple of the disk's block size.
 const ALIGNMENT: usize = 4096;
 
 /// The state of the scrub.
-pub(super) struct Scrub {
+pub(super) struct ScrubState {
     path: PathBuf,
     /// Held for a copy.
     position: Mutex<Position>,
@@ -45,7 +45,7 @@ struct Position {
 }
 
 impl Position {
-    fn left<'a>(&self, version: &'a Version) -> impl Iterator<Item = &'a Placed> {
+    fn left<'a>(&self, version: &'a Version) -> impl Iterator<Item = &'a LiveTable> {
         let numbers = self.next..self.end;
         version.all().filter(move |placed| numbers.contains(&placed.table.id))
     }
@@ -66,9 +66,9 @@ impl Reading {
 
     /// Reads the next part. Returns whether the file has ended.
     fn step(&mut self, path: &Path, checksum: u128) -> io::Result<bool> {
-        let mut room = vec![0; STEP + ALIGNMENT];
+        let mut room = vec![0; STEP_BYTES + ALIGNMENT];
         let skipped = room.as_ptr().align_offset(ALIGNMENT).min(ALIGNMENT);
-        let buffer = &mut room[skipped..skipped + STEP];
+        let buffer = &mut room[skipped..skipped + STEP_BYTES];
         let read = match open_direct(path).and_then(|file| read_at(file, self.offset, buffer)) {
             // Not every file system supports direct reads, and none does after a short read.
             Err(error) if error.kind() == ErrorKind::InvalidInput => read_at(File::open(path)?, self.offset, buffer)?,
@@ -76,7 +76,7 @@ impl Reading {
         };
         self.hash.write_all(&buffer[..read])?;
         self.offset += read as u64;
-        let has_ended = read == 0 || (read < STEP && self.offset >= std::fs::metadata(path)?.len());
+        let has_ended = read == 0 || (read < STEP_BYTES && self.offset >= std::fs::metadata(path)?.len());
         if has_ended && self.hash.checksum().into_u128() != checksum {
             return Err(io::Error::new(ErrorKind::InvalidData, "the file does not match its checksum"));
         }
@@ -99,10 +99,10 @@ fn open_direct(path: &Path) -> io::Result<File> {
     File::open(path)
 }
 
-impl Scrub {
-    pub(super) fn open(directory: &Path) -> Scrub {
+impl ScrubState {
+    pub(super) fn open(directory: &Path) -> ScrubState {
         let path = directory.join(FILE);
-        Scrub { position: Mutex::new(read_note(&path).unwrap_or_default()), path, reading: Mutex::default() }
+        ScrubState { position: Mutex::new(read_note(&path).unwrap_or_default()), path, reading: Mutex::default() }
     }
 
     fn move_to(&self, position: Position) {
@@ -132,7 +132,7 @@ impl LsmEngine {
         let mut current = self.scrub.reading.lock();
         let position = *self.scrub.position.lock();
         let version = self.layers().tables.clone();
-        let Some(Placed { table, record }) = position.left(&version).min_by_key(|placed| placed.table.id) else {
+        let Some(LiveTable { table, record }) = position.left(&version).min_by_key(|placed| placed.table.id) else {
             return Ok(0);
         };
         let begun = current.take().filter(|reading| reading.table == table.id);

@@ -10,12 +10,12 @@
 //! A table that the manifest does not list is dropped with its last reader. Its file is removed by the next flush,
 //! compaction or idle checkpoint, never by a reader.
 
-use super::damage::Marks;
-use super::files::Files;
+use super::damage::DamagedTables;
+use super::files::FileOperations;
 use super::inventory::TableRecord;
-use super::misses::Misses;
+use super::misses::RecentMisses;
 use super::{Sizes, UNPLACED, newest, sample};
-use crate::engine::{BlockLoads, Sample};
+use crate::engine::{BlockLoads, KeySample};
 use crate::{Error, Keyspace, descriptors};
 use bytes::Bytes;
 use lsm_tree::table::block::BlockType;
@@ -42,24 +42,24 @@ const KEYS_PER_BLOCK: usize = 16;
 /// Extension of a table's file.
 const EXTENSION: &str = "table";
 /// Resident filters and indexes may take the size of the block cache divided by this.
-const RESIDENT: u64 = 4;
+const RESIDENT_FRACTION: u64 = 4;
 /// The keyspaces other than Data and Values get the size of the block cache divided by this.
 const SIDE_CACHE: u64 = 8;
 /// The most missed blocks that are remembered: 64 MiB for a block cache of 64 GiB.
-const MOST_MISSES: u64 = 1 << 24;
+const MAX_MISSES: u64 = 1 << 24;
 /// The tree id that lsm-tree sees for all tables of an engine; their numbers distinguish them.
-const TREE: u64 = 0;
+const TREE_ID: u64 = 0;
 
 /// The directory of the tables, and their shared caches.
-pub(super) struct Tables {
+pub(super) struct TableDirectory {
     directory: PathBuf,
-    files: Arc<dyn Files>,
+    files: Arc<dyn FileOperations>,
     sizes: Sizes,
     data_blocks: Arc<Cache>,
     /// A separate cache, because garbage collection reads all old versions and records once and would fill a cache of
     /// any size.
     other_blocks: Arc<Cache>,
-    misses: Misses,
+    misses: RecentMisses,
     /// lsm-tree counts the blocks of lookups. Scans load theirs without it.
     lookups: Arc<Metrics>,
     scanned_from_files: AtomicU64,
@@ -68,37 +68,37 @@ pub(super) struct Tables {
     next: AtomicU64,
     /// Bytes of the filters and indexes that stay in memory while their tables are open, and the budget for them.
     resident: AtomicU64,
-    most_resident: u64,
+    max_resident: u64,
     /// Files to remove. Held for a push or a take.
     unused: Mutex<Vec<u64>>,
-    pub(super) marks: Marks,
+    pub(super) marks: DamagedTables,
 }
 
-impl Tables {
+impl TableDirectory {
     /// The tables in `directory`, with `cache_bytes` for their blocks.
     pub(super) fn new(
         directory: &Path,
-        files: Arc<dyn Files>,
+        files: Arc<dyn FileOperations>,
         sizes: Sizes,
         cache_bytes: u64,
-    ) -> Result<Tables, Error> {
+    ) -> Result<TableDirectory, Error> {
         let found = numbers(directory)?;
-        Ok(Tables {
+        Ok(TableDirectory {
             directory: directory.to_path_buf(),
             files,
             sizes,
             data_blocks: Arc::new(Cache::with_capacity_bytes(cache_bytes - cache_bytes / SIDE_CACHE)),
             other_blocks: Arc::new(Cache::with_capacity_bytes(cache_bytes / SIDE_CACHE)),
-            misses: Misses::new((cache_bytes / BLOCK_BYTES as u64).min(MOST_MISSES) as usize),
+            misses: RecentMisses::new((cache_bytes / BLOCK_BYTES as u64).min(MAX_MISSES) as usize),
             lookups: Arc::default(),
             scanned_from_files: AtomicU64::new(0),
             scanned_from_cache: AtomicU64::new(0),
             open_files: Arc::new(DescriptorTable::new(descriptors::tables(descriptors::limit()))),
             next: AtomicU64::new(found.iter().max().map_or(1, |last| last + 1)),
             resident: AtomicU64::new(0),
-            most_resident: cache_bytes / RESIDENT,
+            max_resident: cache_bytes / RESIDENT_FRACTION,
             unused: Mutex::new(found),
-            marks: Marks::new(directory),
+            marks: DamagedTables::new(directory),
         })
     }
 
@@ -130,14 +130,19 @@ impl Tables {
     }
 
     /// Opens a table that the manifest names.
-    pub(super) fn open(self: &Arc<Tables>, id: u64, keyspace: Keyspace, checksum: u128) -> Result<Arc<Table>, Error> {
+    pub(super) fn open(
+        self: &Arc<TableDirectory>,
+        id: u64,
+        keyspace: Keyspace,
+        checksum: u128,
+    ) -> Result<Arc<Table>, Error> {
         let blocks =
             if matches!(keyspace, Keyspace::Data | Keyspace::Values) { &self.data_blocks } else { &self.other_blocks };
         let path = self.path(id);
         let open = || {
             let (blocks, files) = (blocks.clone(), Some(self.open_files.clone()));
             let (checksum, lookups) = (Checksum::from_raw(checksum), self.lookups.clone());
-            lsm_tree::Table::recover(path.clone(), checksum, 0, TREE, blocks, files, true, true, lookups)
+            lsm_tree::Table::recover(path.clone(), checksum, 0, TREE_ID, blocks, files, true, true, lookups)
         };
         // lsm-tree asserts some of what it reads from a table's metadata: a panic here is damage.
         let opened = catch_unwind(AssertUnwindSafe(open));
@@ -147,14 +152,14 @@ impl Tables {
     }
 
     /// A table that the manifest names and that cannot be opened: every read of it fails.
-    pub(super) fn unopened(self: &Arc<Tables>, id: u64, record: &TableRecord) -> Arc<Table> {
+    pub(super) fn unopened(self: &Arc<TableDirectory>, id: u64, record: &TableRecord) -> Arc<Table> {
         // The table's file may be missing, and the next table must not get its number.
         self.next.fetch_max(id.saturating_add(1), Ordering::Relaxed);
         self.table(id, record.keyspace, record.checksum, None)
     }
 
     fn table(
-        self: &Arc<Tables>,
+        self: &Arc<TableDirectory>,
         id: u64,
         keyspace: Keyspace,
         checksum: u128,
@@ -181,7 +186,7 @@ impl Tables {
     pub(super) fn remove_unused(&self) -> Result<(), Error> {
         let unused = std::mem::take(&mut *self.unused.lock());
         unused.into_iter().try_for_each(|id| {
-            self.open_files.remove_for_table(&(TREE, id).into());
+            self.open_files.remove_for_table(&(TREE_ID, id).into());
             self.files.remove(&self.path(id))
         })
     }
@@ -212,13 +217,13 @@ pub(super) struct Table {
     checksum: u128,
     /// `None` if the file could not be opened.
     inner: Option<lsm_tree::Table>,
-    tables: Arc<Tables>,
+    tables: Arc<TableDirectory>,
     /// Bytes of its filter and index that are in memory.
     resident: u64,
     /// Whether the manifest lists the table, or may do so after a failure.
     in_use: AtomicBool,
     top_index: OnceLock<IndexBlock>,
-    samples: OnceLock<Vec<Sample>>,
+    samples: OnceLock<Vec<KeySample>>,
     /// No version in it has a greater ID.
     newest_id: AtomicU64,
 }
@@ -264,7 +269,7 @@ impl Table {
 
     /// The table's id in the caches of blocks and of open files.
     pub(super) fn cache_id(&self) -> GlobalTableId {
-        (TREE, self.id).into()
+        (TREE_ID, self.id).into()
     }
 
     /// A block that a scan needs, if the cache has it.
@@ -298,7 +303,7 @@ impl Table {
     }
 
     /// Weighted keys of the whole table; read on first use.
-    pub(super) fn samples(&self) -> Result<&[Sample], Error> {
+    pub(super) fn samples(&self) -> Result<&[KeySample], Error> {
         if let Some(samples) = self.samples.get() {
             return Ok(samples);
         }
@@ -390,8 +395,8 @@ pub(super) struct NewTable {
 }
 
 /// Writes ascending entries of a keyspace into as many tables as they need.
-pub(super) struct Series<'a> {
-    tables: &'a Arc<Tables>,
+pub(super) struct TableSeriesWriter<'a> {
+    tables: &'a Arc<TableDirectory>,
     keyspace: Keyspace,
     /// Newest batch of the entries.
     newest: u64,
@@ -418,9 +423,9 @@ struct Growing {
     newest_id: u64,
 }
 
-impl<'a> Series<'a> {
-    pub(super) fn new(tables: &'a Arc<Tables>, keyspace: Keyspace, newest: u64) -> Series<'a> {
-        Series { tables, keyspace, newest, limit: tables.sizes.table, current: None, complete: Vec::new() }
+impl<'a> TableSeriesWriter<'a> {
+    pub(super) fn new(tables: &'a Arc<TableDirectory>, keyspace: Keyspace, newest: u64) -> TableSeriesWriter<'a> {
+        TableSeriesWriter { tables, keyspace, newest, limit: tables.sizes.table, current: None, complete: Vec::new() }
     }
 
     /// Makes the series write a single table, however large.
@@ -484,7 +489,7 @@ impl<'a> Series<'a> {
     }
 }
 
-impl Drop for Series<'_> {
+impl Drop for TableSeriesWriter<'_> {
     /// Removes a table that was abandoned before it was complete.
     fn drop(&mut self) {
         self.tables.unused.lock().extend(self.current.take().map(|growing| growing.id));
@@ -492,13 +497,13 @@ impl Drop for Series<'_> {
 }
 
 impl Growing {
-    fn begin(tables: &Tables, keyspace: Keyspace, first: &UserKey) -> Result<Growing, Error> {
+    fn begin(tables: &TableDirectory, keyspace: Keyspace, first: &UserKey) -> Result<Growing, Error> {
         let id = tables.next.fetch_add(1, Ordering::Relaxed);
         let path = tables.path(id);
         let writer = Writer::new(path.clone(), id, 0).map_err(|error| table_error(error, &path, "creating"))?;
         let file = File::open(&path).map_err(|error| Error::io(format!("opening {}", path.display()), error))?;
         let writer = writer.use_data_block_compression(CompressionType::Lz4);
-        let writer = if tables.resident.load(Ordering::Relaxed) < tables.most_resident {
+        let writer = if tables.resident.load(Ordering::Relaxed) < tables.max_resident {
             writer
         } else {
             writer.use_partitioned_filter().use_partitioned_index()

@@ -12,7 +12,7 @@ use lsm_tree::{CompressionType, SeqNo};
 use std::sync::Arc;
 
 /// Bytes that one read of the file takes at most, unless a block is larger.
-const MOST_READ_BYTES: usize = 128 << 10;
+const MAX_READ_BYTES: usize = 128 << 10;
 
 /// One scan's access to the blocks of a table.
 pub(super) struct TableBlocks {
@@ -95,7 +95,7 @@ impl TableBlocks {
         let (start, held) = (self.portion.0, self.portion.1.len());
         let end = start + held as u64;
         if offset < start || offset + size as u64 > end {
-            let wanted = if (start..=end).contains(&offset) { (2 * held).min(MOST_READ_BYTES) } else { 0 };
+            let wanted = if (start..=end).contains(&offset) { (2 * held).min(MAX_READ_BYTES) } else { 0 };
             let last = ahead.map_or(0, |last| *last.offset() + u64::from(last.size()));
             let bytes = (last.saturating_sub(offset).min(wanted as u64) as usize).max(size);
             let file = self.table.file()?;

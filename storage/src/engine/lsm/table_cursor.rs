@@ -2,11 +2,11 @@
 //!
 //! Blocks that the cache lacks are read from the file in portions that grow.
 
-use super::cursor::Entry;
-use super::data_block::{Reader, Restarts};
+use super::cursor::LaneEntry;
+use super::data_block::{BlockReader, RestartPoints};
 use super::table::Table;
 use super::table_blocks::{TableBlocks, handles_from};
-use super::version::Run;
+use super::version::TableRun;
 use crate::{Error, Span};
 use bytes::Bytes;
 use lsm_tree::UserKey;
@@ -14,14 +14,14 @@ use lsm_tree::table::{IndexBlock, KeyedBlockHandle};
 use std::sync::Arc;
 
 /// The most block handles that are fetched from the index at a time.
-const HANDLES: usize = 128;
+const MAX_HANDLES: usize = 128;
 /// The number fetched at first and after a jump: few, since the scan may end or jump again.
 const FIRST_HANDLES: usize = 2;
 
 /// Reads tables in sequence, opening each when the cursor reaches it.
 pub(super) struct TableCursor {
-    /// The position in the current block, which the [`Entry`] holds.
-    reader: Reader,
+    /// The position in the current block, which the [`LaneEntry`] holds.
+    reader: BlockReader,
     /// Whether the current block may hold keys outside of the span.
     is_at_border: bool,
     part: Option<Box<Part>>,
@@ -44,9 +44,9 @@ struct Part {
 }
 
 impl TableCursor {
-    pub(super) fn new(run: Run) -> TableCursor {
+    pub(super) fn new(run: TableRun) -> TableCursor {
         let rest = run.into_iter();
-        TableCursor { reader: Reader::END, is_at_border: false, part: None, rest, least_key: Vec::new() }
+        TableCursor { reader: BlockReader::END, is_at_border: false, part: None, rest, least_key: Vec::new() }
     }
 
     /// Skips the blocks whose keys are all below `key`, including the current one.
@@ -55,7 +55,7 @@ impl TableCursor {
         if part.last_key.as_ref().is_some_and(|last| last[..] >= *key) {
             return;
         }
-        self.reader = Reader::END;
+        self.reader = BlockReader::END;
         key.clone_into(&mut self.least_key);
         while part.handles.as_slice().first().is_some_and(|handle| handle.end_key()[..] < *key) {
             part.handles.next();
@@ -68,7 +68,7 @@ impl TableCursor {
 
     /// Advances `entry`, which only this cursor has written, to the next entry; `false` at the end.
     #[inline]
-    pub(super) fn advance(&mut self, entry: &mut Entry) -> Result<bool, Error> {
+    pub(super) fn advance(&mut self, entry: &mut LaneEntry) -> Result<bool, Error> {
         loop {
             if self.reader.is_at_end(&entry.block) && !self.next_block(entry)? {
                 return Ok(false);
@@ -77,13 +77,13 @@ impl TableCursor {
             match &self.part {
                 Some(part) if !is_read => return Err(part.blocks.malformed()),
                 Some(part) if self.is_at_border && entry.key < part.span.start => {}
-                Some(part) if self.is_at_border && entry.key >= part.span.end => self.reader = Reader::END,
+                Some(part) if self.is_at_border && entry.key >= part.span.end => self.reader = BlockReader::END,
                 _ => return Ok(true),
             }
         }
     }
 
-    fn next_block(&mut self, entry: &mut Entry) -> Result<bool, Error> {
+    fn next_block(&mut self, entry: &mut LaneEntry) -> Result<bool, Error> {
         loop {
             if let Some(part) = &mut self.part {
                 let (before, least) = (part.last_key.take(), part.span.start.as_slice().max(&self.least_key));
@@ -102,8 +102,8 @@ impl TableCursor {
 }
 
 /// The last restart below `key`, or else the first.
-fn reader_from(block: &[u8], key: Option<&[u8]>) -> Option<Reader> {
-    let restarts = Restarts::of(block)?;
+fn reader_from(block: &[u8], key: Option<&[u8]>) -> Option<BlockReader> {
+    let restarts = RestartPoints::of(block)?;
     restarts.reader(key.map_or(Some(0), |key| restarts.below(key))?.saturating_sub(1))
 }
 
@@ -126,7 +126,7 @@ impl Part {
 
     fn more_handles(&mut self) -> lsm_tree::Result<Vec<KeyedBlockHandle>> {
         let handles = self.blocks.index_reaching(&self.next_key)?.map_or(Vec::new(), |index| self.handles_in(&index));
-        self.wanted = (2 * self.wanted).min(HANDLES);
+        self.wanted = (2 * self.wanted).min(MAX_HANDLES);
         match handles.last() {
             Some(last) => {
                 self.next_key.clear();

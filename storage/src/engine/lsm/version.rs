@@ -6,7 +6,7 @@
 //! ```
 //! A key has at most one version in a table. What an older view needs is in the tables that it holds.
 
-use super::inventory::{Inventory, TableRecord};
+use super::inventory::{TableInventory, TableRecord};
 use super::table::{self, Table};
 use crate::{Error, Keyspace, Span};
 use bytes::Bytes;
@@ -19,12 +19,12 @@ pub(super) const LEVELS: usize = 7;
 
 /// An open table with its record in the inventory.
 #[derive(Clone)]
-pub(super) struct Placed {
+pub(super) struct LiveTable {
     pub(super) table: Arc<Table>,
     pub(super) record: Arc<TableRecord>,
 }
 
-impl Placed {
+impl LiveTable {
     /// Whether `key` is in the part of the table's span that is still in use.
     fn may_hold(&self, key: &[u8]) -> bool {
         let record = &self.record;
@@ -34,10 +34,10 @@ impl Placed {
 }
 
 /// The tables of a keyspace by level; see the head of this file for their order.
-pub(super) type Levels = [Vec<Placed>; LEVELS];
+pub(super) type Levels = [Vec<LiveTable>; LEVELS];
 
 /// Disjoint tables in key order, with the span to read in each.
-pub(super) type Run = Vec<(Arc<Table>, Span)>;
+pub(super) type TableRun = Vec<(Arc<Table>, Span)>;
 
 /// All tables of the engine at one moment.
 #[derive(Default)]
@@ -50,11 +50,11 @@ pub(super) struct Version {
 
 impl Version {
     /// The tables of `inventory`, all of which are `open`.
-    pub(super) fn new(inventory: &Inventory, open: &BTreeMap<u64, Arc<Table>>, small: u64) -> Version {
+    pub(super) fn new(inventory: &TableInventory, open: &BTreeMap<u64, Arc<Table>>, small: u64) -> Version {
         let mut version = Version { small, ..Version::default() };
         for (id, record) in &inventory.tables {
             let Some(table) = open.get(id) else { continue };
-            let placed = Placed { table: table.clone(), record: record.clone() };
+            let placed = LiveTable { table: table.clone(), record: record.clone() };
             let level = usize::from(record.level).min(LEVELS - 1);
             version.keyspaces[record.keyspace as usize][level].push(placed);
             version.bytes[record.keyspace as usize] += record.bytes;
@@ -71,7 +71,7 @@ impl Version {
     /// Only the tables of Data that may hold a version above `id` in `span`.
     pub(super) fn newer(&self, span: &Span, id: u64) -> Version {
         let mut version = Version { small: self.small, ..Version::default() };
-        let is_newer = |placed: &&Placed| placed.table.newest_id() > id && placed.record.overlaps(span);
+        let is_newer = |placed: &&LiveTable| placed.table.newest_id() > id && placed.record.overlaps(span);
         let levels = self.levels(Keyspace::Data).each_ref();
         version.keyspaces[Keyspace::Data as usize] =
             levels.map(|level| level.iter().filter(is_newer).cloned().collect());
@@ -82,7 +82,7 @@ impl Version {
         &self.keyspaces[keyspace as usize]
     }
 
-    pub(super) fn all(&self) -> impl Iterator<Item = &Placed> {
+    pub(super) fn all(&self) -> impl Iterator<Item = &LiveTable> {
         self.keyspaces.iter().flatten().flatten()
     }
 
@@ -109,7 +109,7 @@ impl Version {
     }
 
     /// The tables that may hold `key`, newest first.
-    fn candidates<'a>(&'a self, keyspace: Keyspace, key: &'a [u8]) -> impl Iterator<Item = &'a Placed> {
+    fn candidates<'a>(&'a self, keyspace: Keyspace, key: &'a [u8]) -> impl Iterator<Item = &'a LiveTable> {
         let [newest_first, sorted @ ..] = self.levels(keyspace);
         let sorted = sorted.iter().filter_map(|level| level.get(first_reaching(level, key)));
         newest_first.iter().chain(sorted).filter(|placed| placed.may_hold(key))
@@ -131,14 +131,14 @@ impl Version {
     }
 
     /// The tables to read for `span`: each run is sorted, and a key is in each run once at most.
-    pub(super) fn runs(&self, keyspace: Keyspace, span: &Span) -> Vec<Run> {
+    pub(super) fn runs(&self, keyspace: Keyspace, span: &Span) -> Vec<TableRun> {
         let [newest_first, sorted @ ..] = self.levels(keyspace);
-        let parts = |placed: &Placed| {
+        let parts = |placed: &LiveTable| {
             let table = placed.table.clone();
             placed.record.parts(span).into_iter().map(move |part| (table.clone(), part))
         };
-        let overlapping = |placed: &&Placed| placed.record.overlaps(span);
-        let mut runs: Vec<Run> =
+        let overlapping = |placed: &&LiveTable| placed.record.overlaps(span);
+        let mut runs: Vec<TableRun> =
             newest_first.iter().filter(overlapping).map(|placed| parts(placed).collect()).collect();
         runs.extend(sorted.iter().map(|level| {
             let from = first_reaching(level, &span.start);
@@ -170,7 +170,7 @@ impl Version {
     pub(super) fn place(&self, record: &TableRecord) -> u8 {
         let span = record.bounds();
         let mut others = self.levels(record.keyspace).iter().flatten();
-        // A small table in the last level would never be merged.
+        // A small table in the last level would never be compacted.
         if record.bytes < self.small || others.any(|other| other.record.overlaps(&span)) {
             0
         } else {
@@ -180,6 +180,6 @@ impl Version {
 }
 
 /// The index of the first table of a sorted level that ends at or after `key`.
-fn first_reaching(level: &[Placed], key: &[u8]) -> usize {
+fn first_reaching(level: &[LiveTable], key: &[u8]) -> usize {
     level.partition_point(|placed| placed.record.greatest.as_slice() < key)
 }

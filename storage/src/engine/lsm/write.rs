@@ -6,10 +6,10 @@
 //! ```
 //! Memtables are sealed between two batches only, under the writer's lock, so a flush holds whole batches of all keyspaces.
 
-use super::{Duty, LsmEngine, Memtable};
-use crate::engine::dead_spans::Editor;
+use super::{EngineTask, LsmEngine, Memtable};
+use crate::engine::dead_spans::DeadSpanEditor;
 use crate::engine::{Op, check_keys, check_lengths};
-use crate::sorted::{Block, BlockBuilder};
+use crate::sorted::{BlockBuilder, SortedBlock};
 use crate::{Error, Keyspace, Span};
 use bytes::Bytes;
 use parking_lot::MutexGuard;
@@ -17,29 +17,29 @@ use std::sync::Arc;
 use std::sync::atomic::Ordering;
 
 /// With this many tables in level 0 of a keyspace, the writer is throttled in favour of compactions.
-pub(super) const DEEP: usize = 8;
+pub(super) const L0_THROTTLE_TRIGGER: usize = 8;
 /// The bytes that a write takes in the log besides its key and value.
-const OVERHEAD: u64 = 32;
+const OVERHEAD_BYTES: u64 = 32;
 /// The most bytes that are copied into a block. Rows so wide cost little in the skip list.
-const MOST_RUN_BYTES: usize = 8 << 20;
+const MAX_RUN_BYTES: usize = 8 << 20;
 
 /// The writer's state between batches.
 #[derive(Default)]
-pub(super) struct Writer {
+pub(super) struct WriterState {
     /// Batches that open views end with, as of the current batch.
     views: Vec<u64>,
     /// The keys that the last batch deleted, if its memtable is still active.
     deleted: Vec<(Keyspace, Bytes)>,
-    /// Bytes that compactions have to merge before the next batch.
+    /// Bytes that compactions have to write before the next batch.
     owed: u64,
-    /// The bytes merged by compactions that the writer has already counted.
-    merged: u64,
+    /// The compacted bytes that the writer has already counted.
+    compacted: u64,
     /// The visible batch when the durable state was last asked for.
     asked: u64,
 }
 
 impl LsmEngine {
-    pub(super) fn write_batch(&self, blocks: &[(Keyspace, Block)], mut ops: Vec<Op>) -> Result<(), Error> {
+    pub(super) fn write_batch(&self, blocks: &[(Keyspace, SortedBlock)], mut ops: Vec<Op>) -> Result<(), Error> {
         check_keys(&ops)?;
         check_lengths(blocks.iter().flat_map(|(_, block)| block.keys().map(<[u8]>::len)))?;
         let mut writer = self.writer.lock();
@@ -60,7 +60,7 @@ impl LsmEngine {
 
     /// Takes the writes of a keyspace out of `ops` as a block, if they are many ascending puts. They must overlap no other block:
     /// rows that are rewritten again and again would make every lookup search more blocks.
-    fn take_run(&self, keyspace: Keyspace, ops: &mut Vec<Op>) -> Option<(Keyspace, Block)> {
+    fn take_run(&self, keyspace: Keyspace, ops: &mut Vec<Op>) -> Option<(Keyspace, SortedBlock)> {
         let (mut pairs, mut bytes) = (Vec::<(&[u8], &[u8])>::new(), 0);
         for op in ops.iter().filter(|op| keyspace_of(op) == keyspace) {
             let Op::Put { key, value, .. } = op else { return None };
@@ -71,7 +71,7 @@ impl LsmEngine {
             bytes += key.len() + value.len();
         }
         let span = Span::new(pairs.first()?.0, Span::point(pairs.last()?.0).end);
-        let is_too_large = bytes > MOST_RUN_BYTES;
+        let is_too_large = bytes > MAX_RUN_BYTES;
         if pairs.len() < self.sizes.block_keys || is_too_large || self.layers().active.has_block_in(keyspace, &span) {
             return None;
         }
@@ -82,8 +82,8 @@ impl LsmEngine {
         Some((keyspace, block))
     }
 
-    fn apply(&self, writer: &mut Writer, blocks: &[(Keyspace, Block)], ops: Vec<Op>, bytes: u64) {
-        let mut editor = Editor::new(self);
+    fn apply(&self, writer: &mut WriterState, blocks: &[(Keyspace, SortedBlock)], ops: Vec<Op>, bytes: u64) {
+        let mut editor = DeadSpanEditor::new(self);
         editor.before_ops(&ops);
         let active = self.layers().active.clone();
         self.views.list(&mut writer.views);
@@ -116,7 +116,7 @@ impl LsmEngine {
 
     /// Drops the last batch's deletions that hide no older state, once no reader sees the deleted values. So
     /// short-lived intents leave no tombstones.
-    fn forget_deleted(&self, writer: &mut Writer) {
+    fn forget_deleted(&self, writer: &mut WriterState) {
         let batch = self.visible.load(Ordering::Relaxed);
         let layers = self.layers();
         let is_seen = writer.views.first().is_some_and(|oldest| *oldest < batch);
@@ -129,7 +129,7 @@ impl LsmEngine {
     }
 
     /// Waits as long as flushes or compactions are behind, and seals the memtable when it is full.
-    fn make_room(&self, writer: &mut Writer, bytes: u64) -> Result<(), Error> {
+    fn make_room(&self, writer: &mut WriterState, bytes: u64) -> Result<(), Error> {
         let load = self.layers().active.load();
         if !self.pace.await_flush(load, self.sizes.memtable) {
             self.flush()?;
@@ -137,29 +137,33 @@ impl LsmEngine {
         self.check_alive()?;
         if load >= self.sizes.memtable {
             self.seal(writer);
-            if !self.pace.has(Duty::Compact) {
+            if !self.pace.has(EngineTask::Compact) {
                 while self.compact()? {}
             }
         }
         self.give_way(writer, bytes)
     }
 
-    fn give_way(&self, writer: &mut Writer, bytes: u64) -> Result<(), Error> {
+    fn give_way(&self, writer: &mut WriterState, bytes: u64) -> Result<(), Error> {
         let depth = self.layers().tables.depth();
-        writer.owed = if depth < DEEP { 0 } else { writer.owed + bytes * (depth - DEEP + 1) as u64 };
+        writer.owed = if depth < L0_THROTTLE_TRIGGER {
+            0
+        } else {
+            writer.owed + bytes * (depth - L0_THROTTLE_TRIGGER + 1) as u64
+        };
         while writer.owed >= self.sizes.step {
-            let Some(merged) = self.pace.await_merge(&mut writer.merged) else {
+            let Some(compacted) = self.pace.await_compaction(&mut writer.compacted) else {
                 writer.owed = 0;
                 return self.compact().map(|_| ());
             };
-            writer.owed = writer.owed.saturating_sub(merged);
+            writer.owed = writer.owed.saturating_sub(compacted);
             self.check_alive()?;
         }
         Ok(())
     }
 
     /// Seals the active memtable and begins a new one. No other memtable may be sealed.
-    fn seal(&self, writer: &mut Writer) {
+    fn seal(&self, writer: &mut WriterState) {
         writer.deleted.clear();
         let written = self.layers().active.written();
         self.layers().active.set_sealed_at(self.dead_spans.clock());
@@ -189,7 +193,7 @@ impl LsmEngine {
     }
 
     /// Consumes a batch number, so that values read before it are no longer put into the cache of values.
-    pub(super) fn empty_batch(&self, writer: &mut Writer) -> u64 {
+    pub(super) fn empty_batch(&self, writer: &mut WriterState) -> u64 {
         writer.deleted.clear();
         let batch = self.visible.load(Ordering::Relaxed) + 1;
         self.begun.store(batch, Ordering::Release);
@@ -205,7 +209,7 @@ impl LsmEngine {
         let layers = self.layers();
         if layers.sealed.is_none() && (1..=asked).contains(&layers.active.oldest()) {
             self.seal(&mut writer);
-            if !self.pace.has(Duty::Flush) {
+            if !self.pace.has(EngineTask::Flush) {
                 self.flush()?;
             }
         } else if layers.sealed.is_none() && layers.active.oldest() == 0 {
@@ -225,5 +229,5 @@ fn bytes_of(op: &Op) -> u64 {
         Op::Put { key, value, .. } => key.len() + value.len(),
         Op::Delete { key, .. } => key.len(),
     };
-    bytes as u64 + OVERHEAD
+    bytes as u64 + OVERHEAD_BYTES
 }

@@ -7,7 +7,7 @@
 
 mod pieces;
 
-pub use pieces::{Patch, Piece, pieces};
+pub use pieces::{SalvagePatch, SalvagedPiece, pieces};
 
 use super::Applier;
 use super::event::{ApplyResult, ApplyTask, RangeChange};
@@ -24,7 +24,7 @@ use std::sync::Arc;
 const REPLAY_BYTES: u64 = 4 << 20;
 
 /// A stopped store.
-pub struct Survivor {
+pub struct SurvivingStore {
     /// The store's node.
     pub node: NodeId,
     /// The store's engine.
@@ -48,7 +48,7 @@ fn absorbing(mut results: Vec<ApplyResult>) -> Option<Arc<RangeDescriptor>> {
     Some(merged)
 }
 
-impl Survivor {
+impl SurvivingStore {
     /// Applies the entries that the log knows to be committed, as a start would. After a crash the engine may be far
     /// behind.
     ///
@@ -89,7 +89,7 @@ impl Survivor {
         if (first..=last).contains(&applied.index) {
             let entry = self.log.entries(range, applied.index, applied.index + 1, u64::MAX)?;
             if entry.first().is_none_or(|entry| entry.term != applied.term) {
-                // An image has replaced this log.
+                // A snapshot has replaced this log.
                 return Ok(());
             }
         }
@@ -153,7 +153,7 @@ impl Survivor {
     ///
     /// # Errors
     /// Any error of the engines.
-    pub fn take(&self, piece: &Piece, survivors: &[Survivor]) -> Result<(), Error> {
+    pub fn take(&self, piece: &SalvagedPiece, survivors: &[SurvivingStore]) -> Result<(), Error> {
         let source = piece.source.as_ref().map(|(at, _)| *at);
         let replace = |keyspaces: &[Keyspace], span: &Span, source: Option<usize>| match source {
             Some(0) => Ok(()),
@@ -170,7 +170,7 @@ impl Survivor {
         crate::large_value::visit_orphans(self.engine.view().as_ref(), &piece.span, &mut delete)
     }
 
-    fn replace(&self, keyspaces: &[Keyspace], span: &Span, source: Option<&Survivor>) -> Result<(), Error> {
+    fn replace(&self, keyspaces: &[Keyspace], span: &Span, source: Option<&SurvivingStore>) -> Result<(), Error> {
         keyspaces.iter().try_for_each(|keyspace| self.engine.discard(*keyspace, &span.in_keyspace(*keyspace)))?;
         let Some(source) = source else { return Ok(()) };
         let mut writes = keyspaces.iter().copied().flat_map(|keyspace| {

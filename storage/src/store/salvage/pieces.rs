@@ -9,7 +9,7 @@
 //! only when they are complete. If the block has current rows or large values, the keys around it are a *hole*, which
 //! older replicas fill.
 
-use super::Survivor;
+use super::SurvivingStore;
 use crate::engine::{Pairs, without};
 use crate::keys::{local_key, unescape_terminated};
 use crate::range::local;
@@ -24,18 +24,18 @@ const HARM: &[u8] = b"harm";
 
 /// A span, and the newest replica that holds it.
 #[derive(Clone, Debug, PartialEq, Eq)]
-pub struct Piece {
+pub struct SalvagedPiece {
     /// The keys.
     pub span: Span,
     /// The survivor's position in the list, and its descriptor; `None` if no replica survives.
     pub source: Option<(usize, RangeDescriptor)>,
     /// If the source is damaged, the parts of its hole.
-    pub patches: Option<Vec<Patch>>,
+    pub patches: Option<Vec<SalvagePatch>>,
 }
 
 /// Current rows that the source of their piece cannot read.
 #[derive(Clone, Debug, PartialEq, Eq)]
-pub struct Patch {
+pub struct SalvagePatch {
     /// The keys.
     pub span: Span,
     /// The position of the survivor that has them instead; `None` if they are lost.
@@ -65,7 +65,7 @@ fn rows_of(values: &Span, range: &Span) -> Span {
 struct Replica {
     at: usize,
     range: RangeDescriptor,
-    applied: local::Position,
+    applied: local::RaftPosition,
     harm: Option<Harm>,
 }
 
@@ -84,7 +84,7 @@ impl Replica {
 ///
 /// # Errors
 /// A survivor cannot be read.
-pub fn pieces(survivors: &[Survivor], cuts: &[&[u8]]) -> Result<Vec<Piece>, Error> {
+pub fn pieces(survivors: &[SurvivingStore], cuts: &[&[u8]]) -> Result<Vec<SalvagedPiece>, Error> {
     let mut replicas = Vec::new();
     for (at, survivor) in survivors.iter().enumerate() {
         replicas.extend(survivor.replicas(at)?);
@@ -98,13 +98,13 @@ pub fn pieces(survivors: &[Survivor], cuts: &[&[u8]]) -> Result<Vec<Piece>, Erro
     let patches = |hole: Span| {
         let parts = overlay(&replicas, Replica::readable, &[&hole.start, &hole.end]).into_iter();
         let inside = parts.filter(|(span, _)| hole.covers(span));
-        Vec::from_iter(inside.map(|(span, newest)| Patch { span, source: newest.map(|it| it.at) }))
+        Vec::from_iter(inside.map(|(span, newest)| SalvagePatch { span, source: newest.map(|it| it.at) }))
     };
     let piece = |(span, newest): (Span, Option<&Replica>)| {
         let damaged = newest.filter(|it| it.harm.is_some());
         let patches =
             damaged.map(|it| it.hole().and_then(|hole| hole.intersect(&span)).map(patches).unwrap_or_default());
-        Piece { span, source: newest.map(|it| (it.at, it.range.clone())), patches }
+        SalvagedPiece { span, source: newest.map(|it| (it.at, it.range.clone())), patches }
     };
     Ok(overlay(&replicas, |it| vec![it.range.span.clone()], cuts).into_iter().map(piece).collect())
 }
@@ -139,7 +139,7 @@ fn before_damage(pairs: Pairs<'_>, edge: &[u8]) -> Result<Option<Vec<u8>>, Error
     Ok(None)
 }
 
-impl Survivor {
+impl SurvivingStore {
     /// Durably records the damage of the replicas. A repeated run would not find the blocks that the first has
     /// discarded.
     ///
@@ -217,13 +217,13 @@ mod tests {
 
     const ROWS: usize = 5000;
 
-    fn survivor(engine: impl Engine + 'static, ranges: &[(u64, &str, &str, u64)]) -> Survivor {
+    fn survivor(engine: impl Engine + 'static, ranges: &[(u64, &str, &str, u64)]) -> SurvivingStore {
         for &(id, start, end, generation) in ranges {
             let (id, span, next_replica) = (RangeId(id), Span::new(start, end), ReplicaId(2));
             let range = RangeDescriptor { id, span, generation, conf_ver: 1, replicas: Vec::new(), next_replica };
             engine.write(local::put_new(&range, ReplicaId(1)).into()).unwrap();
         }
-        Survivor { node: NodeId(1), engine: Arc::new(engine), log: Arc::new(MemoryLog::new()) }
+        SurvivingStore { node: NodeId(1), engine: Arc::new(engine), log: Arc::new(MemoryLog::new()) }
     }
 
     #[test]
@@ -244,7 +244,7 @@ mod tests {
     }
 
     /// The newer of two replicas, with one bit flipped in the middle of its table of `keyspace`.
-    fn damaged(directory: &Path, keyspace: Keyspace) -> Survivor {
+    fn damaged(directory: &Path, keyspace: Keyspace) -> SurvivingStore {
         let open = || LsmEngine::open_despite_damage(directory, &EngineSettings::default()).unwrap();
         fill(&open(), keyspace, 2);
         let files = std::fs::read_dir(directory).unwrap().map(|entry| entry.unwrap().path());
@@ -261,14 +261,14 @@ mod tests {
         survivor
     }
 
-    fn older() -> Survivor {
+    fn older() -> SurvivingStore {
         let survivor = survivor(MemoryEngine::new(), &[(4, "a", "z", 1)]);
         fill(survivor.engine.as_ref(), Keyspace::Data, 1);
         survivor
     }
 
     /// Salvages twice, as after an interruption. Returns the numbers of older and of newer rows.
-    fn salvaged(survivors: &[Survivor]) -> [usize; 2] {
+    fn salvaged(survivors: &[SurvivingStore]) -> [usize; 2] {
         let (target, all) = (&survivors[0], Span::new("a", "z"));
         for _ in 0..2 {
             target.note_harm().unwrap();

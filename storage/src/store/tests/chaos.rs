@@ -1,12 +1,12 @@
-//! Everything at once: members that come and go, splits, images, transfers, crashes (also half-way through an image),
+//! Everything at once: members that come and go, splits, snapshots, transfers, crashes (also half-way through a snapshot),
 //! cut nodes, lost and reordered messages. Then the world heals, and every answered write must be there.
 
 use super::world::*;
 use crate::engine::Engine;
-use crate::range::{Admin, MemberChange, ReplicaChange, local};
+use crate::range::{AdminAction, MemberChange, ReplicaChange, local};
 use crate::store::StoreSettings;
-use crate::store::event::{ApplyTask, ChangeOutcome, Event};
-use crate::{Command, Expect, Guard, Keyspace, NodeId, Outcome, RangeId, ReplicaRole};
+use crate::store::event::{ApplyTask, ChangeOutcome, StoreEvent};
+use crate::{Command, Guard, GuardCondition, Keyspace, NodeId, ProposalOutcome, RangeId, ReplicaRole};
 use std::collections::BTreeMap;
 use tokio::sync::oneshot::{Receiver, channel};
 
@@ -16,7 +16,7 @@ const RIGHT: RangeId = RangeId(9);
 struct Chaos {
     world: World,
     /// Proposals without an answer, with the key that each writes once.
-    open: Vec<(String, Receiver<Outcome>)>,
+    open: Vec<(String, Receiver<ProposalOutcome>)>,
     changes: Vec<Receiver<ChangeOutcome>>,
     applied: BTreeMap<String, RangeId>,
     next: u64,
@@ -48,7 +48,7 @@ impl Chaos {
             700..850 => self.apply(),
             850..960 => {
                 let node = self.any_node();
-                self.world.give(node, vec![Event::Tick]);
+                self.world.give(node, vec![StoreEvent::Tick]);
             }
             960..970 => self.world.lose_first(),
             970..980 => {
@@ -80,7 +80,7 @@ impl Chaos {
             return;
         }
         self.next += 1;
-        let guards = vec![Guard { keyspace: Keyspace::Data, key: key(&name), expect: Expect::Absent }];
+        let guards = vec![Guard { keyspace: Keyspace::Data, key: key(&name), expect: GuardCondition::Absent }];
         let command = Command { guards, ..self.world.command(leader, range, vec![put(&name, &name)]) };
         let answer = self.world.start(leader, range, command);
         self.open.push((name, answer));
@@ -94,7 +94,7 @@ impl Chaos {
 
     fn split(&mut self) {
         let Some(leader) = self.world.leader(R) else { return };
-        let admin = Some(Admin::Split { key: key("m"), right: RIGHT });
+        let admin = Some(AdminAction::Split { key: key("m"), right: RIGHT });
         let command = Command { admin, ..self.world.command(leader, R, vec![]) };
         drop(self.world.start(leader, R, command));
     }
@@ -103,7 +103,7 @@ impl Chaos {
         let range = self.any_range();
         let to = self.any_node();
         if let Some(leader) = self.world.leader(range) {
-            self.world.give(leader, vec![Event::TransferLeader { range, to }]);
+            self.world.give(leader, vec![StoreEvent::TransferLeader { range, to }]);
         }
     }
 
@@ -128,7 +128,7 @@ impl Chaos {
         };
         let (reply, answer) = channel();
         let change = MemberChange { conf_ver: found.conf_ver, changes };
-        self.world.give(leader, vec![Event::ChangeReplicas { range, change, reply }]);
+        self.world.give(leader, vec![StoreEvent::ChangeReplicas { range, change, reply }]);
         self.changes.push(answer);
     }
 
@@ -136,14 +136,15 @@ impl Chaos {
         let id = self.any_node();
         let mut keep = self.world.random(6) as usize;
         let node = self.world.node(id.0);
-        if let Some(ApplyTask::Install { range, image, .. }) =
+        if let Some(ApplyTask::Install { range, snapshot, .. }) =
             node.tasks.front_mut().and_then(|tasks| tasks.first_mut())
         {
             let old = local::load(node.engine.as_ref(), *range).unwrap().descriptor;
-            let span = old.map_or(image.header.descriptor.span.clone(), |old| old.span);
-            let ops = local::begin_image(node.engine.as_ref(), *range, &span, Some(image.header.position())).unwrap();
+            let span = old.map_or(snapshot.header.descriptor.span.clone(), |old| old.span);
+            let ops =
+                local::begin_snapshot(node.engine.as_ref(), *range, &span, Some(snapshot.header.position())).unwrap();
             node.engine.write(ops).unwrap();
-            for batch in image.batches().take(1) {
+            for batch in snapshot.batches().take(1) {
                 node.engine.write(batch.unwrap()).unwrap();
             }
             keep = usize::MAX;
@@ -154,12 +155,12 @@ impl Chaos {
     fn collect(&mut self) {
         let applied = &mut self.applied;
         self.open.retain_mut(|(name, answer)| match answer.try_recv() {
-            Ok(Outcome::Applied { .. }) => {
+            Ok(ProposalOutcome::Applied { .. }) => {
                 let range = if name.starts_with('a') { R } else { RIGHT };
                 assert_eq!(applied.insert(name.clone(), range), None);
                 false
             }
-            Ok(Outcome::GuardFailed { .. }) => panic!("{name} was applied twice"),
+            Ok(ProposalOutcome::GuardFailed { .. }) => panic!("{name} was applied twice"),
             Ok(_) | Err(tokio::sync::oneshot::error::TryRecvError::Closed) => false,
             Err(tokio::sync::oneshot::error::TryRecvError::Empty) => true,
         });

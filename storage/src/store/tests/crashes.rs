@@ -2,9 +2,9 @@
 
 use super::world::*;
 use crate::store::StoreSettings;
-use crate::store::event::Event;
-use crate::store::salvage::{Survivor, pieces};
-use crate::{Command, Expect, Guard, Keyspace, NodeId, Outcome, RangeId};
+use crate::store::event::StoreEvent;
+use crate::store::salvage::{SurvivingStore, pieces};
+use crate::{Command, Guard, GuardCondition, Keyspace, NodeId, ProposalOutcome, RangeId};
 use std::collections::BTreeMap;
 use std::sync::Arc;
 use tokio::sync::oneshot::Receiver;
@@ -12,7 +12,7 @@ use tokio::sync::oneshot::Receiver;
 struct Run {
     world: World,
     /// Proposals without an answer, with the key that each writes once.
-    open: Vec<(String, Receiver<Outcome>)>,
+    open: Vec<(String, Receiver<ProposalOutcome>)>,
     applied: BTreeMap<String, u64>,
     next: u64,
 }
@@ -40,7 +40,7 @@ impl Run {
             }
             88..95 => {
                 let node = self.any_node();
-                self.world.give(node, vec![Event::Tick]);
+                self.world.give(node, vec![StoreEvent::Tick]);
             }
             95..97 => {
                 self.world.lose_first();
@@ -65,7 +65,7 @@ impl Run {
         let Some(leader) = self.world.leader(R) else { return };
         let name = format!("k{}", self.next);
         self.next += 1;
-        let guards = vec![Guard { keyspace: Keyspace::Data, key: key(&name), expect: Expect::Absent }];
+        let guards = vec![Guard { keyspace: Keyspace::Data, key: key(&name), expect: GuardCondition::Absent }];
         let command = Command { guards, ..self.world.command(leader, R, vec![put(&name, &name)]) };
         let answer = self.world.start(leader, R, command);
         self.open.push((name, answer));
@@ -74,11 +74,11 @@ impl Run {
     fn collect(&mut self) {
         let applied = &mut self.applied;
         self.open.retain_mut(|(name, answer)| match answer.try_recv() {
-            Ok(Outcome::Applied { index }) => {
+            Ok(ProposalOutcome::Applied { index }) => {
                 assert_eq!(applied.insert(name.clone(), index), None);
                 false
             }
-            Ok(Outcome::GuardFailed { .. }) => panic!("{name} was applied twice"),
+            Ok(ProposalOutcome::GuardFailed { .. }) => panic!("{name} was applied twice"),
             Ok(_) | Err(tokio::sync::oneshot::error::TryRecvError::Closed) => false,
             Err(tokio::sync::oneshot::error::TryRecvError::Empty) => true,
         });
@@ -112,7 +112,7 @@ fn a_split_survives_any_crash() {
         let mut run = Run::new(seed);
         run.world.write(R, vec![put("a", "1"), put("x", "1")]);
         let leader = run.world.elect(R);
-        let admin = Some(crate::range::Admin::Split { key: key("m"), right });
+        let admin = Some(crate::range::AdminAction::Split { key: key("m"), right });
         let command = Command { admin, ..run.world.command(leader, R, vec![]) };
         let _answer = run.world.start(leader, R, command);
         for _ in 0..150 {
@@ -127,7 +127,7 @@ fn a_split_survives_any_crash() {
                 }
                 8 => {
                     let node = run.any_node();
-                    run.world.give(node, vec![Event::Tick]);
+                    run.world.give(node, vec![StoreEvent::Tick]);
                 }
                 _ => {
                     let keep = run.world.random(4) as usize;
@@ -139,7 +139,10 @@ fn a_split_survives_any_crash() {
         run.world.settle();
         if run.world.nodes.values().all(|node| node.handle.view(R).unwrap().descriptor.generation == 1) {
             let outcome = run.world.split("m", right);
-            assert!(matches!(outcome, Outcome::Applied { .. } | Outcome::GenerationMismatch(_)), "{outcome:?}");
+            assert!(
+                matches!(outcome, ProposalOutcome::Applied { .. } | ProposalOutcome::GenerationMismatch(_)),
+                "{outcome:?}"
+            );
         }
         run.world.write(R, vec![put("b", "2")]);
         run.world.write(right, vec![put("y", "2")]);
@@ -158,7 +161,7 @@ fn a_survivor_applies_its_uncommitted_tail_only_when_told_to() {
     let _unanswered = world.start(leader, right, command);
     let node = &world.nodes[&leader];
     let survivors =
-        [Survivor { node: leader, engine: Arc::new(node.engine.crash(0)), log: Arc::new(node.log.crash()) }];
+        [SurvivingStore { node: leader, engine: Arc::new(node.engine.crash(0)), log: Arc::new(node.log.crash()) }];
     let state = || {
         let has_row = survivors[0].engine.get(Keyspace::Data, &key("x")).unwrap().is_some();
         (pieces(&survivors, &[]).unwrap().len(), has_row)
@@ -177,7 +180,7 @@ pub(super) fn a_split_that_a_crash_undid_is_applied_again_without_a_leader() {
     let mut world = World::new(3, &[1, 2, 3], settings());
     let leader = world.elect(R);
     let follower = world.nodes.keys().copied().find(|id| *id != leader).unwrap();
-    assert!(matches!(world.split("m", right), Outcome::Applied { .. }));
+    assert!(matches!(world.split("m", right), ProposalOutcome::Applied { .. }));
     world.write(right, vec![put("x", "1")]);
     world.cut.insert(follower);
     world.crash(follower, 0);

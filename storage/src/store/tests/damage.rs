@@ -1,25 +1,28 @@
 //! Replicas with a damaged table: what they still do, and how they are replaced.
 
 use super::world::*;
-use crate::engine::{Damage, Engine};
+use crate::engine::{Engine, TableDamage};
 use crate::log::LogStore;
 use crate::mutation::assert_noticed;
 use crate::range::{ReplicaChange, local};
 use crate::store::StoreSettings;
-use crate::store::event::{ChangeOutcome, Event};
-use crate::{ClusterVersion, Command, Error, Expect, Guard, Keyspace, NodeId, Outcome, RangeId, ReplicaId, Role, Span};
+use crate::store::event::{ChangeOutcome, StoreEvent};
+use crate::{
+    ClusterVersion, Command, Error, Guard, GuardCondition, Keyspace, NodeId, ProposalOutcome, RangeId, ReplicaId, Role,
+    Span,
+};
 
 const RIGHT: RangeId = RangeId(9);
 
 /// Damages the row `bad`, in a table that begins before the range.
 fn rot(world: &mut World, node: u64) {
-    let table = Damage { table: 1, keyspace: Keyspace::Data, spans: vec![Span::new([0x01], key("m"))] };
+    let table = TableDamage { table: 1, keyspace: Keyspace::Data, spans: vec![Span::new([0x01], key("m"))] };
     world.node(node).engine.rot(table, Span::point(&key("bad")));
 }
 
 /// Proposes an entry that every replica must read `bad` for.
-fn update_bad(world: &mut World) -> Outcome {
-    let guards = vec![Guard { keyspace: Keyspace::Data, key: key("bad"), expect: Expect::Equals(b"1".into()) }];
+fn update_bad(world: &mut World) -> ProposalOutcome {
+    let guards = vec![Guard { keyspace: Keyspace::Data, key: key("bad"), expect: GuardCondition::Equals(b"1".into()) }];
     let command = Command { guards, ..world.command(NodeId(1), R, vec![put("bad", "2")]) };
     world.propose(NodeId(1), R, command)
 }
@@ -53,7 +56,7 @@ fn a_damaged_replica_stands_by_what_it_has_acknowledged() {
     let mut world = led_by_1(3, &[1, 2, 3], settings());
     world.cut.insert(NodeId(2));
     rot(&mut world, 3);
-    assert!(matches!(update_bad(&mut world), Outcome::Applied { .. }));
+    assert!(matches!(update_bad(&mut world), ProposalOutcome::Applied { .. }));
     world.tick(20);
     world.write(R, vec![put("good", "2")]);
     assert_eq!(world.value(NodeId(3), "good").as_deref(), Some("1"), "it is stalled");
@@ -102,7 +105,7 @@ fn a_campaign_among_former_members_is_noticed() {
 fn damaged_leaders_pass_the_range_on_to_the_sound_replica() {
     let mut world = led_by_1(3, &[1, 2, 3], settings());
     [1, 2].into_iter().for_each(|node| rot(&mut world, node));
-    assert_eq!(update_bad(&mut world), Outcome::Ambiguous);
+    assert_eq!(update_bad(&mut world), ProposalOutcome::Ambiguous);
     world.tick(10);
     assert_eq!((world.leader(R), world.value(NodeId(3), "bad").as_deref()), (Some(NodeId(3)), Some("2")));
     remove(&mut world, 1);
@@ -118,7 +121,7 @@ fn a_failed_read_ends_the_leadership_or_stops_a_store_that_cannot_be_repaired() 
         let mut world = led_by_1(3, members, settings);
         let node = world.node(1);
         node.handle.read_failed(R, Error::DamagedTable("a block".into()));
-        node.store.handle(Event::Tick);
+        node.store.handle(StoreEvent::Tick);
         assert_eq!(node.store.failure().is_some(), stops);
         if !stops {
             world.tick(5);
@@ -183,7 +186,7 @@ fn the_right_side_of_a_split_that_cannot_be_replayed_never_votes_again() {
 }
 
 #[test]
-fn a_replica_that_stalls_in_its_replay_takes_an_image() {
+fn a_replica_that_stalls_in_its_replay_takes_a_snapshot() {
     let mut world = stalled_before_a_split();
     world.cut.insert(NodeId(3));
     (0..600).for_each(|_| world.write(R, vec![put("filler", &"v".repeat(100))]));
@@ -205,7 +208,7 @@ fn a_lone_voter_that_stalls_in_its_replay_stops_its_store() {
     rot(&mut world, 1);
     world.crash(NodeId(1), 0);
     let stops = |_| {
-        world.node(1).store.handle(Event::Tick);
+        world.node(1).store.handle(StoreEvent::Tick);
         let failure = world.node(1).store.failure();
         failure.or_else(|| {
             world.give(NodeId(1), Vec::new());

@@ -3,18 +3,18 @@
 use super::world::*;
 use crate::keys::local_key;
 use crate::range::local::FLOOR;
-use crate::store::event::Event;
+use crate::store::event::StoreEvent;
 use crate::store::{Role, StoreSettings};
-use crate::{Command, Expect, Guard, Keyspace, NodeId, Op, Outcome, RangeId};
+use crate::{Command, Guard, GuardCondition, Keyspace, NodeId, Op, ProposalOutcome, RangeId};
 use tokio::sync::oneshot::{Receiver, channel};
 
-fn guard(name: &str, expect: Expect) -> Guard {
+fn guard(name: &str, expect: GuardCondition) -> Guard {
     Guard { keyspace: Keyspace::Data, key: key(name), expect }
 }
 
 fn confirm(world: &mut World, node: NodeId, term: u64) -> Receiver<bool> {
     let (reply, answer) = channel();
-    world.give(node, vec![Event::Confirm { range: R, term, reply }]);
+    world.give(node, vec![StoreEvent::Confirm { range: R, term, reply }]);
     answer
 }
 
@@ -29,7 +29,7 @@ fn a_single_voter_leads_at_once_and_answers_after_apply() {
 
     let command = world.command(one, R, vec![put("a", "1")]);
     let term = command.term;
-    assert_eq!(world.propose(one, R, command), Outcome::Applied { index: 12 });
+    assert_eq!(world.propose(one, R, command), ProposalOutcome::Applied { index: 12 });
     assert_eq!(world.value(one, "a").as_deref(), Some("1"));
     assert_eq!(world.nodes[&one].handle.view(R).unwrap().applied, 12);
 
@@ -46,10 +46,13 @@ pub(super) fn guards_see_earlier_entries_of_the_same_batch() {
     let base = world.command(one, R, vec![]);
     let with = |guards: Vec<Guard>, ops: Vec<Op>| Command { guards, ops, ..base.clone() };
     let commands = [
-        with(vec![guard("a", Expect::Absent)], vec![put("a", "v1:x")]),
-        with(vec![guard("a", Expect::Absent)], vec![put("a", "lost")]),
-        with(vec![guard("b", Expect::Absent), guard("a", Expect::Equals(b"v1:y".to_vec()))], vec![put("a", "lost")]),
-        with(vec![guard("a", Expect::StartsWith(b"v1".to_vec()))], vec![put("a", "v2:z")]),
+        with(vec![guard("a", GuardCondition::Absent)], vec![put("a", "v1:x")]),
+        with(vec![guard("a", GuardCondition::Absent)], vec![put("a", "lost")]),
+        with(
+            vec![guard("b", GuardCondition::Absent), guard("a", GuardCondition::Equals(b"v1:y".to_vec()))],
+            vec![put("a", "lost")],
+        ),
+        with(vec![guard("a", GuardCondition::StartsWith(b"v1".to_vec()))], vec![put("a", "v2:z")]),
         with(vec![guard("a", moves("v2:", "old"))], vec![put("a", "v3:w")]),
         with(vec![guard("a", moves("v2:", "lost"))], vec![]),
         Command { generation: 2, ..with(vec![], vec![put("a", "lost")]) },
@@ -63,16 +66,16 @@ pub(super) fn guards_see_earlier_entries_of_the_same_batch() {
     }
     world.give(one, events);
     world.settle();
-    let outcomes: Vec<Outcome> = answers.iter_mut().map(|answer| answer.try_recv().unwrap()).collect();
+    let outcomes: Vec<ProposalOutcome> = answers.iter_mut().map(|answer| answer.try_recv().unwrap()).collect();
     let expected = [
-        Outcome::Applied { index: 12 },
-        Outcome::GuardFailed { guard: 0 },
-        Outcome::GuardFailed { guard: 1 },
-        Outcome::Applied { index: 15 },
-        Outcome::Applied { index: 16 },
-        Outcome::GuardFailed { guard: 0 },
-        Outcome::GenerationMismatch(Box::new(descriptor(&[1]))),
-        Outcome::NotLeader { leader: None },
+        ProposalOutcome::Applied { index: 12 },
+        ProposalOutcome::GuardFailed { guard: 0 },
+        ProposalOutcome::GuardFailed { guard: 1 },
+        ProposalOutcome::Applied { index: 15 },
+        ProposalOutcome::Applied { index: 16 },
+        ProposalOutcome::GuardFailed { guard: 0 },
+        ProposalOutcome::GenerationMismatch(Box::new(descriptor(&[1]))),
+        ProposalOutcome::NotLeader { leader: None },
     ];
     assert_eq!(outcomes, expected);
     assert_eq!(world.value(one, "a").as_deref(), Some("v3:w"));
@@ -80,8 +83,8 @@ pub(super) fn guards_see_earlier_entries_of_the_same_batch() {
     assert_eq!(world.value(one, "lost"), None);
 }
 
-fn moves(prefix: &str, to: &str) -> Expect {
-    Expect::Moves { prefix: prefix.into(), keyspace: Keyspace::Data, key: key(to) }
+fn moves(prefix: &str, to: &str) -> GuardCondition {
+    GuardCondition::Moves { prefix: prefix.into(), keyspace: Keyspace::Data, key: key(to) }
 }
 
 #[test]
@@ -98,7 +101,7 @@ fn three_replicas_elect_replicate_and_confirm() {
     assert_eq!((first.try_recv(), second.try_recv()), (Ok(true), Ok(true)));
     let follower = world.nodes.keys().copied().find(|id| *id != leader).unwrap();
     let command = world.command(follower, R, vec![put("x", "y")]);
-    assert_eq!(world.propose(follower, R, command), Outcome::NotLeader { leader: Some(leader) });
+    assert_eq!(world.propose(follower, R, command), ProposalOutcome::NotLeader { leader: Some(leader) });
     world.assert_equal(R, 3);
 }
 
@@ -113,7 +116,7 @@ fn a_leader_without_a_quorum_says_so() {
     let mut proposal = world.start(leader, R, command);
     let mut confirmed = confirm(&mut world, leader, term);
     world.tick(45);
-    assert_eq!(proposal.try_recv(), Ok(Outcome::Ambiguous));
+    assert_eq!(proposal.try_recv(), Ok(ProposalOutcome::Ambiguous));
     assert_eq!(confirmed.try_recv(), Ok(false));
     let next = world.elect(R);
     assert_ne!(next, leader);
@@ -146,7 +149,7 @@ fn leadership_is_handed_over_on_request() {
     let leader = world.elect(R);
     world.write(R, vec![put("a", "1")]);
     let to = world.nodes.keys().copied().find(|id| *id != leader).unwrap();
-    world.give(leader, vec![Event::TransferLeader { range: R, to }]);
+    world.give(leader, vec![StoreEvent::TransferLeader { range: R, to }]);
     world.settle();
     assert_eq!(world.leader(R), Some(to));
 }
@@ -159,7 +162,7 @@ fn a_follower_deposes_a_leader_that_is_heard() {
     let term = world.nodes[&leader].handle.view(R).unwrap().term;
     let followers = Vec::from_iter(world.nodes.keys().copied().filter(|id| *id != leader));
     for follower in &followers {
-        world.give(*follower, vec![Event::Depose { range: R, term }]);
+        world.give(*follower, vec![StoreEvent::Depose { range: R, term }]);
         world.settle();
         assert_eq!(world.leader(R), Some(followers[0]), "the second order is of a past term");
     }
@@ -172,15 +175,15 @@ pub(super) fn a_split_gives_both_sides_and_inherits_floors() {
     let put_floor = Op::Put { keyspace: Keyspace::Local, key: local_key(R, &floor), value: b"77".to_vec() };
     world.write(R, vec![put("a", "1"), put("x", "1"), put_floor]);
     let right = RangeId(9);
-    assert!(matches!(world.split("m", right), Outcome::Applied { .. }));
+    assert!(matches!(world.split("m", right), ProposalOutcome::Applied { .. }));
     let leader = world.elect(right);
     assert_eq!(leader, world.elect(R), "the leader of the left side campaigns for the right one");
     let (left, view) = (world.nodes[&leader].handle.view(R).unwrap(), world.nodes[&leader].handle.view(right).unwrap());
     assert_eq!((left.descriptor.generation, view.descriptor.generation), (2, 2));
     assert_eq!((left.descriptor.span.end.clone(), view.descriptor.span.start.clone()), (key("m"), key("m")));
     let stale = Command { generation: 1, ..world.command(leader, R, vec![put("a", "lost")]) };
-    assert!(matches!(world.propose(leader, R, stale), Outcome::GenerationMismatch(_)));
-    assert!(matches!(world.split("z", RangeId(10)), Outcome::GenerationMismatch(_)), "the key is not inside");
+    assert!(matches!(world.propose(leader, R, stale), ProposalOutcome::GenerationMismatch(_)));
+    assert!(matches!(world.split("z", RangeId(10)), ProposalOutcome::GenerationMismatch(_)), "the key is not inside");
     world.write(R, vec![put("a", "2")]);
     world.write(right, vec![put("x", "2")]);
     world.assert_equal(R, 3);

@@ -1,8 +1,8 @@
 //! Messages that no correct peer sends: nothing panics, nothing is lost.
 
 use super::world::*;
-use crate::store::event::Event;
-use crate::store::{RaftBody, RaftEntry, RaftMessage, Siblings};
+use crate::store::event::StoreEvent;
+use crate::store::{RaftBody, RaftEntry, RaftMessage, SiblingTag};
 use crate::{NodeId, RangeId, ReplicaId};
 
 const NUMBERS: [u64; 12] = [0, 1, 5, 6, 9, 10, 11, 12, 40, 1 << 40, (1 << 62) - 1, u64::MAX];
@@ -19,7 +19,7 @@ fn body(world: &mut World) -> RaftBody {
             index: if world.random(3) > 0 { a.wrapping_add(1 + i) } else { number(world) },
             term: if world.random(3) > 0 { b } else { number(world) },
             change: world.random(4) == 0,
-            siblings: (world.random(4) == 0).then(|| Siblings { id: number(world), count: world.random(256) as u8 }),
+            siblings: (world.random(4) == 0).then(|| SiblingTag { id: number(world), count: world.random(256) as u8 }),
             data: vec![7; world.random(9) as usize].into(),
         })
         .collect();
@@ -35,7 +35,7 @@ fn body(world: &mut World) -> RaftBody {
         8 => RaftBody::AskMembership { node: NodeId(a) },
         9 => RaftBody::Sleep { commit: a },
         10 => RaftBody::Asleep { commit: a },
-        11 => RaftBody::Pulse { incarnation: a },
+        11 => RaftBody::NodeHeartbeat { incarnation: a },
         _ => RaftBody::Gone { descriptor: crate::RangeDescriptor { generation: e, ..descriptor(&[1, 2, 3]) } },
     }
 }
@@ -58,10 +58,10 @@ fn nonsense_is_dropped() {
             let term = number(&mut world);
             // Entries that such a peer might get committed would not decode: they may stop a store, not panic it.
             let message = RaftMessage { range, to, from, term, body: body(&mut world) };
-            let mut effects = crate::store::Effects::default();
+            let mut effects = crate::store::StoreEffects::default();
             let sender = NodeId(1 + world.random(3));
             let node = world.nodes.get_mut(&node).unwrap();
-            node.store.handle(Event::Messages { from: sender, messages: vec![message] });
+            node.store.handle(StoreEvent::Messages { from: sender, messages: vec![message] });
             let mut results = Vec::new();
             while let Ok(tasks) = node.store.process(&mut effects)
                 && !tasks.is_empty()
@@ -81,7 +81,7 @@ fn a_replica_without_data_takes_no_entries() {
     let entry = RaftEntry { index: 1, term: 6, change: false, siblings: None, data: bytes::Bytes::new() };
     let append = RaftBody::Append { index: 0, log_term: 0, commit: 1, entries: vec![entry] };
     let message = RaftMessage { range: R, to: ReplicaId(2), from: ReplicaId(1), term: 6, body: append };
-    world.give(NodeId(2), vec![Event::Messages { from: NodeId(1), messages: vec![message] }]);
+    world.give(NodeId(2), vec![StoreEvent::Messages { from: NodeId(1), messages: vec![message] }]);
     world.settle();
     let peer = &world.nodes[&NodeId(2)].store.peers[&R];
     assert_eq!((peer.replica, peer.node.raft.raft_log.last_index()), (ReplicaId(2), 0));

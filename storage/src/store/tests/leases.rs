@@ -2,11 +2,11 @@
 
 use super::world::*;
 use crate::log::LogStore;
-use crate::range::{Admin, ChangeRefusal, MemberChange, ReplicaChange};
-use crate::store::event::{ChangeOutcome, Event};
-use crate::store::lease::Said;
+use crate::range::{AdminAction, ChangeRefusal, MemberChange, ReplicaChange};
+use crate::store::event::{ChangeOutcome, StoreEvent};
+use crate::store::lease::LeaseInfo;
 use crate::store::{Lease, RaftBody, Role, StoreSettings};
-use crate::{Command, NodeId, Outcome, RangeId, ReplicaDescriptor, ReplicaId, ReplicaRole};
+use crate::{Command, NodeId, ProposalOutcome, RangeId, ReplicaDescriptor, ReplicaId, ReplicaRole};
 use quorate_sort::IndirectSort;
 use std::sync::Arc;
 use tokio::sync::oneshot::channel;
@@ -22,7 +22,7 @@ fn lease(world: &mut World) -> (NodeId, Arc<Lease>) {
 fn read(world: &mut World, leader: NodeId, lease: &Lease, id: u64) {
     lease.saw(id);
     let (reply, _answer) = channel();
-    world.give(leader, vec![Event::Confirm { range: R, term: lease.term(), reply }]);
+    world.give(leader, vec![StoreEvent::Confirm { range: R, term: lease.term(), reply }]);
 }
 
 fn others(world: &World, leader: NodeId) -> [NodeId; 2] {
@@ -34,7 +34,7 @@ fn others(world: &World, leader: NodeId) -> [NodeId; 2] {
 fn asked(world: &World) -> u64 {
     let raft = world.queue.iter().filter_map(|(_, _, parcel)| match parcel {
         Parcel::Raft(messages) => Some(messages),
-        Parcel::Image(_) => None,
+        Parcel::Snapshot(_) => None,
     });
     let grants = raft.flatten().filter_map(|message| match message.body {
         RaftBody::Heartbeat { grant, .. } => Some(grant),
@@ -64,7 +64,7 @@ fn run_hearing(world: &mut World, leader: NodeId, late: NodeId, range: RangeId) 
             }
         }
         if !world.deliver() {
-            world.give(leader, vec![Event::Tick]);
+            world.give(leader, vec![StoreEvent::Tick]);
         }
         let ids: Vec<NodeId> = world.nodes.keys().copied().collect();
         for id in ids {
@@ -89,7 +89,7 @@ fn handed_over(crashes: bool) -> (World, Arc<Lease>, Arc<Lease>) {
         world.crash(with, 0);
     }
     for _ in 0..200 {
-        world.give(alone, vec![Event::Campaign { range: R }]);
+        world.give(alone, vec![StoreEvent::Campaign { range: R }]);
         world.tick(1);
         if world.nodes[&alone].handle.view(R).unwrap().role == Role::Leader {
             let (now, new) = lease(&mut world);
@@ -186,7 +186,7 @@ pub(super) fn a_split_takes_the_bound_away_until_its_leader_has_applied_it() {
     let (leader, lease) = lease(&mut world);
     read(&mut world, leader, &lease, 1_000);
     world.settle();
-    let admin = Some(Admin::Split { key: key("m"), right: RangeId(9) });
+    let admin = Some(AdminAction::Split { key: key("m"), right: RangeId(9) });
     let command = Command { admin, ..world.command(leader, R, vec![]) };
     let mut answer = world.start(leader, R, command);
     assert_eq!(lease.bound(), 0);
@@ -196,7 +196,7 @@ pub(super) fn a_split_takes_the_bound_away_until_its_leader_has_applied_it() {
     run_without_applying(&mut world, leader);
     assert_eq!(lease.bound(), 0, "applied by others, not by the leader");
     world.settle();
-    assert!(matches!(answer.try_recv().unwrap(), Outcome::Applied { .. }));
+    assert!(matches!(answer.try_recv().unwrap(), ProposalOutcome::Applied { .. }));
     assert_eq!(lease.bound(), 0, "what was asked for before");
     read(&mut world, leader, &lease, 1_003);
     world.settle();
@@ -208,7 +208,7 @@ fn a_voter_that_gets_its_data_by_a_split_tells_of_what_it_granted_before() {
     let mut world = World::new(3, &[1, 2, 3], settings());
     let (right, leader) = (RangeId(9), world.elect(R));
     let late = others(&world, leader)[0];
-    let admin = Some(Admin::Split { key: key("m"), right });
+    let admin = Some(AdminAction::Split { key: key("m"), right });
     let command = Command { admin, ..world.command(leader, R, vec![]) };
     let _answer = world.start(leader, R, command);
     run_hearing(&mut world, leader, late, right);
@@ -216,7 +216,7 @@ fn a_voter_that_gets_its_data_by_a_split_tells_of_what_it_granted_before() {
     let lease = world.nodes[&leader].handle.lease(right, term).unwrap();
     lease.saw(1_000);
     let (reply, _answer) = channel();
-    world.give(leader, vec![Event::Confirm { range: right, term, reply }]);
+    world.give(leader, vec![StoreEvent::Confirm { range: right, term, reply }]);
     run_hearing(&mut world, leader, late, right);
     assert_eq!(lease.bound(), 1_064);
     let found = |world: &World| {
@@ -240,7 +240,7 @@ pub(super) fn a_change_of_members_takes_the_bound_away_until_its_leader_has_appl
     let conf_ver = world.nodes[&leader].handle.view(R).unwrap().descriptor.conf_ver;
     let change = MemberChange { conf_ver, changes: vec![ReplicaChange::Remove(out)] };
     let (reply, mut answer) = channel();
-    world.give(leader, vec![Event::ChangeReplicas { range: R, change, reply }]);
+    world.give(leader, vec![StoreEvent::ChangeReplicas { range: R, change, reply }]);
     assert_eq!(lease.bound(), 0);
     run_without_applying(&mut world, leader);
     read(&mut world, leader, &lease, 1_001);
@@ -262,9 +262,9 @@ fn nothing_counts_that_is_not_durable_or_of_another_term() {
     let [one, other] = others(&world, leader);
     let term = lease.term();
     let voter = world.node(one.0).store.peers.get_mut(&R).unwrap();
-    voter.after_step(term - 1, &Said::Grant(900));
+    voter.after_step(term - 1, &LeaseInfo::Grant(900));
     let mut said = |term: u64, granted: u64, durable: u64| {
-        voter.after_step(term, &Said::Grant(granted));
+        voter.after_step(term, &LeaseInfo::Grant(granted));
         let mut replies = [term, term - 1].map(|of| {
             let mut reply = RaftBody::HeartbeatReply { commit: 0, round: None, granted: 0 };
             voter.speak(of, &mut reply, durable);
@@ -280,10 +280,10 @@ fn nothing_counts_that_is_not_durable_or_of_another_term() {
     lease.saw(1_000);
     let peer = world.node(leader.0).store.peers.get_mut(&R).unwrap();
     peer.ask_for_bound();
-    peer.after_step(term - 1, &Said::Granted(ReplicaId(other.0), 2_000));
+    peer.after_step(term - 1, &LeaseInfo::Granted(ReplicaId(other.0), 2_000));
     peer.count_grants(5_000);
     assert_eq!(lease.bound(), 0, "an answer of an earlier term");
-    peer.after_step(term, &Said::Granted(ReplicaId(other.0), 2_000));
+    peer.after_step(term, &LeaseInfo::Granted(ReplicaId(other.0), 2_000));
     peer.count_grants(500);
     assert_eq!(lease.bound(), 500, "its own grant is not durable");
     peer.count_grants(5_000);
@@ -305,13 +305,13 @@ fn a_joint_membership_needs_both_majorities() {
     peer.set_descriptor(Arc::new(joint));
     lease.saw(1_000);
     peer.ask_for_bound();
-    peer.after_step(lease.term(), &Said::Granted(ReplicaId(4), 1_064));
+    peer.after_step(lease.term(), &LeaseInfo::Granted(ReplicaId(4), 1_064));
     peer.count_grants(5_000);
     assert_eq!(lease.bound(), 0, "a majority of the new voters only");
-    peer.after_step(lease.term(), &Said::Granted(ReplicaId(goes.0), 900));
+    peer.after_step(lease.term(), &LeaseInfo::Granted(ReplicaId(goes.0), 900));
     peer.count_grants(5_000);
     assert_eq!(lease.bound(), 900);
-    peer.after_step(lease.term(), &Said::Granted(ReplicaId(stays.0), 1_064));
+    peer.after_step(lease.term(), &LeaseInfo::Granted(ReplicaId(stays.0), 1_064));
     peer.count_grants(5_000);
     assert_eq!(lease.bound(), 1_064);
 }

@@ -3,9 +3,9 @@
 use super::world::*;
 use crate::log::LogStore;
 use crate::mutation::assert_noticed;
-use crate::range::local::Position;
+use crate::range::local::RaftPosition;
 use crate::range::{ChangeRefusal, MemberChange, ReplicaChange, local};
-use crate::store::event::{ChangeOutcome, Event};
+use crate::store::event::{ChangeOutcome, StoreEvent};
 use crate::{NodeId, ReplicaId, ReplicaRole};
 
 fn roles(world: &World, node: u64) -> Vec<(u64, ReplicaRole)> {
@@ -28,7 +28,7 @@ fn one_replica_grows_to_three_and_shrinks_to_two() {
     assert_eq!(world.leader(R), Some(NodeId(1)));
     let own = world.change(&[ReplicaChange::Remove(NodeId(1))]);
     assert_eq!(own, ChangeOutcome::Refused(ChangeRefusal::Leads(NodeId(1))));
-    world.give(NodeId(1), vec![Event::TransferLeader { range: R, to: NodeId(3) }]);
+    world.give(NodeId(1), vec![StoreEvent::TransferLeader { range: R, to: NodeId(3) }]);
     world.settle();
     assert!(matches!(world.change(&[ReplicaChange::Remove(NodeId(1))]), ChangeOutcome::Applied(_)));
     world.tick(200);
@@ -78,7 +78,7 @@ fn a_joint_change_survives_the_loss_of_its_leader() {
         let changes = vec![ReplicaChange::Promote(NodeId(4)), ReplicaChange::Remove(out)];
         let change = MemberChange { conf_ver, changes };
         let (reply, _answer) = tokio::sync::oneshot::channel();
-        world.give(leader, vec![Event::ChangeReplicas { range: R, change, reply }]);
+        world.give(leader, vec![StoreEvent::ChangeReplicas { range: R, change, reply }]);
         for _ in 0..world.random(12) {
             world.deliver();
             let ids: Vec<NodeId> = world.nodes.keys().copied().collect();
@@ -129,13 +129,13 @@ fn changes_are_refused_while_they_cannot_be_made() {
 }
 
 /// Proposes a change at node 1 and delivers nothing.
-fn begin_change(world: &mut World, change: ReplicaChange) -> Position {
+fn begin_change(world: &mut World, change: ReplicaChange) -> RaftPosition {
     let conf_ver = world.node(1).handle.view(R).unwrap().descriptor.conf_ver;
     let change = MemberChange { conf_ver, changes: vec![change] };
     let (reply, _answer) = tokio::sync::oneshot::channel();
-    world.give(NodeId(1), vec![Event::ChangeReplicas { range: R, change, reply }]);
+    world.give(NodeId(1), vec![StoreEvent::ChangeReplicas { range: R, change, reply }]);
     let log = &world.node(1).store.peers[&R].node.raft.raft_log;
-    Position { index: log.last_index(), term: log.last_term() }
+    RaftPosition { index: log.last_index(), term: log.last_term() }
 }
 
 /// Delivers what node 1 has sent, and loses the rest.
@@ -173,7 +173,7 @@ fn a_follower_saves_a_committed_change_before_it_says_so() {
     world.crash(NodeId(2), usize::MAX);
     let change = begin_change(&mut world, ReplicaChange::AddLearner(NodeId(4)));
     lose_answers(&mut world);
-    world.give(NodeId(2), vec![Event::Committed { range: R, position: change }]);
+    world.give(NodeId(2), vec![StoreEvent::Committed { range: R, position: change }]);
     assert_eq!(saved_commit(&mut world, 2), change.index);
 }
 
@@ -181,7 +181,7 @@ fn a_follower_saves_a_committed_change_before_it_says_so() {
 fn the_members_do_not_change_during_a_campaign() {
     let mut world = led_by_1(5, &[1, 2, 3, 4, 5], settings());
     let joint = begin_change(&mut world, ReplicaChange::Remove(NodeId(3)));
-    let removal = Position { index: joint.index + 1, ..joint };
+    let removal = RaftPosition { index: joint.index + 1, ..joint };
     // All replicas append the entry that ends the joint change, but the leader does not hear of it.
     let last = |world: &World, node| world.nodes[&node].store.peers[&R].node.store().last();
     while let Some((from, _, _)) = world.queue.front() {
@@ -191,14 +191,17 @@ fn the_members_do_not_change_during_a_campaign() {
             _ = world.deliver()
         }
         if world.node(1).apply_one() {
-            world.give(NodeId(1), vec![Event::Tick, Event::Tick]);
+            world.give(NodeId(1), vec![StoreEvent::Tick, StoreEvent::Tick]);
         }
     }
     assert!((1..=5).all(|node| last(&world, NodeId(node)) == removal.index));
     world.cut = (1..=5).map(NodeId).collect();
     world.tick(100);
     world.cut = [NodeId(1)].into();
-    world.give(NodeId(3), vec![Event::Campaign { range: R }, Event::Committed { range: R, position: removal }]);
+    world.give(
+        NodeId(3),
+        vec![StoreEvent::Campaign { range: R }, StoreEvent::Committed { range: R, position: removal }],
+    );
     while world.node(3).apply_one() {}
     world.tick(200);
     world.write(R, vec![put("a", "1")]);

@@ -4,11 +4,11 @@ use super::world::*;
 use crate::engine::Engine;
 use crate::keys::local_key;
 use crate::mutation::assert_noticed;
-use crate::range::merge::{self, Sealed};
-use crate::range::{Admin, MemberChange, ReplicaChange, local};
-use crate::store::salvage::Survivor;
-use crate::store::{ChangeOutcome, Event, StoreSettings};
-use crate::{Command, Keyspace, NodeId, Op, Outcome, RangeId, Span};
+use crate::range::merge::{self, SealedRange};
+use crate::range::{AdminAction, MemberChange, ReplicaChange, local};
+use crate::store::salvage::SurvivingStore;
+use crate::store::{ChangeOutcome, StoreEvent, StoreSettings};
+use crate::{Command, Keyspace, NodeId, Op, ProposalOutcome, RangeId, Span};
 use std::sync::Arc;
 use tokio::sync::oneshot::channel;
 
@@ -18,7 +18,7 @@ const NEWER: RangeId = RangeId(10);
 /// Two ranges on nodes 1 to 3, cut at `m` and led by node 1, with the rows `a` and `x`.
 fn two_ranges(nodes: u64, settings: StoreSettings) -> World {
     let mut world = World::new(nodes, &[1, 2, 3], settings);
-    world.give(NodeId(1), vec![Event::Campaign { range: R }]);
+    world.give(NodeId(1), vec![StoreEvent::Campaign { range: R }]);
     assert_applied(&world.split("m", RIGHT));
     world.write(R, vec![put("a", "1")]);
     world.write(RIGHT, vec![put("x", "1")]);
@@ -27,28 +27,28 @@ fn two_ranges(nodes: u64, settings: StoreSettings) -> World {
 }
 
 #[track_caller]
-fn assert_applied(outcome: &Outcome) {
-    assert!(matches!(outcome, Outcome::Applied { .. }), "{outcome:?}");
+fn assert_applied(outcome: &ProposalOutcome) {
+    assert!(matches!(outcome, ProposalOutcome::Applied { .. }), "{outcome:?}");
 }
 
-fn run(world: &mut World, range: RangeId, ops: Vec<Op>, admin: Option<Admin>) -> Outcome {
+fn run(world: &mut World, range: RangeId, ops: Vec<Op>, admin: Option<AdminAction>) -> ProposalOutcome {
     let leader = world.elect(range);
     let command = Command { admin, ..world.command(leader, range, ops) };
     world.propose(leader, range, command)
 }
 
 /// Seals a range; returns what its leader offers.
-fn seal(world: &mut World, range: RangeId) -> (Sealed, Vec<Op>) {
-    assert_applied(&run(world, range, vec![], Some(Admin::Seal)));
+fn seal(world: &mut World, range: RangeId) -> (SealedRange, Vec<Op>) {
+    assert_applied(&run(world, range, vec![], Some(AdminAction::Seal)));
     let leader = world.elect(range);
     let view = world.nodes[&leader].engine.view();
-    let sealed = Sealed::read(view.as_ref(), range).unwrap().unwrap();
+    let sealed = SealedRange::read(view.as_ref(), range).unwrap().unwrap();
     let content = merge::content(view.as_ref(), &sealed.span, usize::MAX).unwrap().unwrap();
     (sealed, content)
 }
 
-fn absorb(world: &mut World, (sealed, content): (Sealed, Vec<Op>)) -> Outcome {
-    run(world, R, content, Some(Admin::Absorb(sealed)))
+fn absorb(world: &mut World, (sealed, content): (SealedRange, Vec<Op>)) -> ProposalOutcome {
+    run(world, R, content, Some(AdminAction::Absorb(sealed)))
 }
 
 fn merge(world: &mut World) {
@@ -64,7 +64,7 @@ fn change(world: &mut World, range: RangeId, changes: &[ReplicaChange]) {
     let leader = world.elect(range);
     let conf_ver = world.nodes[&leader].handle.view(range).unwrap().descriptor.conf_ver;
     let (change, (reply, mut answer)) = (MemberChange { conf_ver, changes: changes.to_vec() }, channel());
-    world.give(leader, vec![Event::ChangeReplicas { range, change, reply }]);
+    world.give(leader, vec![StoreEvent::ChangeReplicas { range, change, reply }]);
     world.tick(10);
     let outcome = answer.try_recv().unwrap();
     assert!(matches!(outcome, ChangeOutcome::Applied(_)), "{outcome:?}");
@@ -89,7 +89,7 @@ fn a_sealed_range_takes_no_write_and_is_absorbed() {
     let offer = seal(&mut world, RIGHT);
     world.crash(NodeId(1), usize::MAX);
     let late = run(&mut world, RIGHT, vec![put("x", "late")], None);
-    assert!(matches!(late, Outcome::GenerationMismatch(_)), "{late:?}");
+    assert!(matches!(late, ProposalOutcome::GenerationMismatch(_)), "{late:?}");
     assert_applied(&absorb(&mut world, offer));
     assert_merged(&mut world, "1");
     assert_eq!(world.node(2).handle.view(R).unwrap().descriptor.generation, 4);
@@ -106,10 +106,10 @@ fn a_crash_at_any_step_of_an_absorption_loses_nothing() {
         world.write(R, vec![put("x", "2")]);
         world.cut.clear();
         for _ in 0..4 {
-            world.give(NodeId(1), vec![Event::Tick]);
+            world.give(NodeId(1), vec![StoreEvent::Tick]);
             while world.deliver() {}
         }
-        world.give(NodeId(3), vec![Event::Tick]);
+        world.give(NodeId(3), vec![StoreEvent::Tick]);
         for _ in 0..steps {
             world.node(3).apply_one();
             world.give(NodeId(3), vec![]);
@@ -130,7 +130,7 @@ fn a_replica_that_missed_the_last_writes_and_the_seal_is_replaced_by_the_content
 }
 
 #[test]
-fn an_image_of_the_merged_range_replaces_both_replicas() {
+fn a_snapshot_of_the_merged_range_replaces_both_replicas() {
     let mut world = two_ranges(3, StoreSettings { checkpoint_bytes: 16 << 10, follower_budget: 20, ..settings() });
     world.cut.insert(NodeId(3));
     merge(&mut world);
@@ -140,7 +140,7 @@ fn an_image_of_the_merged_range_replaces_both_replicas() {
     world.cut.clear();
     assert_merged(&mut world, "2");
     let initial = local::load(world.node(3).engine.as_ref(), R).unwrap().initial;
-    assert!(initial.index > local::FIRST_INDEX, "no image was installed");
+    assert!(initial.index > local::FIRST_INDEX, "no snapshot was installed");
 }
 
 #[test]
@@ -152,7 +152,7 @@ fn ranges_on_different_nodes_merge() {
     assert_eq!([3, 4].map(|node| ranges_on(&world, node)), [[R], [RIGHT]]);
     merge(&mut world);
     assert_merged(&mut world, "1");
-    world.give(NodeId(4), vec![Event::Absorbed { range: RIGHT }]);
+    world.give(NodeId(4), vec![StoreEvent::Absorbed { range: RIGHT }]);
     world.tick(5);
     assert_eq!(world.node(4).data(&Span::all()), []);
 }
@@ -165,7 +165,7 @@ fn a_range_that_offers_itself_again_after_a_split_at_its_key_is_refused() {
     note_flushed(&mut world);
     assert_applied(&world.split("m", NEWER));
     world.write(NEWER, vec![put("x", "2")]);
-    assert_eq!(absorb(&mut world, offer), Outcome::GuardFailed { guard: 0 });
+    assert_eq!(absorb(&mut world, offer), ProposalOutcome::GuardFailed { guard: 0 });
     let offer = seal(&mut world, NEWER);
     assert_applied(&absorb(&mut world, offer));
     assert_merged(&mut world, "2");
@@ -176,8 +176,8 @@ fn a_range_splits_only_after_its_absorption_is_noted_as_flushed() {
     let mut world = two_ranges(3, settings());
     world.unheard = Some((NodeId(3), R));
     merge(&mut world);
-    let early = [world.split("p", NEWER), run(&mut world, R, vec![], Some(Admin::Seal))];
-    assert_eq!(early, [Outcome::GuardFailed { guard: 0 }, Outcome::GuardFailed { guard: 0 }]);
+    let early = [world.split("p", NEWER), run(&mut world, R, vec![], Some(AdminAction::Seal))];
+    assert_eq!(early, [ProposalOutcome::GuardFailed { guard: 0 }, ProposalOutcome::GuardFailed { guard: 0 }]);
     world.unheard = None;
     world.assert_equal(R, 3);
     note_flushed(&mut world);
@@ -189,10 +189,10 @@ fn a_range_splits_only_after_its_absorption_is_noted_as_flushed() {
 fn a_removed_replica_does_not_absorb_over_a_newer_one() {
     let mut world = two_ranges(4, settings());
     let (sealed, content) = seal(&mut world, RIGHT);
-    world.give(NodeId(3), vec![Event::Absorbed { range: RIGHT }]);
+    world.give(NodeId(3), vec![StoreEvent::Absorbed { range: RIGHT }]);
     world.settle();
     // Node 3 has the entry in its log, and learns no more of the range.
-    let command = Command { admin: Some(Admin::Absorb(sealed)), ..world.command(NodeId(1), R, content) };
+    let command = Command { admin: Some(AdminAction::Absorb(sealed)), ..world.command(NodeId(1), R, content) };
     let mut answer = world.start(NodeId(1), R, command);
     assert!(world.deliver() && world.deliver());
     world.unheard = Some((NodeId(3), R));
@@ -214,7 +214,7 @@ fn a_removed_replica_does_not_absorb_over_a_newer_one() {
     assert_eq!(world.value(NodeId(3), "x").as_deref(), Some("2"));
     world.unheard = None;
     let descriptor = Arc::unwrap_or_clone(world.node(1).handle.view(R).unwrap().descriptor);
-    world.give(NodeId(3), vec![Event::Removed { descriptor }]);
+    world.give(NodeId(3), vec![StoreEvent::Removed { descriptor }]);
     world.assert_equal(NEWER, 4);
     assert_eq!(ranges_on(&world, 3), [NEWER]);
     assert!(world.node(3).store.claims.is_empty());
@@ -224,11 +224,11 @@ fn a_removed_replica_does_not_absorb_over_a_newer_one() {
 fn a_stopped_store_replays_an_absorption() {
     let mut world = two_ranges(3, settings());
     let (sealed, content) = seal(&mut world, RIGHT);
-    let command = Command { admin: Some(Admin::Absorb(sealed)), ..world.command(NodeId(1), R, content) };
+    let command = Command { admin: Some(AdminAction::Absorb(sealed)), ..world.command(NodeId(1), R, content) };
     drop(world.start(NodeId(1), R, command));
     let node = world.node(1);
     let survivor =
-        Survivor { node: NodeId(1), engine: Arc::new(node.engine.crash(0)), log: Arc::new(node.log.crash()) };
+        SurvivingStore { node: NodeId(1), engine: Arc::new(node.engine.crash(0)), log: Arc::new(node.log.crash()) };
     survivor.apply_whole_log().unwrap();
     let held = local::load_all(survivor.engine.as_ref()).unwrap().into_values().filter_map(|state| state.descriptor);
     assert_eq!(held.map(|held| held.span).collect::<Vec<_>>(), [Span::new([0x10], [0xff])]);

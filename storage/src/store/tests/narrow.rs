@@ -3,7 +3,7 @@
 use super::world::*;
 use crate::NodeId;
 use crate::mutation::assert_noticed;
-use crate::store::event::Event;
+use crate::store::event::StoreEvent;
 use crate::store::{RaftBody, RaftMessage};
 
 /// A range with a large entry that its leader is about to send to `slow`, in a probing append if `probes`.
@@ -21,7 +21,7 @@ impl Scene {
         let leader = world.elect(R);
         let slow = NodeId(leader.0 % 3 + 1);
         if probes {
-            world.give(leader, vec![Event::Unreachable { node: slow }]);
+            world.give(leader, vec![StoreEvent::Unreachable { node: slow }]);
         }
         let command = world.command(leader, R, vec![put("large", &"x".repeat(100_000))]);
         drop(world.start(leader, R, command));
@@ -38,7 +38,7 @@ impl Scene {
             }
             for id in 1..=3 {
                 while self.world.node(id).apply_one() {}
-                self.world.give(NodeId(id), vec![Event::Tick]);
+                self.world.give(NodeId(id), vec![StoreEvent::Tick]);
             }
         }
     }
@@ -63,7 +63,7 @@ fn replies_to_heartbeats_do_not_repeat_entries_that_are_on_their_way() {
         assert_eq!(scene.copies(), 1, "probes: {probes}");
         let messages = std::mem::take(&mut scene.held);
         if arrives {
-            scene.world.give(scene.slow, vec![Event::Messages { from: scene.leader, messages }]);
+            scene.world.give(scene.slow, vec![StoreEvent::Messages { from: scene.leader, messages }]);
         }
         scene.assert_catches_up();
     }

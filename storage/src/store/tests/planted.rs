@@ -1,6 +1,6 @@
 //! Tests of this folder fail when the bug that they guard against is planted.
 
-use super::{crashes, groups, images, leases};
+use super::{crashes, groups, leases, snapshots};
 use crate::mutation::assert_noticed;
 
 #[test]
@@ -9,8 +9,8 @@ fn split_unpersisted() {
 }
 
 #[test]
-fn known_image_unanswered() {
-    assert_noticed("known-image-unanswered", images::an_image_of_what_a_replica_has_already_is_answered);
+fn known_snapshot_unanswered() {
+    assert_noticed("known-snapshot-unanswered", snapshots::a_snapshot_of_what_a_replica_has_already_is_answered);
 }
 
 #[test]

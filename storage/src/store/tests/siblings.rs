@@ -2,17 +2,17 @@
 
 use super::world::*;
 use crate::store::Urgency;
-use crate::store::event::{EffectSink, Effects, Event, Notice};
-use crate::store::{RaftMessage, Siblings};
-use crate::{NodeId, Outcome, RangeId};
+use crate::store::event::{EffectSink, StoreEffects, StoreEvent, StoreNotice};
+use crate::store::{RaftMessage, SiblingTag};
+use crate::{NodeId, ProposalOutcome, RangeId};
 
 const Q: RangeId = RangeId(5);
-const BOTH: Siblings = Siblings { id: 7, count: 2 };
+const BOTH: SiblingTag = SiblingTag { id: 7, count: 2 };
 
 /// Counts the appends to the log.
 #[derive(Default)]
 struct Counting {
-    effects: Effects,
+    effects: StoreEffects,
     appended: usize,
 }
 
@@ -21,7 +21,7 @@ impl EffectSink for Counting {
         self.effects.send(to, urgency, messages);
     }
 
-    fn notice(&mut self, notice: Notice) {
+    fn notice(&mut self, notice: StoreNotice) {
         self.effects.notice(notice);
     }
 
@@ -33,11 +33,11 @@ impl EffectSink for Counting {
 /// Three nodes with two ranges that have different leaders, which are returned.
 fn apart() -> (World, [NodeId; 2]) {
     let mut world = World::new(3, &[1, 2, 3], settings());
-    assert!(matches!(world.split("m", Q), Outcome::Applied { .. }));
+    assert!(matches!(world.split("m", Q), ProposalOutcome::Applied { .. }));
     let one = world.elect(R);
     let other = world.nodes.keys().copied().find(|id| *id != one).unwrap();
     let at = world.elect(Q);
-    world.give(at, vec![Event::TransferLeader { range: Q, to: other }]);
+    world.give(at, vec![StoreEvent::TransferLeader { range: Q, to: other }]);
     world.tick(3);
     assert_eq!((world.leader(R), world.leader(Q)), (Some(one), Some(other)));
     (world, [one, other])
@@ -59,7 +59,7 @@ fn every_node_writes_them_with_one_append() {
         on_their_way.extend(sink.effects.messages.into_iter().map(|(to, messages)| (leader, to, messages)));
     }
     for (from, to, messages) in on_their_way {
-        world.nodes.get_mut(&to).unwrap().store.handle(Event::Messages { from, messages });
+        world.nodes.get_mut(&to).unwrap().store.handle(StoreEvent::Messages { from, messages });
     }
     for (id, node) in &mut world.nodes {
         assert!(!node.store.awaits_siblings(), "{id} has both");
@@ -73,7 +73,7 @@ fn every_node_writes_them_with_one_append() {
     }
     world.settle();
     for mut answer in answers {
-        assert!(matches!(answer.try_recv(), Ok(Outcome::Applied { .. })));
+        assert!(matches!(answer.try_recv(), Ok(ProposalOutcome::Applied { .. })));
     }
 }
 

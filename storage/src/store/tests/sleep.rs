@@ -2,11 +2,11 @@
 
 use super::world::*;
 use crate::mutation::assert_noticed;
-use crate::range::{Admin, ChangeRefusal, ReplicaChange};
-use crate::store::event::{ChangeOutcome, Event};
+use crate::range::{AdminAction, ChangeRefusal, ReplicaChange};
+use crate::store::event::{ChangeOutcome, StoreEvent};
 use crate::store::sleep::WAKES_PER_TICK;
 use crate::store::{RaftBody, Role, StoreSettings};
-use crate::{ClusterVersion, Command, NodeId, Outcome, RangeId};
+use crate::{ClusterVersion, Command, NodeId, ProposalOutcome, RangeId};
 use tokio::sync::oneshot::channel;
 
 /// Ticks in which an idle range falls asleep, and in which a node is found silent.
@@ -32,19 +32,19 @@ fn term(world: &World, node: NodeId) -> u64 {
     world.nodes[&node].handle.view(R).unwrap().term
 }
 
-/// The messages other than pulses that are sent in so many ticks.
+/// The messages other than node heartbeats that are sent in so many ticks.
 fn traffic(world: &mut World, ticks: usize) -> Vec<RaftBody> {
     let mut sent = Vec::new();
     for _ in 0..ticks {
         let ids: Vec<NodeId> = world.nodes.keys().copied().collect();
-        ids.into_iter().for_each(|id| world.give(id, vec![Event::Tick]));
+        ids.into_iter().for_each(|id| world.give(id, vec![StoreEvent::Tick]));
         while let Some((_, _, Parcel::Raft(messages))) = world.queue.front() {
             sent.extend(messages.iter().map(|message| message.body.clone()));
             world.deliver();
         }
         world.settle();
     }
-    sent.retain(|body| !matches!(body, RaftBody::Pulse { .. }));
+    sent.retain(|body| !matches!(body, RaftBody::NodeHeartbeat { .. }));
     sent
 }
 
@@ -72,21 +72,22 @@ fn an_idle_range_sends_nothing_until_it_is_written() {
 fn a_sleeping_leader_is_confirmed_without_a_tick() {
     let (mut world, leader, _) = sleeping(3, settings());
     let (reply, mut answer) = channel();
-    world.give(leader, vec![Event::Confirm { range: R, term: term(&world, leader), reply }]);
+    world.give(leader, vec![StoreEvent::Confirm { range: R, term: term(&world, leader), reply }]);
     world.settle();
     assert_eq!(answer.try_recv(), Ok(true));
 }
 
 #[test]
-fn nothing_sleeps_or_pulses_beside_an_older_release() {
+fn nothing_sleeps_or_sends_node_heartbeats_beside_an_older_release() {
     let version = ClusterVersion::new(4, 3, 3);
     let mut world = World::new(3, &[1, 2, 3], StoreSettings { version: version.clone(), ..settings() });
     world.elect(R);
     world.tick(2 * FALLING);
     let is_old = |body: &RaftBody| matches!(body, RaftBody::Heartbeat { .. } | RaftBody::HeartbeatReply { .. });
     assert!(traffic(&mut world, 10).iter().all(is_old));
-    let has_pulsed = |node: &Node| (1..=3).any(|other| node.store.neighbours.incarnation(NodeId(other)).is_some());
-    assert!(!world.nodes.values().any(has_pulsed));
+    let has_sent_heartbeat =
+        |node: &Node| (1..=3).any(|other| node.store.neighbours.incarnation(NodeId(other)).is_some());
+    assert!(!world.nodes.values().any(has_sent_heartbeat));
     version.learn(4, 4);
     world.tick(FALLING);
     assert_eq!(sleepers(&world, R), [1, 2, 3]);
@@ -177,7 +178,7 @@ fn a_replica_that_slept_through_its_removal_goes_after_twice_the_longest_sleep()
 #[test]
 fn a_leader_that_is_destroyed_in_its_sleep_is_missed() {
     let (mut world, leader, followers) = sleeping(3, settings());
-    world.give(leader, vec![Event::Absorbed { range: R }]);
+    world.give(leader, vec![StoreEvent::Absorbed { range: R }]);
     world.tick(2 * FALLING);
     assert_eq!(world.nodes[&leader].removed, [R]);
     assert!(world.leader(R).is_some_and(|heir| followers.contains(&heir)));
@@ -207,9 +208,9 @@ fn elections_are_paced_and_a_range_that_is_asked_for_goes_first() {
     let (mut world, leader, followers) = sleeping(3, settings());
     let ranges: Vec<RangeId> = (5..5 + 5 * WAKES_PER_TICK as u64).map(RangeId).collect();
     for right in ranges.iter().rev() {
-        let admin = Some(Admin::Split { key: key(&format!("{:04}", right.0)), right: *right });
+        let admin = Some(AdminAction::Split { key: key(&format!("{:04}", right.0)), right: *right });
         let command = Command { admin, ..world.command(leader, R, vec![]) };
-        assert!(matches!(world.propose(leader, R, command), Outcome::Applied { .. }));
+        assert!(matches!(world.propose(leader, R, command), ProposalOutcome::Applied { .. }));
     }
     world.tick(2 * FALLING);
     assert!(ranges.iter().all(|range| world.leader(*range) == Some(leader) && sleepers(&world, *range).len() == 3));
@@ -220,7 +221,7 @@ fn elections_are_paced_and_a_range_that_is_asked_for_goes_first() {
     }
     let (first, last) = (led(&world), ranges[ranges.len() - 1]);
     assert!((1..=2 * WAKES_PER_TICK).contains(&first) && world.leader(last).is_none(), "{first} are led");
-    world.give(followers[0], vec![Event::Sought { range: last }]);
+    world.give(followers[0], vec![StoreEvent::Sought { range: last }]);
     world.settle();
     assert_eq!((world.leader(last), led(&world)), (Some(followers[0]), first + 1));
     world.tick(3);
@@ -236,7 +237,7 @@ fn a_range_that_is_only_read_sleeps_under_a_far_bound() {
         lease.saw(id);
         if id > lease.bound() {
             let (reply, _answer) = channel();
-            world.give(leader, vec![Event::Confirm { range: R, term: lease.term(), reply }]);
+            world.give(leader, vec![StoreEvent::Confirm { range: R, term: lease.term(), reply }]);
             rounds += 1;
         }
         world.tick(3);

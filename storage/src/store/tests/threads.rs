@@ -4,9 +4,9 @@ use super::world::{R, descriptor, proposing, put};
 use crate::engine::{Engine, MemoryEngine};
 use crate::log::{LogBatch, LogStore, MemoryLog};
 use crate::store::driver::{RaftLoop, apply_loop, apply_queue, gather, lend_thread, step};
-use crate::store::event::{Effects, Event};
-use crate::store::{Opened, Role, Siblings, Store, StoreHandle, StoreSettings};
-use crate::{Command, Error, Keyspace, NodeId, Outcome, RangeId};
+use crate::store::event::{StoreEffects, StoreEvent};
+use crate::store::{OpenedStore, Role, SiblingTag, Store, StoreHandle, StoreSettings};
+use crate::{Command, Error, Keyspace, NodeId, ProposalOutcome, RangeId};
 use raft::eraftpb::{Entry, HardState};
 use std::cell::Cell;
 use std::sync::Arc;
@@ -25,19 +25,19 @@ fn clock() -> impl Fn() -> Instant + Send {
 
 fn run<T: Send>(log: Arc<dyn LogStore>, work: impl FnOnce(&StoreHandle) -> T + Send) -> (T, Result<(), Error>) {
     let engine = Arc::new(MemoryEngine::new());
-    let Opened { mut store, applier, inbox, handle } =
+    let OpenedStore { mut store, applier, inbox, handle } =
         Store::open(NodeId(1), engine.clone(), log, StoreSettings::default()).unwrap();
     store.bootstrap(&[descriptor(&[1])]).unwrap();
     let (tasks, work_queue) = apply_queue(applier);
     std::thread::scope(|scope| {
         let to_raft = handle.clone();
         scope.spawn(move || apply_loop(&work_queue, &std::sync::mpsc::channel().0, &to_raft));
-        let raft = scope.spawn(move || RaftLoop::new(store, inbox, tasks, Effects::default(), clock()).run(true));
+        let raft = scope.spawn(move || RaftLoop::new(store, inbox, tasks, StoreEffects::default(), clock()).run(true));
         while handle.view(R).is_none_or(|view| view.role != Role::Leader) {
             std::thread::yield_now();
         }
         let result = work(&handle);
-        handle.send(Event::Shutdown);
+        handle.send(StoreEvent::Shutdown);
         (result, raft.join().unwrap())
     })
 }
@@ -46,7 +46,7 @@ fn command(n: usize) -> Command {
     Command { generation: 1, term: 6, guards: vec![], ops: vec![put(&format!("k{n}"), "v")], admin: None }
 }
 
-fn propose(handle: &StoreHandle, n: usize) -> tokio::sync::oneshot::Receiver<Outcome> {
+fn propose(handle: &StoreHandle, n: usize) -> tokio::sync::oneshot::Receiver<ProposalOutcome> {
     let (event, answer) = proposing(R, command(n), None);
     handle.send(event);
     answer
@@ -58,7 +58,7 @@ fn loops_answer_in_order_and_stop_on_request() {
         let answers: Vec<_> = (0..500).map(|n| propose(handle, n)).collect();
         answers.into_iter().map(|answer| answer.blocking_recv().unwrap()).collect::<Vec<_>>()
     });
-    let expected: Vec<Outcome> = (12..512).map(|index| Outcome::Applied { index }).collect();
+    let expected: Vec<ProposalOutcome> = (12..512).map(|index| ProposalOutcome::Applied { index }).collect();
     assert_eq!(indexes, expected);
     assert!(ended.is_ok());
 }
@@ -80,17 +80,20 @@ fn a_lent_thread_commits_by_itself_and_keeps_the_order() {
             let mut answer = lent(0);
             let at_once = answer.try_recv().ok();
             let is_own_turn = at_once.is_some();
-            assert_eq!(at_once.unwrap_or_else(|| answer.blocking_recv().unwrap()), Outcome::Applied { index: *index });
+            assert_eq!(
+                at_once.unwrap_or_else(|| answer.blocking_recv().unwrap()),
+                ProposalOutcome::Applied { index: *index }
+            );
             is_own_turn
         };
         let index = 1 + (12..100_000).find(is_own_turn).expect("the caller takes a turn");
         let answers = Vec::from_iter((0..300).map(|n| if n % 3 == 0 { propose(handle, n) } else { lent(n) }));
         for (answer, index) in answers.into_iter().zip(index..) {
-            assert_eq!(answer.blocking_recv().unwrap(), Outcome::Applied { index });
+            assert_eq!(answer.blocking_recv().unwrap(), ProposalOutcome::Applied { index });
         }
         // A poll that is ready leaves its proposal to the loop's thread.
         let Poll::Ready(answer) = lend_thread(|| Poll::Ready(propose(handle, 0))) else { panic!("it was ready") };
-        assert_eq!(answer.blocking_recv().unwrap(), Outcome::Applied { index: index + 300 });
+        assert_eq!(answer.blocking_recv().unwrap(), ProposalOutcome::Applied { index: index + 300 });
     });
     assert!(ended.is_ok());
 }
@@ -114,17 +117,17 @@ fn a_disk_that_fails_under_a_lent_thread_ends_the_loop() {
 #[test]
 fn an_idle_raft_loop_applies_a_small_entry_itself_but_overtakes_nothing() {
     let (engine, log) = (Arc::new(MemoryEngine::new()), Arc::new(MemoryLog::new()));
-    let Opened { mut store, mut applier, inbox, handle } =
+    let OpenedStore { mut store, mut applier, inbox, handle } =
         Store::open(NodeId(1), engine, log, StoreSettings::default()).unwrap();
     store.bootstrap(&[descriptor(&[1])]).unwrap();
     while handle.view(R).is_none_or(|view| view.role != Role::Leader) {
-        step(&mut store, &mut applier, vec![Event::Tick]).unwrap();
+        step(&mut store, &mut applier, vec![StoreEvent::Tick]).unwrap();
     }
     // No thread serves the queue yet.
     let (tasks, work_queue) = apply_queue(applier);
     std::thread::scope(|scope| {
-        let raft = scope.spawn(move || RaftLoop::new(store, inbox, tasks, Effects::default(), clock()).run(true));
-        assert_eq!(propose(&handle, 0).blocking_recv().unwrap(), Outcome::Applied { index: 12 });
+        let raft = scope.spawn(move || RaftLoop::new(store, inbox, tasks, StoreEffects::default(), clock()).run(true));
+        assert_eq!(propose(&handle, 0).blocking_recv().unwrap(), ProposalOutcome::Applied { index: 12 });
         let syncs = handle.syncs().count();
         let large = Command { ops: vec![put("k", &"v".repeat(64 << 10))], ..command(1) };
         let (event, mut large) = proposing(R, large, None);
@@ -136,11 +139,11 @@ fn an_idle_raft_loop_applies_a_small_entry_itself_but_overtakes_nothing() {
         while handle.syncs().count() < syncs + 2 {
             std::thread::yield_now();
         }
-        handle.send(Event::Shutdown);
+        handle.send(StoreEvent::Shutdown);
         raft.join().unwrap().unwrap();
         assert!(large.try_recv().is_err() && behind.try_recv().is_err());
         apply_loop(&work_queue, &std::sync::mpsc::channel().0, &handle).unwrap();
-        assert_eq!(behind.try_recv(), Ok(Outcome::Applied { index: 14 }));
+        assert_eq!(behind.try_recv(), Ok(ProposalOutcome::Applied { index: 14 }));
     });
 }
 
@@ -148,26 +151,26 @@ fn an_idle_raft_loop_applies_a_small_entry_itself_but_overtakes_nothing() {
 fn an_entry_whose_siblings_do_not_come_is_written_without_them() {
     let (outcome, ended) = run(Arc::new(MemoryLog::new()), |handle| {
         propose(handle, 0).blocking_recv().unwrap();
-        let (event, answer) = proposing(R, command(1), Some(Siblings { id: 7, count: 2 }));
+        let (event, answer) = proposing(R, command(1), Some(SiblingTag { id: 7, count: 2 }));
         handle.send(event);
         answer.blocking_recv().unwrap()
     });
-    assert_eq!(outcome, Outcome::Applied { index: 13 });
+    assert_eq!(outcome, ProposalOutcome::Applied { index: 13 });
     assert!(ended.is_ok());
 }
 
 #[test]
 fn a_queue_that_is_never_empty_does_not_lengthen_the_wait() {
     let (engine, log) = (Arc::new(MemoryEngine::new()), Arc::new(MemoryLog::new()));
-    let Opened { mut store, mut applier, mut inbox, handle } =
+    let OpenedStore { mut store, mut applier, mut inbox, handle } =
         Store::open(NodeId(1), engine, log, StoreSettings::default()).unwrap();
     store.bootstrap(&[descriptor(&[1])]).unwrap();
     step(&mut store, &mut applier, vec![]).unwrap();
-    let (event, _answer) = proposing(R, command(1), Some(Siblings { id: 7, count: 2 }));
+    let (event, _answer) = proposing(R, command(1), Some(SiblingTag { id: 7, count: 2 }));
     store.handle(event);
     assert!(store.awaits_siblings());
-    handle.send(Event::Tick);
-    gather(&mut store, &inbox, &mut Effects::default(), &clock(), Duration::ZERO);
+    handle.send(StoreEvent::Tick);
+    gather(&mut store, &inbox, &mut StoreEffects::default(), &clock(), Duration::ZERO);
     assert_eq!(inbox.drain().len(), 1, "it is left for after the fsync");
 }
 
@@ -204,7 +207,7 @@ impl LogStore for FailingLog {
         self.log.granted()
     }
 
-    fn note(&self, note: crate::log::Note) -> Result<Option<Vec<u8>>, Error> {
+    fn note(&self, note: crate::log::StoreNote) -> Result<Option<Vec<u8>>, Error> {
         self.log.note(note)
     }
 
@@ -234,7 +237,7 @@ fn a_disk_that_fails_stops_the_store_and_answers_everybody() {
                 std::thread::yield_now();
             }
         });
-        assert_eq!(late, Outcome::Stopped);
+        assert_eq!(late, ProposalOutcome::Stopped);
         let Err(Error::Poisoned(text)) = ended else { panic!("the loop ended well") };
         assert!(text.contains(if panics { "fsync failed" } else { "the disk is gone" }), "{text}");
     }
@@ -244,11 +247,11 @@ fn a_disk_that_fails_stops_the_store_and_answers_everybody() {
 fn who_was_queued_when_the_loop_ended_is_told() {
     let opened =
         Store::open(NodeId(1), Arc::new(MemoryEngine::new()), Arc::new(MemoryLog::new()), StoreSettings::default());
-    let Opened { inbox, handle, .. } = opened.unwrap();
+    let OpenedStore { inbox, handle, .. } = opened.unwrap();
     let mut answer = propose(&handle, 1);
     drop(inbox);
     assert_eq!(answer.try_recv(), Err(tokio::sync::oneshot::error::TryRecvError::Closed));
-    assert!(!handle.send(Event::Tick));
+    assert!(!handle.send(StoreEvent::Tick));
 }
 
 #[test]
@@ -267,7 +270,7 @@ fn a_failed_reader_stops_the_store_with_its_own_error() {
 fn an_engine_that_loses_the_descriptor_stops_the_store() {
     let engine = Arc::new(MemoryEngine::new());
     let opened = Store::open(NodeId(1), engine.clone(), Arc::new(MemoryLog::new()), StoreSettings::default()).unwrap();
-    let Opened { mut store, mut applier, .. } = opened;
+    let OpenedStore { mut store, mut applier, .. } = opened;
     store.bootstrap(&[descriptor(&[1])]).unwrap();
     let key = crate::keys::local_key(R, b"descriptor");
     engine.write(vec![crate::Op::Delete { keyspace: Keyspace::Local, key }]).unwrap();

@@ -3,14 +3,15 @@
 
 use crate::engine::{Engine, MemoryEngine};
 use crate::log::MemoryLog;
-use crate::range::image::{Image, ImageReader, ImageWriter};
-use crate::range::{Admin, MemberChange, ReplicaChange};
+use crate::range::snapshot::{RaftSnapshot, SnapshotReader, SnapshotWriter};
+use crate::range::{AdminAction, MemberChange, ReplicaChange};
 use crate::scratch::Spool;
-use crate::store::checkpoint::Schedule;
+use crate::store::checkpoint::CheckpointSchedule;
 use crate::store::event::*;
-use crate::store::{Applier, Opened, RaftMessage, Role, Siblings, Store, StoreHandle, StoreSettings};
+use crate::store::{Applier, OpenedStore, RaftMessage, Role, SiblingTag, Store, StoreHandle, StoreSettings};
 use crate::{
-    Command, Keyspace, NodeId, Op, Outcome, RangeDescriptor, RangeId, ReplicaDescriptor, ReplicaId, ReplicaRole, Span,
+    Command, Keyspace, NodeId, Op, ProposalOutcome, RangeDescriptor, RangeId, ReplicaDescriptor, ReplicaId,
+    ReplicaRole, Span,
 };
 use std::collections::{BTreeMap, BTreeSet, VecDeque};
 use std::sync::Arc;
@@ -49,15 +50,19 @@ pub fn put(name: &str, value: &str) -> Op {
 }
 
 /// One proposal, and its answer.
-pub fn proposing(range: RangeId, command: Command, siblings: Option<Siblings>) -> (Event, Receiver<Outcome>) {
+pub fn proposing(
+    range: RangeId,
+    command: Command,
+    siblings: Option<SiblingTag>,
+) -> (StoreEvent, Receiver<ProposalOutcome>) {
     let (reply, answer) = channel();
-    (Event::Propose(vec![Proposal { range, command, siblings, reply }]), answer)
+    (StoreEvent::Propose(vec![Proposal { range, command, siblings, reply }]), answer)
 }
 
 /// Node 1 leads a range with the rows `bad` and `good`.
 pub fn led_by_1(count: u64, members: &[u64], settings: StoreSettings) -> World {
     let mut world = World::new(count, members, settings);
-    world.give(NodeId(1), vec![Event::Campaign { range: R }]);
+    world.give(NodeId(1), vec![StoreEvent::Campaign { range: R }]);
     world.write(R, vec![put("bad", "1"), put("good", "1")]);
     world.tick(5);
     world
@@ -79,7 +84,8 @@ pub struct Node {
 impl Node {
     pub fn open(id: NodeId, engine: MemoryEngine, log: MemoryLog, settings: StoreSettings) -> Node {
         let (engine, log) = (Arc::new(engine), Arc::new(log));
-        let Opened { store, applier, handle, .. } = Store::open(id, engine.clone(), log.clone(), settings).unwrap();
+        let OpenedStore { store, applier, handle, .. } =
+            Store::open(id, engine.clone(), log.clone(), settings).unwrap();
         let (tasks, roles, removed) = (VecDeque::new(), Vec::new(), Vec::new());
         Node { store, applier, handle, engine, log, tasks, roles, removed }
     }
@@ -119,7 +125,7 @@ impl Node {
 
 pub enum Parcel {
     Raft(Vec<RaftMessage>),
-    Image(ImageRequest),
+    Snapshot(SnapshotRequest),
 }
 
 pub struct World {
@@ -161,9 +167,9 @@ impl World {
     }
 
     /// Gives events to a node and lets it process them; applying is left for later.
-    pub fn give(&mut self, id: NodeId, events: Vec<Event>) {
+    pub fn give(&mut self, id: NodeId, events: Vec<StoreEvent>) {
         let Some(node) = self.nodes.get_mut(&id) else { return };
-        let mut effects = Effects::default();
+        let mut effects = StoreEffects::default();
         events.into_iter().for_each(|event| node.store.handle(event));
         loop {
             let tasks = node.store.process(&mut effects).unwrap();
@@ -177,8 +183,8 @@ impl World {
         for (to, messages) in effects.messages {
             self.queue.push_back((id, to, Parcel::Raft(messages)));
         }
-        for request in effects.images_wanted {
-            self.queue.push_back((id, request.node, Parcel::Image(request)));
+        for request in effects.snapshots_wanted {
+            self.queue.push_back((id, request.node, Parcel::Snapshot(request)));
         }
     }
 
@@ -193,79 +199,79 @@ impl World {
                 let unheard = self.unheard;
                 let heard = messages.iter().filter(|message| unheard != Some((to, message.range)));
                 let messages = heard.map(|m| crate::codec::decode(&crate::codec::encode(m)).unwrap());
-                self.give(to, vec![Event::Messages { from, messages: messages.collect() }]);
+                self.give(to, vec![StoreEvent::Messages { from, messages: messages.collect() }]);
             }
-            Parcel::Raft(_) => self.give(from, vec![Event::Unreachable { node: to }]),
-            Parcel::Image(request) => {
-                let ok = !lost && self.send_image(from, &request);
-                self.give(from, vec![Event::ImageSent { range: request.range, to: request.to, ok }]);
+            Parcel::Raft(_) => self.give(from, vec![StoreEvent::Unreachable { node: to }]),
+            Parcel::Snapshot(request) => {
+                let ok = !lost && self.send_snapshot(from, &request);
+                self.give(from, vec![StoreEvent::SnapshotSent { range: request.range, to: request.to, ok }]);
             }
         }
         true
     }
 
-    fn send_image(&mut self, from: NodeId, request: &ImageRequest) -> bool {
+    fn send_snapshot(&mut self, from: NodeId, request: &SnapshotRequest) -> bool {
         let Some(sender) = self.nodes.get(&from) else {
             return false;
         };
-        let opened = ImageReader::open(sender.engine.view(), request.range, request.from, request.to, request.term);
+        let opened = SnapshotReader::open(sender.engine.view(), request.range, request.from, request.to, request.term);
         let Some(mut reader) = opened.unwrap() else {
             return false;
         };
-        let mut writer = ImageWriter::new(64 << 20, Spool::default());
+        let mut writer = SnapshotWriter::new(64 << 20, Spool::default());
         while let Some(chunk) = reader.next_chunk().unwrap() {
             let begins = writer.header().is_none();
-            let image = writer.push(&chunk).unwrap();
+            let snapshot = writer.push(&chunk).unwrap();
             if let Some(header) = writer.header().filter(|_| begins) {
                 let (reply, mut answer) = channel();
-                self.give(request.node, vec![Event::ImageOffered { header: Box::new(header.clone()), reply }]);
+                self.give(request.node, vec![StoreEvent::SnapshotOffered { header: Box::new(header.clone()), reply }]);
                 if !answer.try_recv().unwrap() {
                     return false;
                 }
             }
-            if let Some(image) = image {
+            if let Some(snapshot) = snapshot {
                 let (reply, mut answer) = channel();
-                self.give(request.node, vec![Event::ImageArrived { image: Box::new(image), reply }]);
+                self.give(request.node, vec![StoreEvent::SnapshotArrived { snapshot: Box::new(snapshot), reply }]);
                 return answer.try_recv().unwrap();
             }
         }
-        panic!("an image ended without its end");
+        panic!("a snapshot ended without its end");
     }
 
-    /// Runs until a store wants to send an image, without sending it.
-    pub fn image_wanted(&mut self) -> (NodeId, ImageRequest) {
+    /// Runs until a store wants to send a snapshot, without sending it.
+    pub fn snapshot_wanted(&mut self) -> (NodeId, SnapshotRequest) {
         for _ in 0..1000 {
-            let at = self.queue.iter().position(|(_, _, parcel)| matches!(parcel, Parcel::Image(_)));
-            if let Some((from, _, Parcel::Image(request))) = at.and_then(|at| self.queue.remove(at)) {
+            let at = self.queue.iter().position(|(_, _, parcel)| matches!(parcel, Parcel::Snapshot(_)));
+            if let Some((from, _, Parcel::Snapshot(request))) = at.and_then(|at| self.queue.remove(at)) {
                 return (from, request);
             }
             let idle = !self.deliver();
             let ids: Vec<NodeId> = self.nodes.keys().copied().collect();
             for id in ids {
                 while self.node(id.0).apply_one() {}
-                self.give(id, if idle { vec![Event::Tick] } else { vec![] });
+                self.give(id, if idle { vec![StoreEvent::Tick] } else { vec![] });
             }
         }
-        panic!("nobody wants an image\n{}", self.dump());
+        panic!("nobody wants a snapshot\n{}", self.dump());
     }
 
-    /// The image that was wanted, as its sender has it now.
-    pub fn read_image(&self, from: NodeId, request: &ImageRequest) -> Image {
+    /// The snapshot that was wanted, as its sender has it now.
+    pub fn read_snapshot(&self, from: NodeId, request: &SnapshotRequest) -> RaftSnapshot {
         let view = self.nodes[&from].engine.view();
         let mut reader =
-            ImageReader::open(view, request.range, request.from, request.to, request.term).unwrap().unwrap();
-        let mut writer = ImageWriter::new(64 << 20, Spool::default());
+            SnapshotReader::open(view, request.range, request.from, request.to, request.term).unwrap().unwrap();
+        let mut writer = SnapshotWriter::new(64 << 20, Spool::default());
         loop {
-            if let Some(image) = writer.push(&reader.next_chunk().unwrap().unwrap()).unwrap() {
-                return image;
+            if let Some(snapshot) = writer.push(&reader.next_chunk().unwrap().unwrap()).unwrap() {
+                return snapshot;
             }
         }
     }
 
-    /// Loses a parcel; the sender of an image is told.
+    /// Loses a parcel; the sender of a snapshot is told.
     pub fn lose(&mut self, from: NodeId, parcel: Parcel) {
-        if let Parcel::Image(request) = parcel {
-            self.give(from, vec![Event::ImageSent { range: request.range, to: request.to, ok: false }]);
+        if let Parcel::Snapshot(request) = parcel {
+            self.give(from, vec![StoreEvent::SnapshotSent { range: request.range, to: request.to, ok: false }]);
         }
     }
 
@@ -300,7 +306,7 @@ impl World {
     pub fn tick(&mut self, times: usize) {
         for _ in 0..times {
             let ids: Vec<NodeId> = self.nodes.keys().copied().collect();
-            ids.into_iter().for_each(|id| self.give(id, vec![Event::Tick]));
+            ids.into_iter().for_each(|id| self.give(id, vec![StoreEvent::Tick]));
             self.settle();
         }
     }
@@ -330,14 +336,14 @@ impl World {
     }
 
     /// Proposes at `leader`; the answer comes later.
-    pub fn start(&mut self, leader: NodeId, range: RangeId, command: Command) -> Receiver<Outcome> {
+    pub fn start(&mut self, leader: NodeId, range: RangeId, command: Command) -> Receiver<ProposalOutcome> {
         let (event, answer) = proposing(range, command, None);
         self.give(leader, vec![event]);
         answer
     }
 
     /// Proposes at `leader` and runs until nothing moves.
-    pub fn propose(&mut self, leader: NodeId, range: RangeId, command: Command) -> Outcome {
+    pub fn propose(&mut self, leader: NodeId, range: RangeId, command: Command) -> ProposalOutcome {
         let mut answer = self.start(leader, range, command);
         self.settle();
         answer.try_recv().unwrap()
@@ -348,12 +354,12 @@ impl World {
         let leader = self.elect(range);
         let command = self.command(leader, range, ops);
         let outcome = self.propose(leader, range, command);
-        assert!(matches!(outcome, Outcome::Applied { .. }), "{outcome:?}");
+        assert!(matches!(outcome, ProposalOutcome::Applied { .. }), "{outcome:?}");
     }
 
-    pub fn split(&mut self, at: &str, right: RangeId) -> Outcome {
+    pub fn split(&mut self, at: &str, right: RangeId) -> ProposalOutcome {
         let leader = self.elect(R);
-        let admin = Some(Admin::Split { key: key(at), right });
+        let admin = Some(AdminAction::Split { key: key(at), right });
         let command = Command { admin, ..self.command(leader, R, vec![]) };
         self.propose(leader, R, command)
     }
@@ -363,12 +369,12 @@ impl World {
         let conf_ver = self.nodes[&leader].handle.view(R).unwrap().descriptor.conf_ver;
         let change = MemberChange { conf_ver, changes: changes.to_vec() };
         let (reply, mut answer) = channel();
-        self.give(leader, vec![Event::ChangeReplicas { range: R, change, reply }]);
+        self.give(leader, vec![StoreEvent::ChangeReplicas { range: R, change, reply }]);
         self.settle();
         answer.try_recv().unwrap()
     }
 
-    /// Adds a replica on `node`: learner, image, vote.
+    /// Adds a replica on `node`: learner, snapshot, vote.
     pub fn grow(&mut self, node: u64) {
         let added = self.change(&[ReplicaChange::AddLearner(NodeId(node))]);
         assert!(matches!(added, ChangeOutcome::Applied(_)), "{added:?}");
@@ -393,7 +399,7 @@ impl World {
         let mut node = Node::open(id, engine, log, self.settings.clone());
         // A log in memory is never long, so odd seeds stand for those that are.
         if self.settings.seed % 2 == 1 {
-            node.store.checkpoints = Schedule::new(0, true);
+            node.store.checkpoints = CheckpointSchedule::new(0, true);
         }
         self.nodes.insert(id, node);
         self.give(id, vec![]);

@@ -5,10 +5,10 @@
 //!        │             ├─► refused for ever, or ABORTED: told aborted, attempt n+1 supersedes n
 //!        │             └─► silence: Inquire ─► Survey::decide ─► told what the registers say
 //!   recoverer   Inquire ─► Survey::decide ─► DoCommit / DoAbort
-//!   range       promises a reader an ID above C=1 · changes its leader
+//!   range       serves a read at an ID above C=1 · changes its leader
 //!               attempt floor: NONE, ABORTED, and COMMITTED where all have ended, become FORGOTTEN
 //! ```
-//! A promise refuses attempt 1 for ever once the leadership that gave it was confirmed after it. Until then it is held
+//! A read timestamp refuses attempt 1 for ever once the leadership that recorded it was confirmed after it. Until then it is held
 //! in the memory of a leader and goes with it, and a copy of the same prepare might be taken. Attempt 2 writes the same
 //! keys: its vote makes attempt 1 ABORTED in the same entry, and attempt 1 is not laid where attempt 2 holds something.
 //!
@@ -23,7 +23,7 @@ mod steps;
 
 use super::registers::{Members, Verdict};
 use quorate_storage::mutation::plant;
-pub use state::{Attempt, Column, Phase, Promise, State};
+pub use state::{Attempt, MemberState, Phase, ReadTimestamp, State};
 use stateright::{Model, Property};
 pub use steps::Action;
 
@@ -61,9 +61,9 @@ pub enum Mutant {
     ForgottenTooSoon,
     /// The gateway takes Forgotten for a permanent refusal.
     ForgottenTold,
-    /// A refusal for a promise does not look whether the floor has passed the attempt meanwhile.
+    /// A refusal for a read timestamp does not look whether the floor has passed the attempt meanwhile.
     RefusedBelowFloor,
-    /// A leader refuses for a promise of its own without confirming that it still leads.
+    /// A leader refuses for a read timestamp of its own without confirming that it still leads.
     RefusedUnconfirmed,
     /// The gateway supersedes an attempt of which it does not know that it was refused.
     SupersededUntold,
@@ -71,22 +71,22 @@ pub enum Mutant {
 
 /// The model of a transaction over some ranges, perhaps without a rule.
 #[derive(Clone, Debug)]
-pub struct Fast {
+pub struct FastCommitModel {
     participants: usize,
     attempts: usize,
     mutant: Mutant,
     members: Members,
 }
 
-impl Fast {
+impl FastCommitModel {
     /// Two or three participants, one or two attempts.
-    pub fn new(participants: usize, attempts: usize) -> Fast {
-        Fast { participants, attempts, mutant: Mutant::None, members: Members::new(participants, false) }
+    pub fn new(participants: usize, attempts: usize) -> FastCommitModel {
+        FastCommitModel { participants, attempts, mutant: Mutant::None, members: Members::new(participants, false) }
     }
 
     /// Leaves a rule out.
-    pub fn without(self, mutant: Mutant) -> Fast {
-        Fast { mutant, ..self }
+    pub fn without(self, mutant: Mutant) -> FastCommitModel {
+        FastCommitModel { mutant, ..self }
     }
 
     fn plant(&self) {
@@ -95,7 +95,7 @@ impl Fast {
     }
 }
 
-impl Model for Fast {
+impl Model for FastCommitModel {
     type State = State;
     type Action = Action;
 
@@ -115,7 +115,7 @@ impl Model for Fast {
         (next != *state).then_some(next)
     }
 
-    fn properties(&self) -> Vec<Property<Fast>> {
+    fn properties(&self) -> Vec<Property<FastCommitModel>> {
         let mut properties = vec![
             Property::always("one outcome", |_, state: &State| {
                 state.attempts.iter().all(|attempt| !attempt.history.torn)
@@ -123,17 +123,17 @@ impl Model for Fast {
             Property::always("applied once", |_, state: &State| {
                 state.attempts.iter().filter(|attempt| attempt.history.committed != 0).count() <= 1
             }),
-            Property::always("a recovery that reaches all ends it", Fast::recovery_ends),
+            Property::always("a recovery that reaches all ends it", FastCommitModel::recovery_ends),
             Property::sometimes("the gateway commits", |_, state: &State| state.told(0, GATEWAY, Verdict::Commit(1))),
             Property::sometimes("a recoverer commits what the gateway was not told", |_, state: &State| {
                 state.told(0, RECOVERER, Verdict::Commit(1)) && !state.told(0, GATEWAY, Verdict::Commit(1))
             }),
-            Property::sometimes("a commit is collected everywhere", |model: &Fast, state: &State| {
+            Property::sometimes("a commit is collected everywhere", |model: &FastCommitModel, state: &State| {
                 state.attempts[0].history.committed != 0 && model.all_forgotten(state)
             }),
         ];
         if self.attempts > 1 {
-            let second = |_: &Fast, state: &State| state.told(1, GATEWAY, Verdict::Commit(2));
+            let second = |_: &FastCommitModel, state: &State| state.told(1, GATEWAY, Verdict::Commit(2));
             properties.push(Property::sometimes("the second attempt commits", second));
         }
         properties

@@ -1,37 +1,37 @@
 //! The state of the model of path FAST.
 
-use super::super::registers::{Cell, Forgotten, History, Verdict};
+use super::super::registers::{ForgottenStatus, OutcomeHistory, RegisterValue, Verdict};
 use super::{ATTEMPTS, MEMBERS};
 
 /// One state.
 #[derive(Clone, Debug, Default, PartialEq, Eq, Hash)]
 pub struct State {
     /// By member.
-    pub columns: [Column; MEMBERS],
+    pub columns: [MemberState; MEMBERS],
     /// The attempts of the transaction.
     pub attempts: [Attempt; ATTEMPTS],
 }
 
 /// One member.
 #[derive(Clone, Copy, Debug, Default, PartialEq, Eq, PartialOrd, Ord, Hash)]
-pub struct Column {
-    /// The promise to readers that attempt 1 would break.
-    pub promise: Promise,
+pub struct MemberState {
+    /// The read timestamp that attempt 1 would undercut.
+    pub read_timestamp: ReadTimestamp,
     /// Its register of each attempt.
-    pub registers: [Cell; ATTEMPTS],
+    pub registers: [RegisterValue; ATTEMPTS],
     /// Its last answer to gateway and recoverer of each attempt.
-    pub answers: [[Cell; 2]; ATTEMPTS],
+    pub answers: [[RegisterValue; 2]; ATTEMPTS],
     /// For each attempt, whether the gateway and the recoverer know that this member has forgotten it.
-    pub forgotten: [[Forgotten; 2]; ATTEMPTS],
-    /// Whether a prepare of attempt 1 is about to be refused for a promise, where that takes two steps.
+    pub forgotten: [[ForgottenStatus; 2]; ATTEMPTS],
+    /// Whether a prepare of attempt 1 is about to be refused for a read timestamp, where that takes two steps.
     pub refusing: bool,
     /// For each attempt, whether a deposed leader may report it as PREPARED, in the mutant where such leaders answer.
     pub voted: [bool; ATTEMPTS],
 }
 
-/// A promise at an ID above the commit ID of attempt 1.
+/// A read at an ID above the commit ID of attempt 1.
 #[derive(Clone, Copy, Debug, Default, PartialEq, Eq, PartialOrd, Ord, Hash)]
-pub enum Promise {
+pub enum ReadTimestamp {
     #[default]
     None,
     /// In the memory of a leader.
@@ -46,7 +46,7 @@ pub struct Attempt {
     /// How far gateway and recoverer are.
     pub phases: [Phase; 2],
     /// All outcomes that were ever concluded.
-    pub history: History,
+    pub history: OutcomeHistory,
 }
 
 /// The phase of a gateway or a recoverer. Messages of earlier phases may still arrive.
@@ -70,7 +70,7 @@ impl State {
     }
 
     /// The answer of each member.
-    pub fn answers(&self, attempt: usize, process: usize) -> impl Iterator<Item = Cell> {
+    pub fn answers(&self, attempt: usize, process: usize) -> impl Iterator<Item = RegisterValue> {
         self.columns.iter().map(move |column| column.answers[attempt][process])
     }
 
@@ -84,14 +84,14 @@ impl State {
     pub fn enter(&mut self, attempt: usize, process: usize, phase: Phase) {
         self.attempts[attempt].phases[process] = phase;
         for column in &mut self.columns {
-            column.answers[attempt][process] = Cell::default();
+            column.answers[attempt][process] = RegisterValue::default();
             let known = &mut column.forgotten[attempt][process];
-            *known = if phase == Phase::Inquiring { known.aged() } else { Forgotten::No };
+            *known = if phase == Phase::Inquiring { known.aged() } else { ForgottenStatus::No };
         }
     }
 
     /// Whether a process has known at least since `since` of a member that has forgotten.
-    pub fn knows_forgotten(&self, attempt: usize, process: usize, since: Forgotten) -> bool {
+    pub fn knows_forgotten(&self, attempt: usize, process: usize, since: ForgottenStatus) -> bool {
         self.columns.iter().any(|column| column.forgotten[attempt][process] >= since)
     }
 }

@@ -1,9 +1,9 @@
 //! The transitions of the model of path FAST.
 
-use super::super::registers::{Answer, Cell, Forgotten, Verdict, ballot};
-use super::{Fast, GATEWAY, Mutant, Phase, Promise, RECOVERER, State};
+use super::super::registers::{ForgottenStatus, RegisterAnswer, RegisterValue, Verdict, ballot};
+use super::{FastCommitModel, GATEWAY, Mutant, Phase, RECOVERER, ReadTimestamp, State};
 use quorate_txn::api::RegisterState;
-use quorate_txn::commit::{Decision, Message};
+use quorate_txn::commit::{RecoveryDecision, RegisterMessage};
 
 /// One step; attempts, processes and members by number.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
@@ -26,9 +26,9 @@ pub enum Action {
     Again(usize, usize),
     /// The outcome that a process tells arrives.
     Tell(usize, usize, usize),
-    /// A member promises a reader an ID above that of attempt 1.
-    Promise(usize),
-    /// A prepare of attempt 1 is found to be below a promise, and waits for the leadership to be confirmed.
+    /// A member serves a read at an ID above that of attempt 1.
+    ServeRead(usize),
+    /// A prepare of attempt 1 is found to be below a read timestamp, and waits for the leadership to be confirmed.
     Block(usize),
     /// The waiting prepare is refused.
     Refuse(usize),
@@ -38,15 +38,15 @@ pub enum Action {
     Collect(usize, usize),
 }
 
-impl Fast {
+impl FastCommitModel {
     pub(super) fn enabled(&self, state: &State, actions: &mut Vec<Action>) {
         for member in 0..self.participants {
             let column = &state.columns[member];
-            match column.promise {
-                Promise::None if !self.may_promise(column.registers[0]) => {}
-                Promise::None => actions.push(Action::Promise(member)),
-                Promise::Unconfirmed => actions.push(Action::Lead(member)),
-                Promise::Fixed => {}
+            match column.read_timestamp {
+                ReadTimestamp::None if !self.may_serve(column.registers[0]) => {}
+                ReadTimestamp::None => actions.push(Action::ServeRead(member)),
+                ReadTimestamp::Unconfirmed => actions.push(Action::Lead(member)),
+                ReadTimestamp::Fixed => {}
             }
         }
         for attempt in 0..self.attempts {
@@ -71,7 +71,7 @@ impl Fast {
         actions.extend((gateway == Phase::Preparing).then_some(Action::Silence(attempt)));
         actions.extend((recoverer == Phase::Idle).then_some(Action::Recover(attempt)));
         for process in [GATEWAY, RECOVERER] {
-            let news = |column: &super::Column| column.forgotten[attempt][process] == Forgotten::Now;
+            let news = |column: &super::MemberState| column.forgotten[attempt][process] == ForgottenStatus::Now;
             if state.columns.iter().any(news) {
                 actions.push(Action::Again(attempt, process));
             }
@@ -79,7 +79,8 @@ impl Fast {
         for member in 0..self.participants {
             if self.mutant == Mutant::RefusedBelowFloor && attempt == 0 {
                 let column = &state.columns[member];
-                let blocked = column.promise != Promise::None && column.registers[0] != Cell::FORGOTTEN;
+                let blocked =
+                    column.read_timestamp != ReadTimestamp::None && column.registers[0] != RegisterValue::FORGOTTEN;
                 actions.extend((blocked && gateway == Phase::Preparing).then_some(Action::Block(member)));
                 actions.extend(column.refusing.then_some(Action::Refuse(member)));
             }
@@ -125,21 +126,25 @@ impl Fast {
                     self.deliver(state, attempt, member, told);
                 }
             }
-            Action::Promise(member) => state.columns[member].promise = Promise::Unconfirmed,
-            Action::Lead(member) => state.columns[member].promise = Promise::None,
+            Action::ServeRead(member) => state.columns[member].read_timestamp = ReadTimestamp::Unconfirmed,
+            Action::Lead(member) => state.columns[member].read_timestamp = ReadTimestamp::None,
             Action::Block(member) => state.columns[member].refusing = true,
             Action::Refuse(member) => {
                 state.columns[member].refusing = false;
                 let register = state.columns[member].registers[0];
-                if register.is(RegisterState::None) || register == Cell::FORGOTTEN {
+                if register.is(RegisterState::None) || register == RegisterValue::FORGOTTEN {
                     self.refuse(state, member);
                 }
             }
             Action::InquireDeposed(attempt, process, member) => {
-                self.answered(state, (attempt, process, member), Answer::Register(Cell::vote(attempt as u8 + 1)));
+                self.answered(
+                    state,
+                    (attempt, process, member),
+                    RegisterAnswer::Register(RegisterValue::vote(attempt as u8 + 1)),
+                );
             }
             Action::InquireRaising(attempt, process, member) => {
-                self.answered(state, (attempt, process, member), Answer::Forgotten);
+                self.answered(state, (attempt, process, member), RegisterAnswer::Forgotten);
             }
             Action::Again(attempt, process) if self.mutant == Mutant::ForgottenIsAborted => {
                 state.finish(attempt, process, Verdict::Abort);
@@ -154,12 +159,12 @@ impl Fast {
         if column.registers[attempt].is(RegisterState::None) {
             let held = column.registers[attempt + 1..].iter().any(|later| later.is_open());
             if !yes {
-                self.deliver(state, attempt, member, Message::Settle);
-            } else if attempt == 0 && column.promise != Promise::None {
+                self.deliver(state, attempt, member, RegisterMessage::Settle);
+            } else if attempt == 0 && column.read_timestamp != ReadTimestamp::None {
                 self.refuse(state, member);
             } else if !held && self.supersede(state, attempt, member) {
                 let column = &mut state.columns[member];
-                column.registers[attempt] = Cell::vote(attempt as u8 + 1);
+                column.registers[attempt] = RegisterValue::vote(attempt as u8 + 1);
                 column.voted[attempt] = self.mutant == Mutant::InquiredUnconfirmed;
                 self.note_unanimity(state, attempt);
             }
@@ -171,14 +176,14 @@ impl Fast {
     /// The vote for an attempt aborts the previous attempt in the same entry, unless that was committed.
     fn supersede(&self, state: &mut State, attempt: usize, member: usize) -> bool {
         let Some(before) = attempt.checked_sub(1) else { return true };
-        let answer = self.deliver(state, before, member, Message::DoAbort);
-        !matches!(answer, Answer::Register(register) if register.is(RegisterState::Committed))
+        let answer = self.deliver(state, before, member, RegisterMessage::DoAbort);
+        !matches!(answer, RegisterAnswer::Register(register) if register.is(RegisterState::Committed))
     }
 
     /// Attempt 1 is refused for ever and nothing is written.
     fn refuse(&self, state: &mut State, member: usize) {
         if self.mutant != Mutant::RefusedUnconfirmed {
-            state.columns[member].promise = Promise::Fixed;
+            state.columns[member].read_timestamp = ReadTimestamp::Fixed;
         }
         if state.attempts[0].phases[GATEWAY] == Phase::Preparing {
             state.finish(0, GATEWAY, Verdict::Abort);
@@ -187,7 +192,7 @@ impl Fast {
 
     fn voted(&self, state: &mut State, attempt: usize, member: usize) {
         let register = state.columns[member].registers[attempt];
-        let told = register == Cell::FORGOTTEN && self.mutant == Mutant::ForgottenTold;
+        let told = register == RegisterValue::FORGOTTEN && self.mutant == Mutant::ForgottenTold;
         if register.is(RegisterState::Aborted) || told {
             state.finish(attempt, GATEWAY, Verdict::Abort);
         } else if register.is_open() {
@@ -201,35 +206,37 @@ impl Fast {
 
     fn inquire(&self, state: &mut State, attempt: usize, process: usize, member: usize) {
         let number = process as u8 + 1;
-        let answer = self.deliver(state, attempt, member, Message::Inquire { ballot: ballot(number) });
+        let answer = self.deliver(state, attempt, member, RegisterMessage::Inquire { ballot: ballot(number) });
         self.answered(state, (attempt, process, member), answer);
     }
 
-    fn answered(&self, state: &mut State, (attempt, process, member): (usize, usize, usize), answer: Answer) {
+    fn answered(&self, state: &mut State, (attempt, process, member): (usize, usize, usize), answer: RegisterAnswer) {
         match answer {
-            Answer::Register(cell) => state.columns[member].answers[attempt][process] = cell,
-            Answer::Forgotten => state.columns[member].forgotten[attempt][process].note(),
-            Answer::Corrupt => return,
+            RegisterAnswer::Register(cell) => state.columns[member].answers[attempt][process] = cell,
+            RegisterAnswer::Forgotten => state.columns[member].forgotten[attempt][process].note(),
+            RegisterAnswer::Corrupt => return,
         }
-        let since = if self.mutant == Mutant::OrderIgnored { Forgotten::Now } else { Forgotten::Before };
-        let open = state.answers(attempt, process).any(Cell::is_open);
+        let since = if self.mutant == Mutant::OrderIgnored { ForgottenStatus::Now } else { ForgottenStatus::Before };
+        let open = state.answers(attempt, process).any(RegisterValue::is_open);
         if open && state.knows_forgotten(attempt, process, since) {
             state.finish(attempt, process, Verdict::Abort);
             return;
         }
         let answers = state.answers(attempt, process);
-        if let Decision::Finish(value) = self.members.survey(process as u8 + 1, answers, |survey| survey.decide()) {
+        if let RecoveryDecision::Finish(value) =
+            self.members.survey(process as u8 + 1, answers, |survey| survey.decide())
+        {
             state.finish(attempt, process, value.into());
         }
     }
 
-    fn deliver(&self, state: &mut State, attempt: usize, member: usize, message: Message) -> Answer {
+    fn deliver(&self, state: &mut State, attempt: usize, member: usize, message: RegisterMessage) -> RegisterAnswer {
         let answer = state.columns[member].registers[attempt].take(message);
         let history = &mut state.attempts[attempt].history;
         match answer {
-            Answer::Register(cell) => history.note(cell.verdict()),
-            Answer::Corrupt => history.torn = true,
-            Answer::Forgotten => {}
+            RegisterAnswer::Register(cell) => history.note(cell.verdict()),
+            RegisterAnswer::Corrupt => history.torn = true,
+            RegisterAnswer::Forgotten => {}
         }
         answer
     }
@@ -257,23 +264,23 @@ impl Fast {
     fn collect(&self, state: &mut State, attempt: usize, member: usize) {
         let fenced = self.mutant != Mutant::Unfenced;
         let registers = &mut state.columns[member].registers;
-        registers[attempt] = if fenced { Cell::FORGOTTEN } else { Cell::default() };
+        registers[attempt] = if fenced { RegisterValue::FORGOTTEN } else { RegisterValue::default() };
         for register in registers[..attempt].iter_mut().filter(|register| fenced && register.is(RegisterState::None)) {
-            *register = Cell::FORGOTTEN;
+            *register = RegisterValue::FORGOTTEN;
         }
     }
 
-    /// A promise above attempt 1 waits for its intents. It matters as long as the attempt could be prepared.
-    fn may_promise(&self, register: Cell) -> bool {
+    /// A read above attempt 1 waits for its intents. It matters as long as the attempt could be prepared.
+    fn may_serve(&self, register: RegisterValue) -> bool {
         register.is(RegisterState::None) || self.mutant == Mutant::RefusedBelowFloor && register.is_decided()
     }
 
-    fn registers(&self, state: &State, attempt: usize) -> impl Iterator<Item = Cell> {
+    fn registers(&self, state: &State, attempt: usize) -> impl Iterator<Item = RegisterValue> {
         state.columns[..self.participants].iter().map(move |column| column.registers[attempt])
     }
 
     pub(super) fn all_forgotten(&self, state: &State) -> bool {
-        self.registers(state, 0).all(|register| register == Cell::FORGOTTEN)
+        self.registers(state, 0).all(|register| register == RegisterValue::FORGOTTEN)
     }
 
     /// Whether a fresh recoverer would end every attempt now, unless all members have forgotten it. It may ask twice.
@@ -296,7 +303,7 @@ impl Fast {
                 state.enter(attempt, RECOVERER, Phase::Inquiring);
             }
         }
-        let known = |register: Cell| register != Cell::FORGOTTEN;
+        let known = |register: RegisterValue| register != RegisterValue::FORGOTTEN;
         state.attempts[attempt].phases[RECOVERER] != Phase::Inquiring || !self.registers(&state, attempt).any(known)
     }
 }

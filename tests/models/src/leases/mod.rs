@@ -46,7 +46,7 @@ pub const RIGHT: usize = 1;
 
 /// The change that the range undergoes.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
-pub enum Change {
+pub enum RangeChange {
     Nothing,
     /// A split.
     Split,
@@ -80,8 +80,8 @@ pub enum Mutant {
 
 /// The model of one range, perhaps without a rule.
 #[derive(Clone, Debug)]
-pub struct Leases {
-    change: Change,
+pub struct LeaseModel {
+    change: RangeChange,
     /// IDs that the oracle hands out.
     ids: u8,
     /// Highest term of the range, and of its right half.
@@ -91,25 +91,25 @@ pub struct Leases {
     mutant: Mutant,
 }
 
-impl Leases {
+impl LeaseModel {
     /// The model of a range that undergoes `change`.
-    pub fn new(change: Change) -> Leases {
+    pub fn new(change: RangeChange) -> LeaseModel {
         let (ids, terms, entries) = match change {
-            Change::Nothing => (3, [3, 0], 4),
-            Change::Split => (2, [2, 2], 3),
-            Change::Shrink => (2, [3, 0], 5),
-            Change::Grow => (2, [3, 0], 5),
+            RangeChange::Nothing => (3, [3, 0], 4),
+            RangeChange::Split => (2, [2, 2], 3),
+            RangeChange::Shrink => (2, [3, 0], 5),
+            RangeChange::Grow => (2, [3, 0], 5),
         };
-        Leases { change, ids, terms, entries, mutant: Mutant::None }
+        LeaseModel { change, ids, terms, entries, mutant: Mutant::None }
     }
 
     /// Leaves a rule out.
-    pub fn without(self, mutant: Mutant) -> Leases {
-        Leases { mutant, ..self }
+    pub fn without(self, mutant: Mutant) -> LeaseModel {
+        LeaseModel { mutant, ..self }
     }
 }
 
-impl Model for Leases {
+impl Model for LeaseModel {
     type State = State;
     type Action = Action;
 
@@ -128,13 +128,13 @@ impl Model for Leases {
         (next != *state).then_some(next)
     }
 
-    fn properties(&self) -> Vec<Property<Leases>> {
+    fn properties(&self) -> Vec<Property<LeaseModel>> {
         let mut properties = vec![
             Property::always("no read misses a write", |_, state: &State| state.missed & state.committed == 0),
             Property::sometimes("a deposed leader reads under its bound", |_, state: &State| state.reads_deposed()),
             Property::sometimes("a later leader writes", |_, state: &State| state.later_writes()),
         ];
-        if self.change != Change::Nothing {
+        if self.change != RangeChange::Nothing {
             properties.push(Property::sometimes("a write after the change", |_, state: &State| state.wrote_changed()));
         }
         properties

@@ -9,7 +9,7 @@ pub struct Entry(u8);
 
 /// The effect of an entry.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
-pub enum Kind {
+pub enum EntryKind {
     /// The floor that a term begins with, or a half inherits.
     Floor(u8),
     /// A write at this ID.
@@ -24,13 +24,13 @@ pub enum Kind {
 
 impl Entry {
     /// An entry of this term.
-    pub fn new(term: u8, kind: Kind) -> Entry {
+    pub fn new(term: u8, kind: EntryKind) -> Entry {
         let (number, value) = match kind {
-            Kind::Floor(id) => (1, id),
-            Kind::Write(id) => (2, id),
-            Kind::Split => (3, 0),
-            Kind::Joint => (4, 0),
-            Kind::Leave => (5, 0),
+            EntryKind::Floor(id) => (1, id),
+            EntryKind::Write(id) => (2, id),
+            EntryKind::Split => (3, 0),
+            EntryKind::Joint => (4, 0),
+            EntryKind::Leave => (5, 0),
         };
         Entry(term << 6 | number << 3 | value)
     }
@@ -41,19 +41,19 @@ impl Entry {
     }
 
     /// Its effect.
-    pub fn kind(self) -> Kind {
+    pub fn kind(self) -> EntryKind {
         match self.0 >> 3 & 7 {
-            1 => Kind::Floor(self.0 & 7),
-            2 => Kind::Write(self.0 & 7),
-            3 => Kind::Split,
-            4 => Kind::Joint,
-            _ => Kind::Leave,
+            1 => EntryKind::Floor(self.0 & 7),
+            2 => EntryKind::Write(self.0 & 7),
+            3 => EntryKind::Split,
+            4 => EntryKind::Joint,
+            _ => EntryKind::Leave,
         }
     }
 
     /// Whether it changes the set of voters.
     pub fn is_change(self) -> bool {
-        matches!(self.kind(), Kind::Split | Kind::Joint | Kind::Leave)
+        matches!(self.kind(), EntryKind::Split | EntryKind::Joint | EntryKind::Leave)
     }
 }
 
@@ -75,12 +75,12 @@ pub struct Node {
     /// The greatest bound that it granted.
     pub granted: u8,
     /// Its state as a leader, while it believes that it leads.
-    pub lead: Lead,
+    pub lead: LeaderState,
 }
 
 /// The memory of a leader; nothing of it outlives the term.
 #[derive(Clone, Copy, Debug, Default, PartialEq, Eq, PartialOrd, Ord, Hash)]
-pub struct Lead {
+pub struct LeaderState {
     /// Whether it believes to lead.
     pub leads: bool,
     /// Writes must lie above this ID: the floor, raised by the reads since.
@@ -125,14 +125,14 @@ impl Node {
     }
 
     /// Appends an entry of its term.
-    pub fn append(&mut self, kind: Kind) {
+    pub fn append(&mut self, kind: EntryKind) {
         let length = self.entries().len();
         self.log[length] = Entry::new(self.term, kind);
     }
 
     /// Begins as a right half with this floor; a vote that was given before stays given.
     pub fn begin(&mut self, floor: u8) {
-        self.log[0] = Entry::new(1, Kind::Floor(floor));
+        self.log[0] = Entry::new(1, EntryKind::Floor(floor));
         self.applied = 1;
     }
 
@@ -140,7 +140,7 @@ impl Node {
     pub fn enter(&mut self, term: u8) {
         if self.term < term {
             self.term = term;
-            self.lead = Lead::default();
+            self.lead = LeaderState::default();
         }
     }
 
@@ -162,14 +162,14 @@ impl Node {
     /// IDs written by entries, as bits.
     pub fn writes(entries: &[Entry]) -> u8 {
         entries.iter().fold(0, |ids, entry| match entry.kind() {
-            Kind::Write(id) => ids | 1 << id,
+            EntryKind::Write(id) => ids | 1 << id,
             _ => ids,
         })
     }
 
     /// The greatest floor in entries.
     pub fn floor(entries: &[Entry]) -> u8 {
-        let floors = entries.iter().map(|entry| if let Kind::Floor(id) = entry.kind() { id } else { 0 });
+        let floors = entries.iter().map(|entry| if let EntryKind::Floor(id) = entry.kind() { id } else { 0 });
         floors.max().unwrap_or(0)
     }
 }

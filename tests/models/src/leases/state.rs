@@ -1,7 +1,7 @@
 //! The state of the model: both halves' replicas, the oracle, and the writes that reads have missed.
 
-use super::node::{Entry, Kind, Lead, Node};
-use super::{Change, NODES, RIGHT, WHOLE};
+use super::node::{Entry, EntryKind, LeaderState, Node};
+use super::{NODES, RIGHT, RangeChange, WHOLE};
 
 /// One state. Sets of IDs are bits.
 #[derive(Clone, Debug, PartialEq, Eq, Hash)]
@@ -21,13 +21,13 @@ impl State {
     /// exists.
     pub fn new() -> State {
         let mut groups = [[Node { term: 1, ..Node::default() }; NODES]; 2];
-        groups[WHOLE][0].lead = Lead { leads: true, ..Lead::default() };
+        groups[WHOLE][0].lead = LeaderState { leads: true, ..LeaderState::default() };
         State { next: 1, missed: 0, committed: 0, groups }
     }
 
     /// The canonical form of all states that differ only in the numbering of symmetric nodes, or in fields that are
     /// never read again.
-    pub fn representative(mut self, change: Change) -> State {
+    pub fn representative(mut self, change: RangeChange) -> State {
         for n in 0..NODES {
             let split = self.has_right(n);
             self.groups[WHOLE][n].forget(split);
@@ -37,10 +37,10 @@ impl State {
         let key = |n: &usize| self.groups.map(|nodes| nodes[*n]);
         match change {
             #[expect(clippy::disallowed_methods, reason = "a hot sort")]
-            Change::Nothing | Change::Split => order.sort_by_key(key),
-            Change::Shrink if key(&0) > key(&2) => order = [2, 1, 0],
-            Change::Grow if key(&1) > key(&2) => order = [0, 2, 1],
-            Change::Shrink | Change::Grow => {}
+            RangeChange::Nothing | RangeChange::Split => order.sort_by_key(key),
+            RangeChange::Shrink if key(&0) > key(&2) => order = [2, 1, 0],
+            RangeChange::Grow if key(&1) > key(&2) => order = [0, 2, 1],
+            RangeChange::Shrink | RangeChange::Grow => {}
         }
         let groups = self.groups.map(|nodes| order.map(|n| nodes[n]));
         State { groups, ..self }
@@ -56,7 +56,7 @@ impl State {
     /// Whether a leader of a later term than the first has committed a write.
     pub fn later_writes(&self) -> bool {
         let done = self.groups[WHOLE].iter().flat_map(Node::done);
-        let mut writes = done.filter(|entry| matches!(entry.kind(), Kind::Write(_)));
+        let mut writes = done.filter(|entry| matches!(entry.kind(), EntryKind::Write(_)));
         writes.any(|entry| entry.term() > 1)
     }
 
@@ -65,7 +65,7 @@ impl State {
         let wrote = |entries: &[Entry]| Node::writes(entries) != 0;
         self.groups[RIGHT].iter().any(|node| wrote(node.done()))
             || self.groups[WHOLE].iter().any(|node| {
-                let left = node.done().iter().position(|entry| entry.kind() == Kind::Leave);
+                let left = node.done().iter().position(|entry| entry.kind() == EntryKind::Leave);
                 left.is_some_and(|at| wrote(&node.done()[at..]))
             })
     }

@@ -1,8 +1,8 @@
 //! The transitions of the model of leases.
 
-use super::node::{Kind, Lead, Node};
+use super::node::{EntryKind, LeaderState, Node};
 use super::voters::members;
-use super::{Change, Leases, Mutant, NODES, RIGHT, State, WHOLE};
+use super::{LeaseModel, Mutant, NODES, RIGHT, RangeChange, State, WHOLE};
 
 /// One step: of the oracle, or in a group at a node.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
@@ -34,12 +34,12 @@ pub enum Step {
     Change,
 }
 
-impl Leases {
+impl LeaseModel {
     pub(super) fn enabled(&self, state: &State, actions: &mut Vec<Action>) {
         if state.next <= self.ids {
             actions.push(Action::Allocate);
         }
-        let last = if self.change == Change::Split { RIGHT } else { WHOLE };
+        let last = if self.change == RangeChange::Split { RIGHT } else { WHOLE };
         for group in WHOLE..=last {
             for n in 0..NODES {
                 let mut steps = Vec::new();
@@ -125,13 +125,13 @@ impl Leases {
         }
     }
 
-    fn next_change(&self, node: &Node) -> Option<Kind> {
+    fn next_change(&self, node: &Node) -> Option<EntryKind> {
         let has = |kind| node.entries().iter().any(|entry| entry.kind() == kind);
         let next = match self.change {
-            Change::Nothing => return None,
-            Change::Split => Kind::Split,
-            Change::Shrink | Change::Grow if has(Kind::Joint) => Kind::Leave,
-            Change::Shrink | Change::Grow => Kind::Joint,
+            RangeChange::Nothing => return None,
+            RangeChange::Split => EntryKind::Split,
+            RangeChange::Shrink | RangeChange::Grow if has(EntryKind::Joint) => EntryKind::Leave,
+            RangeChange::Shrink | RangeChange::Grow => EntryKind::Joint,
         };
         (!has(next)).then_some(next)
     }
@@ -164,7 +164,7 @@ impl Leases {
                 read(state, group, n, state.next - 1);
             }
             Step::Write(id) => {
-                state.groups[group][n].append(Kind::Write(id));
+                state.groups[group][n].append(EntryKind::Write(id));
                 self.heard(state, group, n, n);
             }
             Step::Change => {
@@ -181,8 +181,8 @@ impl Leases {
         let logged = Node::floor(entries).max(highest(Node::writes(entries)));
         let floor = if self.mutant == Mutant::GrantsIgnored { logged } else { logged.max(granted) };
         members(voters).for_each(|voter| nodes[voter].enter(term));
-        nodes[n].lead = Lead { leads: true, floor, ..Lead::default() };
-        nodes[n].append(Kind::Floor(if self.mutant == Mutant::FloorNotInLog { 0 } else { floor }));
+        nodes[n].lead = LeaderState { leads: true, floor, ..LeaderState::default() };
+        nodes[n].append(EntryKind::Floor(if self.mutant == Mutant::FloorNotInLog { 0 } else { floor }));
     }
 
     fn copy(&self, state: &mut State, group: usize, n: usize, other: usize) {
@@ -210,14 +210,14 @@ impl Leases {
             node.lead.floor = node.lead.floor.max(fresh);
         }
         if !self.is_voter(self.configuration(node), n) {
-            node.lead = Lead::default();
+            node.lead = LeaderState::default();
         }
     }
 
     fn apply(&self, state: &mut State, group: usize, n: usize, applied: u8) {
         let node = &mut state.groups[group][n];
         node.applied = applied;
-        let split = node.done().iter().position(|entry| entry.kind() == Kind::Split);
+        let split = node.done().iter().position(|entry| entry.kind() == EntryKind::Split);
         if let Some(at) = split.filter(|_| !state.has_right(n)) {
             let inherited = Node::floor(&state.groups[group][n].log[..at]);
             let floor = if self.mutant == Mutant::FloorNotOverSplit { 0 } else { inherited };

@@ -1,7 +1,7 @@
 //! The voters before, during and after a change.
 
-use super::node::{Kind, Node};
-use super::{Change, Leases, NODES};
+use super::node::{EntryKind, Node};
+use super::{LeaseModel, NODES, RangeChange};
 
 /// The voters as a replica has applied them.
 pub const BEFORE: u8 = 0;
@@ -13,13 +13,13 @@ pub const AFTER: u8 = 2;
 /// All nodes.
 const ALL: u8 = 0b111;
 
-impl Leases {
+impl LeaseModel {
     /// The configuration that this replica has applied.
     pub(super) fn configuration(&self, node: &Node) -> u8 {
         let has = |kind| node.done().iter().any(|entry| entry.kind() == kind);
-        if has(Kind::Leave) {
+        if has(EntryKind::Leave) {
             AFTER
-        } else if has(Kind::Joint) {
+        } else if has(EntryKind::Joint) {
             JOINT
         } else {
             BEFORE
@@ -51,9 +51,9 @@ impl Leases {
 
     fn voters(&self) -> (u8, u8) {
         match self.change {
-            Change::Nothing | Change::Split => (ALL, ALL),
-            Change::Shrink => (ALL, 0b010),
-            Change::Grow => (0b001, ALL),
+            RangeChange::Nothing | RangeChange::Split => (ALL, ALL),
+            RangeChange::Shrink => (ALL, 0b010),
+            RangeChange::Grow => (0b001, ALL),
         }
     }
 }

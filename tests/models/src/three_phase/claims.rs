@@ -1,6 +1,6 @@
 //! The invariants of three-phase commit.
 
-use super::super::registers::{Cell, Verdict};
+use super::super::registers::{RegisterValue, Verdict};
 use super::{Action, Phase, State, ThreePhase};
 use quorate_txn::api::RegisterState;
 use quorate_txn::commit::quorum;
@@ -10,9 +10,9 @@ impl ThreePhase {
     /// collected.
     pub(super) fn commit_lies_in_a_quorum(&self, state: &State) -> bool {
         let committed = state.history.committed;
-        let holds = |register: Cell| {
+        let holds = |register: RegisterValue| {
             let commits = register.is(RegisterState::PreCommit) || register.is(RegisterState::Committed);
-            register == Cell::FORGOTTEN || commits && register.commit_id() == committed
+            register == RegisterValue::FORGOTTEN || commits && register.commit_id() == committed
         };
         let acceptors = || (0..self.members()).filter(|member| self.surveyed.is_acceptor(*member));
         let holding = acceptors().filter(|member| holds(state.columns[*member].register)).count();
@@ -23,7 +23,7 @@ impl ThreePhase {
     /// other.
     pub(super) fn readers_pass_below_the_commit(&self, state: &State) -> bool {
         let committed = state.history.committed;
-        let mut proven = self.registers(state).take(self.participants).filter_map(Cell::only_commit_id);
+        let mut proven = self.registers(state).take(self.participants).filter_map(RegisterValue::only_commit_id);
         committed == 0 || proven.all(|id| id == committed)
     }
 
@@ -41,7 +41,8 @@ impl ThreePhase {
         if state.processes[last].phase != Phase::Idle {
             return true;
         }
-        let asked_late = self.registers(state).skip(self.participants).any(|register| register == Cell::FORGOTTEN);
+        let asked_late =
+            self.registers(state).skip(self.participants).any(|register| register == RegisterValue::FORGOTTEN);
         let spare = if self.members() > 2 && !asked_late { self.members() } else { 0 };
         self.ends(state, last, None) && (0..spare).all(|away| self.ends(state, last, Some(away)))
     }
@@ -68,13 +69,13 @@ impl ThreePhase {
                 self.act(&mut state, Action::Propose(process, member));
             }
         }
-        let known = |member: usize| state.columns[member].register != Cell::FORGOTTEN;
+        let known = |member: usize| state.columns[member].register != RegisterValue::FORGOTTEN;
         state.processes[process].phase == Phase::Done || !reached().any(known)
     }
 
     /// Committed, and collected everywhere.
     pub(super) fn is_over(&self, state: &State) -> bool {
-        state.history.committed != 0 && self.registers(state).all(|register| register == Cell::FORGOTTEN)
+        state.history.committed != 0 && self.registers(state).all(|register| register == RegisterValue::FORGOTTEN)
     }
 
     /// A terminator aborts what the coordinator was about to commit.

@@ -26,7 +26,7 @@ mod steps;
 
 use super::registers::{Members, Verdict};
 use quorate_storage::mutation::plant;
-pub use state::{Column, Phase, Process, State};
+pub use state::{MemberState, Phase, Process, State};
 use stateright::{Model, Property};
 pub use steps::Action;
 

@@ -1,28 +1,28 @@
 //! The state of the model of three-phase commit.
 
-use super::super::registers::{Cell, Forgotten, History, Verdict};
+use super::super::registers::{ForgottenStatus, OutcomeHistory, RegisterValue, Verdict};
 use super::{MEMBERS, PROCESSES};
 
 /// One state.
 #[derive(Clone, Debug, Default, PartialEq, Eq, Hash)]
 pub struct State {
     /// By member: its register, and what it answered.
-    pub columns: [Column; MEMBERS],
+    pub columns: [MemberState; MEMBERS],
     /// The coordinator, and the terminators.
     pub processes: [Process; PROCESSES],
     /// All outcomes that were ever concluded.
-    pub history: History,
+    pub history: OutcomeHistory,
 }
 
 /// One member.
 #[derive(Clone, Copy, Debug, Default, PartialEq, Eq, PartialOrd, Ord, Hash)]
-pub struct Column {
+pub struct MemberState {
     /// Its register.
-    pub register: Cell,
+    pub register: RegisterValue,
     /// Its last answer to each process, as far as that still matters to it.
-    pub answers: [Cell; PROCESSES],
+    pub answers: [RegisterValue; PROCESSES],
     /// Whether each process knows that it has forgotten the attempt.
-    pub forgotten: [Forgotten; PROCESSES],
+    pub forgotten: [ForgottenStatus; PROCESSES],
 }
 
 /// A coordinator or terminator.
@@ -59,7 +59,7 @@ impl State {
     }
 
     /// The answer of each member to a process.
-    pub fn answers(&self, process: usize) -> impl Iterator<Item = Cell> {
+    pub fn answers(&self, process: usize) -> impl Iterator<Item = RegisterValue> {
         self.columns.iter().map(move |column| column.answers[process])
     }
 
@@ -74,9 +74,9 @@ impl State {
     pub fn enter(&mut self, process: usize, phase: Phase) {
         self.processes[process].phase = phase;
         for column in &mut self.columns {
-            column.answers[process] = Cell::default();
+            column.answers[process] = RegisterValue::default();
             let known = &mut column.forgotten[process];
-            *known = if matches!(phase, Phase::Done | Phase::Over) { Forgotten::No } else { known.aged() };
+            *known = if matches!(phase, Phase::Done | Phase::Over) { ForgottenStatus::No } else { known.aged() };
         }
     }
 
@@ -90,7 +90,7 @@ impl State {
     }
 
     /// Whether a process has known at least since `since` of a member that has forgotten.
-    pub fn knows_forgotten(&self, process: usize, since: Forgotten) -> bool {
+    pub fn knows_forgotten(&self, process: usize, since: ForgottenStatus) -> bool {
         self.columns.iter().any(|column| column.forgotten[process] >= since)
     }
 }

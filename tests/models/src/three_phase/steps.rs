@@ -1,10 +1,10 @@
 //! The transitions of the model of three-phase commit.
 
-use super::super::registers::{Answer, Cell, Forgotten, Verdict, ballot};
+use super::super::registers::{ForgottenStatus, RegisterAnswer, RegisterValue, Verdict, ballot};
 use super::{Mutant, Phase, State, ThreePhase};
 use quorate_txn::TxnId;
 use quorate_txn::api::RegisterState;
-use quorate_txn::commit::{Decision, Message, Survey, Value};
+use quorate_txn::commit::{ProposedValue, RecoveryDecision, RegisterMessage, RegisterSurvey};
 
 /// One step: of a process, or a message that arrives.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
@@ -64,7 +64,7 @@ impl ThreePhase {
                 actions.push(Action::Tell(process, member));
             }
         }
-        if state.knows_forgotten(process, Forgotten::Now) {
+        if state.knows_forgotten(process, ForgottenStatus::Now) {
             actions.extend(self.next_idle(state, process).map(|then| Action::Again(process, then)));
         }
         if own.phase == Phase::Asking {
@@ -81,14 +81,14 @@ impl ThreePhase {
 
     pub(super) fn proposals(&self, state: &State, process: usize) -> [Option<Verdict>; 2] {
         match self.survey(state, process, |survey| survey.decide()) {
-            Decision::Propose(value) => [Some(value.into()), None],
+            RecoveryDecision::Propose(value) => [Some(value.into()), None],
             // The recorded reads hold at the fresh ID, or do not.
-            Decision::ProposeIfReadsHold => [Some(Verdict::Commit(process as u8 + 1)), Some(Verdict::Abort)],
-            Decision::Finish(_) | Decision::Wait => [None, None],
+            RecoveryDecision::ProposeIfReadsHold => [Some(Verdict::Commit(process as u8 + 1)), Some(Verdict::Abort)],
+            RecoveryDecision::Finish(_) | RecoveryDecision::Wait => [None, None],
         }
     }
 
-    fn survey<T>(&self, state: &State, process: usize, ask: impl FnOnce(&Survey<'_>) -> T) -> T {
+    fn survey<T>(&self, state: &State, process: usize, ask: impl FnOnce(&RegisterSurvey<'_>) -> T) -> T {
         self.surveyed.survey(self.ballot(process), state.answers(process), ask)
     }
 
@@ -97,7 +97,7 @@ impl ThreePhase {
             Action::Start(process) => state.processes[process].phase = Phase::Asking,
             Action::CanCommit(member, yes) => self.can_commit(state, member, yes),
             Action::Inquire(process, member) => {
-                let message = Message::Inquire { ballot: ballot(self.ballot(process)) };
+                let message = RegisterMessage::Inquire { ballot: ballot(self.ballot(process)) };
                 self.ask(state, process, member, message);
             }
             Action::Again(process, then) => {
@@ -131,9 +131,9 @@ impl ThreePhase {
         let column = &mut state.columns[member];
         if column.register.is(RegisterState::None) {
             if !yes {
-                self.deliver(state, member, Message::Settle);
+                self.deliver(state, member, RegisterMessage::Settle);
             } else {
-                column.register = Cell::vote(0);
+                column.register = RegisterValue::vote(0);
             }
         }
         if state.processes[0].phase != Phase::Asking || self.is_arbiter(member) {
@@ -141,16 +141,16 @@ impl ThreePhase {
         }
         let register = state.columns[member].register;
         if register.is_open() {
-            state.columns[member].answers[0] = Cell::vote(0);
+            state.columns[member].answers[0] = RegisterValue::vote(0);
         } else if register.is(RegisterState::Aborted)
-            || register == Cell::FORGOTTEN && self.mutant == Mutant::ForgottenTold
+            || register == RegisterValue::FORGOTTEN && self.mutant == Mutant::ForgottenTold
         {
             state.finish(0, Verdict::Abort);
         }
     }
 
     /// A message that is answered: the process concludes as soon as it can.
-    fn ask(&self, state: &mut State, process: usize, member: usize, message: Message) {
+    fn ask(&self, state: &mut State, process: usize, member: usize, message: RegisterMessage) {
         let answer = self.deliver(state, member, message);
         let phase = state.processes[process].phase;
         if process > 0
@@ -161,13 +161,13 @@ impl ThreePhase {
             return;
         }
         match (phase, answer) {
-            (Phase::Asking, Answer::Register(cell)) if process > 0 => {
+            (Phase::Asking, RegisterAnswer::Register(cell)) if process > 0 => {
                 state.columns[member].answers[process] = cell;
-                if let Decision::Finish(value) = self.survey(state, process, |survey| survey.decide()) {
+                if let RecoveryDecision::Finish(value) = self.survey(state, process, |survey| survey.decide()) {
                     state.finish(process, value.into());
                 }
             }
-            (Phase::Proposing, Answer::Register(cell)) => self.proposed(state, process, member, cell),
+            (Phase::Proposing, RegisterAnswer::Register(cell)) => self.proposed(state, process, member, cell),
             _ => {}
         }
     }
@@ -178,22 +178,22 @@ impl ThreePhase {
 
     /// Records the members that have forgotten. Returns whether that, with a register that is still undecided, proves
     /// an abort.
-    fn concludes(&self, state: &mut State, process: usize, member: usize, answer: Answer) -> bool {
-        let none = Answer::Register(Cell::default());
-        let forgotten = answer == Answer::Forgotten || answer == none && self.mutant == Mutant::NoneIsForgotten;
+    fn concludes(&self, state: &mut State, process: usize, member: usize, answer: RegisterAnswer) -> bool {
+        let none = RegisterAnswer::Register(RegisterValue::default());
+        let forgotten = answer == RegisterAnswer::Forgotten || answer == none && self.mutant == Mutant::NoneIsForgotten;
         // Forgotten matters only if the process can ask again later: by proposing, or by beginning anew.
         let later = state.processes[process].phase == Phase::Asking || self.next_idle(state, process).is_some();
         if forgotten && later && (!self.is_arbiter(member) || self.mutant == Mutant::ArbiterAbsent) {
             state.columns[member].forgotten[process].note();
         }
         let at_once = self.mutant == Mutant::OrderIgnored;
-        let open = matches!(answer, Answer::Register(cell) if cell.is_open());
-        let open = open || at_once && state.answers(process).any(Cell::is_open);
-        open && state.knows_forgotten(process, if at_once { Forgotten::Now } else { Forgotten::Before })
+        let open = matches!(answer, RegisterAnswer::Register(cell) if cell.is_open());
+        let open = open || at_once && state.answers(process).any(RegisterValue::is_open);
+        open && state.knows_forgotten(process, if at_once { ForgottenStatus::Now } else { ForgottenStatus::Before })
     }
 
     /// Handles an answer to a proposal. A refusal that does not end the attempt is dropped, since it has no effect.
-    fn proposed(&self, state: &mut State, process: usize, member: usize, cell: Cell) {
+    fn proposed(&self, state: &mut State, process: usize, member: usize, cell: RegisterValue) {
         let Some(value) = state.processes[process].sent.value() else { return };
         let before = std::mem::replace(&mut state.columns[member].answers[process], cell);
         let known =
@@ -205,13 +205,13 @@ impl ThreePhase {
         }
     }
 
-    fn deliver(&self, state: &mut State, member: usize, message: Message) -> Answer {
+    fn deliver(&self, state: &mut State, member: usize, message: RegisterMessage) -> RegisterAnswer {
         let register = &mut state.columns[member].register;
         let answer = if self.is_arbiter(member) { register.take_arbiter(message) } else { register.take(message) };
         match answer {
-            Answer::Register(cell) => state.history.note(cell.verdict()),
-            Answer::Corrupt => state.history.torn = true,
-            Answer::Forgotten => {}
+            RegisterAnswer::Register(cell) => state.history.note(cell.verdict()),
+            RegisterAnswer::Corrupt => state.history.torn = true,
+            RegisterAnswer::Forgotten => {}
         }
         answer
     }
@@ -220,7 +220,7 @@ impl ThreePhase {
     /// members have ended too, which includes having no register.
     fn may_go(&self, state: &State, member: usize) -> bool {
         let fenced = |member| !self.is_arbiter(member) || self.mutant == Mutant::ArbiterUnfenced;
-        let open = |(member, register): (usize, Cell)| {
+        let open = |(member, register): (usize, RegisterValue)| {
             register.is_open() || register.is(RegisterState::None) && !fenced(member)
         };
         let ended = || !self.registers(state).enumerate().any(open);
@@ -233,30 +233,30 @@ impl ThreePhase {
 
     fn collect(&self, state: &mut State, member: usize) {
         let fenced = self.mutant != Mutant::Unfenced;
-        state.columns[member].register = if fenced { Cell::FORGOTTEN } else { Cell::default() };
+        state.columns[member].register = if fenced { RegisterValue::FORGOTTEN } else { RegisterValue::default() };
     }
 
     fn ring(&self, state: &mut State, member: usize) {
         let register = state.columns[member].register;
         match register.state() {
-            Some(RegisterState::Prepared) => self.deliver(state, member, Message::DoAbort),
+            Some(RegisterState::Prepared) => self.deliver(state, member, RegisterMessage::DoAbort),
             Some(RegisterState::PreCommit) => {
                 let commit_id = TxnId(register.commit_id().into());
-                self.deliver(state, member, Message::DoCommit { commit_id })
+                self.deliver(state, member, RegisterMessage::DoCommit { commit_id })
             }
             _ => return,
         };
     }
 
-    pub(super) fn registers(&self, state: &State) -> impl Iterator<Item = Cell> {
+    pub(super) fn registers(&self, state: &State) -> impl Iterator<Item = RegisterValue> {
         state.columns[..self.members()].iter().map(|column| column.register)
     }
 }
 
-fn proposal(number: u8, value: Value) -> Message {
+fn proposal(number: u8, value: ProposedValue) -> RegisterMessage {
     let ballot = ballot(number);
     match value {
-        Value::Commit(commit_id) => Message::PreCommit { ballot, commit_id },
-        Value::Abort => Message::PreAbort { ballot },
+        ProposedValue::Commit(commit_id) => RegisterMessage::PreCommit { ballot, commit_id },
+        ProposedValue::Abort => RegisterMessage::PreAbort { ballot },
     }
 }

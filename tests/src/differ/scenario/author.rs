@@ -7,7 +7,7 @@ use rand::rngs::StdRng;
 use rand::{RngExt, SeedableRng};
 
 /// One seed in so many is a tour, which tries every change of the schema once.
-const TOUR: u64 = 10;
+const TOUR_EVERY: u64 = 10;
 
 /// The parts of a template that are still to come, the next one last.
 struct Frame {
@@ -15,22 +15,22 @@ struct Frame {
     variables: Variables,
 }
 
-pub(super) struct Author {
+pub(super) struct StoryGenerator {
     expander: Expander,
     stack: Vec<Frame>,
 }
 
-impl Author {
-    pub fn new(grammar: &Grammar, seed: u64) -> Author {
+impl StoryGenerator {
+    pub fn new(grammar: &Grammar, seed: u64) -> StoryGenerator {
         let mut rng = StdRng::seed_from_u64(seed);
         let mut rules = grammar.rules.clone();
         // Each story favours other templates, so that rare ones meet each other more often than under fixed weights.
         for (weight, _) in rules.values_mut().flatten() {
             *weight *= [1, 2, 2, 6][rng.random_range(0..4)];
         }
-        let start = if seed.is_multiple_of(TOUR) { ">tour" } else { ">story" };
+        let start = if seed.is_multiple_of(TOUR_EVERY) { ">tour" } else { ">story" };
         let stack = vec![Frame { parts: vec![start.to_owned()], variables: Variables::new() }];
-        Author { expander: Expander { rules, facts: Rules::new(), rng, counter: 0, tries: 0 }, stack }
+        StoryGenerator { expander: Expander { rules, facts: Rules::new(), rng, counter: 0, tries: 0 }, stack }
     }
 
     /// Replaces the facts by the rows of `facts.sql`.

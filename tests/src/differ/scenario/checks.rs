@@ -3,7 +3,7 @@
 use super::connection::Connection;
 use super::databases::connect;
 use super::explained;
-use super::player::{Player, Stop};
+use super::player::{StopReason, StoryPlayer};
 use super::step::{Check, begins};
 use super::stream::MARKS;
 use crate::differ::answer::Answer;
@@ -65,8 +65,8 @@ fn lines_of(name: &str, answer: Answer) -> Vec<String> {
     rows.iter().map(line).collect()
 }
 
-impl Player<'_> {
-    pub async fn check(&mut self, check: Check, argument: &str) -> Result<(), Stop> {
+impl StoryPlayer<'_> {
+    pub async fn check(&mut self, check: Check, argument: &str) -> Result<(), StopReason> {
         let quorate = self.observer.quorate.clone();
         match check {
             Check::Rows => self.same_rows("rows of the tables", &quorate, STORED).await,
@@ -76,7 +76,7 @@ impl Player<'_> {
             Check::Backup => self.backup().await,
             Check::Feed => self.feed().await,
             Check::Undo => self.undo(argument).await,
-            Check::Undrop => self.undrop(argument).await.and(Err(Stop::Finished)),
+            Check::Undrop => self.undrop(argument).await.and(Err(StopReason::Finished)),
             Check::Reorder => self.reorder(argument).await,
             Check::Vectors => self.vectors(argument).await,
             Check::Stream => self.stream(argument).await,
@@ -84,7 +84,7 @@ impl Player<'_> {
         }
     }
 
-    async fn switch_rules_off(&self, rules: &str) -> Result<(), Stop> {
+    async fn switch_rules_off(&self, rules: &str) -> Result<(), StopReason> {
         let set = format!("SET optimizer_rules_off = '{}'", rules.replace('\'', "''"));
         for pair in self.sessions.iter().chain([&self.observer]) {
             pair.quorate.rows(&set).await?;
@@ -106,7 +106,12 @@ impl Player<'_> {
         Ok(rows.filter_map(relation).collect())
     }
 
-    async fn same_rows(&mut self, subject: &'static str, actual: &Connection, condition: &str) -> Result<(), Stop> {
+    async fn same_rows(
+        &mut self,
+        subject: &'static str,
+        actual: &Connection,
+        condition: &str,
+    ) -> Result<(), StopReason> {
         let mut relations = self.relations(condition).await?;
         // PostgreSQL keeps the plans inside a function when an overload is added.
         self.observer.postgres.rows("DISCARD PLANS").await?;
@@ -131,7 +136,7 @@ impl Player<'_> {
         subject: &'static str,
         quorate: &Connection,
         sql: &str,
-    ) -> Result<Option<Answer>, Stop> {
+    ) -> Result<Option<Answer>, StopReason> {
         let answer = quorate.ask(sql).await;
         if answer.state().is_some() {
             return self.same(subject, Answer::Done(0), answer).map(|()| None);
@@ -145,7 +150,7 @@ impl Player<'_> {
         subject: &'static str,
         quorate: &Connection,
         condition: &str,
-    ) -> Result<(), Stop> {
+    ) -> Result<(), StopReason> {
         let mut failures = Vec::new();
         for Relation { name, .. } in self.relations(&format!("{condition} AND relispopulated")).await? {
             if let Some(answer) = self.must(subject, quorate, &format!("CHECK TABLE {name}")).await? {
@@ -156,10 +161,10 @@ impl Player<'_> {
         let is_orphan = |line: &String| line.contains("has no parent") || line.contains(" detail=and ");
         let are_orphans = !failures.is_empty() && failures.iter().all(is_orphan);
         if are_orphans && self.postgres_has_orphans().await {
-            return Err(Stop::Explained(explained::UNDONE_ACTION.to_owned()));
+            return Err(StopReason::Explained(explained::UNDONE_ACTION.to_owned()));
         }
         if !failures.is_empty() && self.are_of_new_attribute(&failures).await {
-            return Err(Stop::Explained(explained::NEW_ATTRIBUTE.to_owned()));
+            return Err(StopReason::Explained(explained::NEW_ATTRIBUTE.to_owned()));
         }
         self.same(subject, Answer::lines([]), Answer::lines(failures))
     }
@@ -184,7 +189,7 @@ impl Player<'_> {
         true
     }
 
-    async fn backup(&mut self) -> Result<(), Stop> {
+    async fn backup(&mut self) -> Result<(), StopReason> {
         let (prefix, quorate) = (self.prefix, self.observer.quorate.clone());
         let folder = self.servers.backups.as_ref().map(tempfile::tempdir_in).transpose();
         let folder = folder.map_err(|error| format!("a directory for the backup: {error}"))?;
@@ -209,7 +214,7 @@ impl Player<'_> {
     }
 
     /// Restores each table from the history, beside itself.
-    async fn copy_tables(&mut self, quorate: &Connection) -> Result<(), Stop> {
+    async fn copy_tables(&mut self, quorate: &Connection) -> Result<(), StopReason> {
         let id = newest_id(quorate).await?;
         for (number, Relation { name, .. }) in self.relations(TABLES).await?.iter().enumerate() {
             let copy = format!("{}.copy{number}", name.split('.').next().unwrap_or_default());
@@ -222,7 +227,7 @@ impl Player<'_> {
         Ok(())
     }
 
-    async fn undo(&mut self, sql: &str) -> Result<(), Stop> {
+    async fn undo(&mut self, sql: &str) -> Result<(), StopReason> {
         let quorate = self.observer.quorate.clone();
         let last_commit = async || quorate.column("SELECT quorate.last_commit_id()").await;
         let before = last_commit().await?;
@@ -232,7 +237,7 @@ impl Player<'_> {
                 // Triggers may have reverted the change; the comparison of rows will show that.
                 Answer::Failed { message, .. } if message.contains("changed no rows") => {}
                 Answer::Failed { message, .. } if self.names_unvalidated(&message).await? => {
-                    return Err(Stop::Explained(explained::NOT_VALID.to_owned()));
+                    return Err(StopReason::Explained(explained::NOT_VALID.to_owned()));
                 }
                 refused => self.same("answer of UNDO", Answer::Done(0), refused)?,
             }
@@ -249,7 +254,7 @@ impl Player<'_> {
     /// Drops and undrops Quorate's tables, with the statements `meanwhile` in between. PostgreSQL keeps its tables, so
     /// if the statements succeed there too, it has the expected rows. Quorate may refuse to undrop after a change, but
     /// must never bring back rows that break a rule.
-    async fn undrop(&mut self, meanwhile: &str) -> Result<(), Stop> {
+    async fn undrop(&mut self, meanwhile: &str) -> Result<(), StopReason> {
         let quorate = self.observer.quorate.clone();
         let tables: Vec<String> = self.relations(TABLES).await?.into_iter().map(|table| table.name).collect();
         if tables.is_empty() {
@@ -303,7 +308,7 @@ impl Player<'_> {
         }
     }
 
-    async fn reorder(&mut self, order: &str) -> Result<(), Stop> {
+    async fn reorder(&mut self, order: &str) -> Result<(), StopReason> {
         for Relation { name, .. } in self.relations(LEAVES).await? {
             let schema = name.split('.').next().unwrap_or_default();
             let sql = format!(

@@ -28,7 +28,7 @@ pub(super) struct Reply {
 }
 
 /// A statement that has been sent.
-pub(super) type Running = Shared<BoxFuture<'static, Reply>>;
+pub(super) type RunningStatement = Shared<BoxFuture<'static, Reply>>;
 
 #[derive(Clone)]
 pub(super) struct Connection {
@@ -58,7 +58,7 @@ impl Connection {
     }
 
     /// Sends a statement, which runs on while its reply is not awaited.
-    pub fn start(&self, sql: &str) -> Running {
+    pub fn start(&self, sql: &str) -> RunningStatement {
         let (connection, sql) = (self.clone(), sql.to_owned());
         let running = async move { connection.reply(&sql).await }.boxed().shared();
         tokio::spawn(running.clone());

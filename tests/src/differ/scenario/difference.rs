@@ -1,6 +1,6 @@
 //! A difference between the two sides, and how it is shown.
 
-use crate::differ::answer::{Answer, Kind, Row};
+use crate::differ::answer::{Answer, DifferenceKind, Row};
 use std::collections::BTreeMap;
 use std::fmt;
 
@@ -35,7 +35,7 @@ impl Difference {
             let times = |count: isize| usize::try_from(count * sign).unwrap_or(0);
             counts.iter().flat_map(|(row, count)| vec![text(row); times(*count)]).collect()
         };
-        (self.expected.difference(&self.actual, &[]) == Some(Kind::Rows)).then(|| [of(1), of(-1)])
+        (self.expected.difference(&self.actual, &[]) == Some(DifferenceKind::Rows)).then(|| [of(1), of(-1)])
     }
 }
 

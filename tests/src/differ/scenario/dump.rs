@@ -4,15 +4,15 @@ use super::checks::{TABLES, contents};
 use super::connection::place;
 use super::databases::{connect, create_database};
 use super::explained;
-use super::player::{Player, Stop};
+use super::player::{StopReason, StoryPlayer};
 use crate::differ::answer::Answer;
 use crate::postgres::output;
 use std::io::Write;
 use std::process::Command;
 use tokio_postgres::Config;
 
-impl Player<'_> {
-    pub async fn dump(&mut self) -> Result<(), Stop> {
+impl StoryPlayer<'_> {
+    pub async fn dump(&mut self) -> Result<(), StopReason> {
         let (postgres, quorate) = (&self.servers.postgres, &self.servers.quorate[0]);
         let dump = match self.program("pg_dump", quorate, "story", &[]).await {
             Ok(dump) => dump,

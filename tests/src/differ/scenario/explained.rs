@@ -30,7 +30,7 @@ pub(super) const DELETES_FOR_TRUNCATE: &str =
 const CHANGES: &[&str] = &["ALTER", "CREATE", "DROP", "TRUNCATE", "REINDEX", "REFRESH", "GRANT", "REVOKE", "COMMENT"];
 
 /// A statement and the transactions around it.
-pub(super) struct Situation<'a> {
+pub(super) struct StatementContext<'a> {
     pub sql: &'a str,
     /// The statements of its session since both sessions were last outside of transactions.
     pub own: Vec<&'a str>,
@@ -41,7 +41,7 @@ pub(super) struct Situation<'a> {
     pub refusals: &'a Rules,
 }
 
-impl Situation<'_> {
+impl StatementContext<'_> {
     fn has_level(&self, level: &str) -> bool {
         !self.other.is_empty() && self.own.iter().any(|sql| sql.contains(level))
     }
@@ -107,7 +107,7 @@ fn reason(refusals: &Rules, kind: &str, fits: impl Fn(&str) -> bool) -> Option<S
 }
 
 /// The reason why Quorate may refuse a statement, in which case PostgreSQL does not run it.
-pub(super) fn refusal(situation: &Situation<'_>, actual: &Answer) -> Option<String> {
+pub(super) fn refusal(situation: &StatementContext<'_>, actual: &Answer) -> Option<String> {
     if actual.state() == Some("40001") && situation.has_one_snapshot() {
         return Some("40001 above READ COMMITTED, beside another transaction".to_owned());
     }
@@ -118,7 +118,7 @@ pub(super) fn refusal(situation: &Situation<'_>, actual: &Answer) -> Option<Stri
 }
 
 /// Why Quorate may wait where PostgreSQL has answered.
-pub(super) fn wait(situation: &Situation<'_>, expected: &Reply) -> Option<&'static str> {
+pub(super) fn wait(situation: &StatementContext<'_>, expected: &Reply) -> Option<&'static str> {
     let sql = situation.sql;
     let misses_its_row = sql.contains(" WHERE id = ") && expected.tag.contains(" 0,");
     let calls_routine = has_form(sql, "SELECT %f%(");
@@ -145,7 +145,7 @@ pub(super) fn wait(situation: &Situation<'_>, expected: &Reply) -> Option<&'stat
 }
 
 /// Why the answers to a statement may differ.
-pub(super) fn replies(situation: &Situation<'_>, expected: &Reply, actual: &Reply) -> Option<String> {
+pub(super) fn replies(situation: &StatementContext<'_>, expected: &Reply, actual: &Reply) -> Option<String> {
     let sql = situation.sql;
     let has_one_row = sql.starts_with("INSERT") && sql.contains(" VALUES ") && !sql.contains("), (");
     let finds_key =

@@ -2,7 +2,7 @@
 //! tables.
 
 use super::checks::LEAVES;
-use super::player::{Player, Stop};
+use super::player::{StopReason, StoryPlayer};
 use crate::differ::answer::{Answer, Row};
 use serde_json::Value;
 use std::collections::BTreeMap;
@@ -66,8 +66,8 @@ fn fields(document: &Option<String>) -> Fields {
     document.as_deref().and_then(|text| serde_json::from_str(text).ok()).unwrap_or_default()
 }
 
-impl Player<'_> {
-    pub async fn feed(&mut self) -> Result<(), Stop> {
+impl StoryPlayer<'_> {
+    pub async fn feed(&mut self) -> Result<(), StopReason> {
         let quorate = self.observer.quorate.clone();
         let query = format!(
             "SELECT schema_name || '.' || table_name, op, key, old, new FROM quorate.changes({})",

@@ -4,14 +4,14 @@
 //! for the other session's transaction is compared when that has ended; until then, the steps of its session are passed
 //! over.
 
-use super::connection::{Connection, Reply, Running};
+use super::connection::{Connection, Reply, RunningStatement};
 use super::databases::connect;
 use super::difference::Difference;
-use super::explained::{self, Situation};
+use super::explained::{self, StatementContext};
 use super::grammar::Grammar;
 use super::servers::Servers;
 use super::step::{Check, Step, begins, is_open_after};
-use super::stream::Streams;
+use super::stream::ReplicationStreams;
 use crate::differ::answer::{Answer, Row};
 use std::collections::BTreeMap;
 use std::time::Duration;
@@ -20,14 +20,14 @@ use std::time::Duration;
 const FAILURE: &str = "SELECT 1 / 0";
 
 /// Interval at which a statement is checked for a lock wait.
-const POLL: Duration = Duration::from_millis(10);
+const POLL_INTERVAL: Duration = Duration::from_millis(10);
 
 /// Polls after which a statement of Quorate counts as waiting, because not every wait of a schema change shows a
 /// blocker.
-const PATIENCE: usize = 150;
+const MAX_POLLS: usize = 150;
 
 /// The reason for which a story ends early.
-pub(super) enum Stop {
+pub(super) enum StopReason {
     Differs(Box<Difference>),
     /// The sides are in different states for a reason that is explained.
     Explained(String),
@@ -37,15 +37,15 @@ pub(super) enum Stop {
     Broken(String),
 }
 
-impl From<String> for Stop {
-    fn from(message: String) -> Stop {
-        Stop::Broken(message)
+impl From<String> for StopReason {
+    fn from(message: String) -> StopReason {
+        StopReason::Broken(message)
     }
 }
 
 /// A session on each side.
 #[derive(Clone)]
-pub(super) struct Pair {
+pub(super) struct SessionPair {
     pub postgres: Connection,
     pub quorate: Connection,
 }
@@ -54,13 +54,13 @@ pub(super) struct Pair {
 struct Waiting {
     session: usize,
     sql: String,
-    expected: Running,
-    actual: Running,
+    expected: RunningStatement,
+    actual: RunningStatement,
 }
 
 /// The record of a story, for explanations and the report.
 #[derive(Default)]
-pub(super) struct Record {
+pub(super) struct StoryRecord {
     /// The statements that have succeeded.
     pub succeeded: Vec<String>,
     /// Statements that have failed alike on both sides.
@@ -75,19 +75,19 @@ pub(super) struct Record {
     pub last_wait: Option<(usize, usize)>,
 }
 
-pub(super) struct Player<'a> {
+pub(super) struct StoryPlayer<'a> {
     pub servers: &'a Servers,
     grammar: &'a Grammar,
     /// Begins the name of each database and role that the story makes.
     pub prefix: &'a str,
     /// Sessions that are never in a transaction, and keep their role and settings.
-    pub observer: Pair,
-    pub sessions: [Pair; 2],
+    pub observer: SessionPair,
+    pub sessions: [SessionPair; 2],
     /// An ID of Quorate from before the first step.
     pub first_id: String,
-    pub record: Record,
+    pub record: StoryRecord,
     /// Set while the story's changes are replicated.
-    pub streams: Option<Streams>,
+    pub streams: Option<ReplicationStreams>,
     open: [bool; 2],
     waiting: Option<Waiting>,
     /// The statements since both sessions were last outside of transactions, with their sessions.
@@ -95,9 +95,9 @@ pub(super) struct Player<'a> {
     played: usize,
 }
 
-impl<'a> Player<'a> {
+impl<'a> StoryPlayer<'a> {
     /// Opens the sessions in the database `{prefix}story`, each on another node if there are several.
-    pub async fn open(servers: &'a Servers, grammar: &'a Grammar, prefix: &'a str) -> Result<Player<'a>, String> {
+    pub async fn open(servers: &'a Servers, grammar: &'a Grammar, prefix: &'a str) -> Result<StoryPlayer<'a>, String> {
         let pair = async |number: usize| {
             let postgres = connect(&servers.postgres, prefix, "story").await?;
             let quorate = connect(&servers.quorate[number % servers.quorate.len()], prefix, "story").await?;
@@ -106,14 +106,14 @@ impl<'a> Player<'a> {
             // A release without this setting reads pages of 256 rows, so some tables of the rules have more.
             match quorate.ask("SET scan_page_rows = 3").await {
                 refused if refused.state().is_some_and(|state| state != "42704") => Err(refused.to_string()),
-                _ => Ok(Pair { postgres, quorate }),
+                _ => Ok(SessionPair { postgres, quorate }),
             }
         };
         let (first, second, observer) = futures::try_join!(pair(0), pair(1), pair(2))?;
         let first_id = super::checks::newest_id(&observer.quorate).await?;
         let (record, streams, open, waiting, overlap) = Default::default();
         let (sessions, played) = ([first, second], 0);
-        Ok(Player {
+        Ok(StoryPlayer {
             servers,
             grammar,
             prefix,
@@ -146,7 +146,7 @@ impl<'a> Player<'a> {
         }
     }
 
-    pub async fn play(&mut self, step: &Step) -> Result<(), Stop> {
+    pub async fn play(&mut self, step: &Step) -> Result<(), StopReason> {
         self.played += 1;
         match step {
             Step::Both(session, sql) => {
@@ -168,7 +168,7 @@ impl<'a> Player<'a> {
 
     /// Cancels a statement that still waits, and ends the transactions, whose locks would hold up the removal of the
     /// story.
-    pub async fn close(self) -> Result<Record, String> {
+    pub async fn close(self) -> Result<StoryRecord, String> {
         if let Some(streams) = self.streams {
             streams.close().await;
         }
@@ -185,7 +185,7 @@ impl<'a> Player<'a> {
         Ok(self.record)
     }
 
-    async fn statement(&mut self, session: usize, sql: &str) -> Result<(), Stop> {
+    async fn statement(&mut self, session: usize, sql: &str) -> Result<(), StopReason> {
         if self.waiting.as_ref().is_some_and(|waiting| waiting.session == session) {
             return Ok(());
         }
@@ -200,7 +200,7 @@ impl<'a> Player<'a> {
         let (pair, may_wait) = (self.sessions[session].clone(), self.open[1 - session] || self.waiting.is_some());
         self.open[session] = is_open_after(self.open[session], sql);
         let actual = pair.quorate.start(sql);
-        let quorate_waits = may_wait && waits(&self.observer.quorate, &pair.quorate, &actual, PATIENCE).await?;
+        let quorate_waits = may_wait && waits(&self.observer.quorate, &pair.quorate, &actual, MAX_POLLS).await?;
         if !quorate_waits
             && let Some(name) = explained::refusal(&self.situation(session, sql), &actual.clone().await.answer)
         {
@@ -221,7 +221,7 @@ impl<'a> Player<'a> {
             return self.compare(session, sql, expected.await, actual.await).await;
         }
         if self.waiting.is_some() {
-            return Err(Stop::Explained(explained::DEADLOCK.to_owned()));
+            return Err(StopReason::Explained(explained::DEADLOCK.to_owned()));
         }
         self.waiting = Some(Waiting { session, sql: sql.to_owned(), expected: expected.clone(), actual });
         self.record.last_wait = Some((self.played - 1, usize::MAX));
@@ -229,25 +229,25 @@ impl<'a> Player<'a> {
             return Ok(());
         }
         match explained::wait(&self.situation(session, sql), &expected.await) {
-            Some(name) => Err(Stop::Explained(name.to_owned())),
+            Some(name) => Err(StopReason::Explained(name.to_owned())),
             None => self.agree(sql, "waiting", Answer::lines(["goes on".into()]), Answer::lines(["waits".into()])),
         }
     }
 
     /// Compares the statement that waits, once the other session's transaction has ended.
-    async fn resume(&mut self) -> Result<(), Stop> {
+    async fn resume(&mut self) -> Result<(), StopReason> {
         let Some(waiting) = self.waiting.take_if(|waiting| !self.open[1 - waiting.session]) else { return Ok(()) };
         self.record.last_wait = self.record.last_wait.map(|(start, _)| (start, self.played - 1));
         let (expected, actual) = futures::join!(waiting.expected, waiting.actual);
         self.compare(waiting.session, &waiting.sql, expected, actual).await
     }
 
-    async fn compare(&mut self, session: usize, sql: &str, expected: Reply, actual: Reply) -> Result<(), Stop> {
+    async fn compare(&mut self, session: usize, sql: &str, expected: Reply, actual: Reply) -> Result<(), StopReason> {
         self.check_refusal(&expected.answer)?;
         let failures = (expected.answer.state().is_some(), actual.answer.state().is_some());
         if !failures.0 && actual.answer.state() == Some("23503") && self.is_idle() && self.postgres_has_orphans().await
         {
-            return Err(Stop::Explained(explained::UNDONE_ACTION.to_owned()));
+            return Err(StopReason::Explained(explained::UNDONE_ACTION.to_owned()));
         }
         let situation = self.situation(session, sql);
         // After a wait, a refusal comes too late to keep PostgreSQL from running the statement.
@@ -266,14 +266,14 @@ impl<'a> Player<'a> {
                     if self.is_idle() && !sql.starts_with("ALTER") {
                         self.check(Check::Consistency, "").await?;
                     }
-                    return Err(Stop::Explained(name));
+                    return Err(StopReason::Explained(name));
                 }
             }
             self.count(&name);
             return Ok(());
         }
         if !failures.1 && self.open[session] && self.defers_set_default(session, &expected.answer).await? {
-            return Err(Stop::Explained(explained::DEFERRED_DEFAULT.to_owned()));
+            return Err(StopReason::Explained(explained::DEFERRED_DEFAULT.to_owned()));
         }
         self.agree(sql, "answer", expected.answer, actual.answer)?;
         self.agree(sql, "command tag", Answer::lines([expected.tag]), Answer::lines([actual.tag]))?;
@@ -299,7 +299,7 @@ impl<'a> Player<'a> {
     }
 
     /// Runs a statement that PostgreSQL lacks. It may be refused, but not with an internal error.
-    async fn own(&mut self, sql: &str) -> Result<(), Stop> {
+    async fn own(&mut self, sql: &str) -> Result<(), StopReason> {
         match self.sessions[0].quorate.ask(sql).await {
             failed if failed.state().is_some_and(|state| begins(state, &["XX", "-"])) => {
                 return self.same("answer", Answer::Done(0), failed);
@@ -311,19 +311,25 @@ impl<'a> Player<'a> {
     }
 
     /// Ends the story if the two answers of a check differ.
-    pub fn same(&mut self, subject: &'static str, expected: Answer, actual: Answer) -> Result<(), Stop> {
+    pub fn same(&mut self, subject: &'static str, expected: Answer, actual: Answer) -> Result<(), StopReason> {
         self.agree("", subject, expected, actual)
     }
 
-    pub fn agree(&mut self, sql: &str, subject: &'static str, expected: Answer, actual: Answer) -> Result<(), Stop> {
+    pub fn agree(
+        &mut self,
+        sql: &str,
+        subject: &'static str,
+        expected: Answer,
+        actual: Answer,
+    ) -> Result<(), StopReason> {
         self.record.expected.insert((sql.to_owned(), subject), expected.clone());
         if expected.difference(&actual, &[]).is_none() {
             return Ok(());
         }
         let difference = Difference { subject, sql: sql.to_owned(), expected, actual };
         match explained::aftermath(&self.grammar.refusals, &difference, &self.record.succeeded) {
-            Some(name) => Err(Stop::Explained(name)),
-            None => Err(Stop::Differs(Box::new(difference))),
+            Some(name) => Err(StopReason::Explained(name)),
+            None => Err(StopReason::Differs(Box::new(difference))),
         }
     }
 
@@ -331,9 +337,9 @@ impl<'a> Player<'a> {
         *self.record.explained.entry(explanation.to_owned()).or_default() += 1;
     }
 
-    fn situation<'s>(&'s self, session: usize, sql: &'s str) -> Situation<'s> {
+    fn situation<'s>(&'s self, session: usize, sql: &'s str) -> StatementContext<'s> {
         let of = |session| self.overlap.iter().filter(|it| it.0 == session).map(|it| it.1.as_str()).collect();
-        Situation {
+        StatementContext {
             sql,
             own: of(session),
             other: of(1 - session),
@@ -347,14 +353,14 @@ impl<'a> Player<'a> {
 async fn waits(
     observer: &Connection,
     session: &Connection,
-    running: &Running,
-    patience: usize,
+    running: &RunningStatement,
+    timeout: usize,
 ) -> Result<bool, String> {
     let query = format!("SELECT 1 WHERE cardinality(pg_blocking_pids({})) > 0", session.pid);
     // A single sighting may be of a lock that is just being released.
     let mut sightings = 0;
-    for _ in 0..patience {
-        if tokio::time::timeout(POLL, running.clone()).await.is_ok() {
+    for _ in 0..timeout {
+        if tokio::time::timeout(POLL_INTERVAL, running.clone()).await.is_ok() {
             return Ok(false);
         }
         sightings = if observer.rows(&query).await?.is_empty() { 0 } else { sightings + 1 };

@@ -1,12 +1,12 @@
 //! From a seed to its story, from a difference to the shortest script that shows it, and the report of a run.
 
-use super::author::Author;
+use super::author::StoryGenerator;
 use super::coverage;
 use super::databases::in_fresh_databases;
 use super::difference::Difference;
 use super::explained::{ORDER_OF_ROWS, ORDER_OF_SESSIONS};
 use super::grammar::Grammar;
-use super::player::{Player, Record, Stop};
+use super::player::{StopReason, StoryPlayer, StoryRecord};
 use super::servers::Servers;
 use super::shrink::shrink;
 use super::step::{Check, Step, begins, is_open_after};
@@ -26,7 +26,7 @@ const KEEP_ROWS: &[&str] =
 const STEPS_PER_STREAM: usize = 40;
 
 /// Plays stories and keeps their report.
-pub struct Run<'a> {
+pub struct StoryRunner<'a> {
     pub servers: &'a Servers,
     pub grammar: Grammar,
     /// Replays that the shrinking of one difference may take.
@@ -63,23 +63,23 @@ pub struct Report {
 /// The steps that were played, and how they ended.
 struct Outcome {
     steps: Vec<Step>,
-    stop: Option<Stop>,
-    record: Record,
+    stop: Option<StopReason>,
+    record: StoryRecord,
 }
 
 impl Outcome {
     fn difference(&self) -> Option<&Difference> {
-        if let Some(Stop::Differs(difference)) = &self.stop { Some(difference) } else { None }
+        if let Some(StopReason::Differs(difference)) = &self.stop { Some(difference) } else { None }
     }
 }
 
-impl Run<'_> {
+impl StoryRunner<'_> {
     /// Plays the story of a seed.
     ///
     /// # Errors
     /// A server is gone, or refuses a statement of the tester itself.
     pub async fn seed(&mut self, seed: u64) -> Result<(), String> {
-        let mut author = Author::new(&self.grammar, seed);
+        let mut author = StoryGenerator::new(&self.grammar, seed);
         let outcome = self.play(async |player, steps| self.write((&mut author, seed), player, steps).await).await?;
         self.judge(format!("seed {seed}"), outcome).await
     }
@@ -87,7 +87,7 @@ impl Run<'_> {
     /// Plays the steps of a script.
     ///
     /// # Errors
-    /// As for [`Run::seed`].
+    /// As for [`StoryRunner::seed`].
     pub async fn script(&mut self, name: &str, steps: &[Step]) -> Result<(), String> {
         let outcome = self.replay(steps).await?;
         self.judge(name.to_owned(), outcome).await
@@ -95,10 +95,10 @@ impl Run<'_> {
 
     async fn write(
         &self,
-        (author, seed): (&mut Author, u64),
-        player: &mut Player<'_>,
+        (author, seed): (&mut StoryGenerator, u64),
+        player: &mut StoryPlayer<'_>,
         steps: &mut Vec<Step>,
-    ) -> Result<(), Stop> {
+    ) -> Result<(), StopReason> {
         let rules_off = self.rules_off.as_deref().unwrap_or(if seed % 4 == 3 { "point_plan" } else { "" });
         if !rules_off.is_empty() {
             let step = Step::Check(Check::RulesOff, rules_off.to_owned());
@@ -117,7 +117,7 @@ impl Run<'_> {
                     player.play(&check).await?;
                 }
                 match step {
-                    _ if ends => return Err(Stop::Finished),
+                    _ if ends => return Err(StopReason::Finished),
                     // Only Quorate would have its changes.
                     Step::Check(Check::Undo, _) => continue,
                     _ => {}
@@ -155,7 +155,12 @@ impl Run<'_> {
     }
 
     /// Plays a step that the author knows nothing of, so that a seed has the same story with vector indexes as without.
-    async fn index_vectors(&self, player: &mut Player<'_>, steps: &mut Vec<Step>, argument: &str) -> Result<(), Stop> {
+    async fn index_vectors(
+        &self,
+        player: &mut StoryPlayer<'_>,
+        steps: &mut Vec<Step>,
+        argument: &str,
+    ) -> Result<(), StopReason> {
         if !self.vectors {
             return Ok(());
         }
@@ -166,10 +171,10 @@ impl Run<'_> {
 
     async fn play(
         &self,
-        story: impl AsyncFnOnce(&mut Player<'_>, &mut Vec<Step>) -> Result<(), Stop>,
+        story: impl AsyncFnOnce(&mut StoryPlayer<'_>, &mut Vec<Step>) -> Result<(), StopReason>,
     ) -> Result<Outcome, String> {
         in_fresh_databases(self.servers, async |prefix| {
-            let mut player = Player::open(self.servers, &self.grammar, prefix).await?;
+            let mut player = StoryPlayer::open(self.servers, &self.grammar, prefix).await?;
             let mut steps = Vec::new();
             let stop = story(&mut player, &mut steps).await.err();
             Ok(Outcome { steps, stop, record: player.close().await? })
@@ -191,13 +196,13 @@ impl Run<'_> {
     async fn judge(&mut self, name: String, outcome: Outcome) -> Result<(), String> {
         self.report.add(&outcome.record);
         let explanation = match &outcome.stop {
-            None | Some(Stop::Finished) => {
+            None | Some(StopReason::Finished) => {
                 self.report.finished += 1;
                 None
             }
-            Some(Stop::Explained(explanation)) => Some(explanation.clone()),
-            Some(Stop::Broken(message)) => return Err(format!("{name}: {message}")),
-            Some(Stop::Differs(_)) => self.investigate(name, outcome).await?.map(str::to_owned),
+            Some(StopReason::Explained(explanation)) => Some(explanation.clone()),
+            Some(StopReason::Broken(message)) => return Err(format!("{name}: {message}")),
+            Some(StopReason::Differs(_)) => self.investigate(name, outcome).await?.map(str::to_owned),
         };
         if let Some(explanation) = explanation {
             *self.report.explained.entry(explanation).or_default() += 1;
@@ -279,7 +284,7 @@ fn last_idle(steps: &[Step]) -> usize {
 }
 
 impl Report {
-    fn add(&mut self, record: &Record) {
+    fn add(&mut self, record: &StoryRecord) {
         self.stories += 1;
         self.statements.0 += record.succeeded.len() as u64;
         self.statements.1 += record.failed;

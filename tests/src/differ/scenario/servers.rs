@@ -2,7 +2,7 @@
 
 use super::connection::Connection;
 use crate::cluster::Cluster;
-use crate::postgres::{Directory, Postgres, RELEASE, programs};
+use crate::postgres::{PostgresDirectory, PostgresServer, RELEASE, programs};
 use quorate::server::{Listener, ServerOptions};
 use std::path::PathBuf;
 use tokio_postgres::Config;
@@ -33,7 +33,7 @@ pub struct Servers {
     /// The folder of `pg_dump` and `psql`.
     pub(super) programs: PathBuf,
     pub(super) backups: Option<PathBuf>,
-    _scratch: Option<Postgres>,
+    _scratch: Option<PostgresServer>,
     own: Option<(Cluster, Vec<Listener>)>,
 }
 
@@ -47,9 +47,9 @@ impl Servers {
         let scratch = addresses
             .postgres
             .is_none()
-            .then(|| Directory::create(&programs, "C")?.start(&["wal_level=logical"]))
+            .then(|| PostgresDirectory::create(&programs, "C")?.start(&["wal_level=logical"]))
             .transpose()?;
-        let postgres = addresses.postgres.clone().or(scratch.as_ref().map(Postgres::address));
+        let postgres = addresses.postgres.clone().or(scratch.as_ref().map(PostgresServer::address));
         let postgres = config(&postgres.unwrap_or_default())?;
         let version = Connection::open(&postgres, "").await?.column("SHOW server_version").await?.concat();
         if !version.starts_with(RELEASE) {

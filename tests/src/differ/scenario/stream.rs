@@ -8,13 +8,13 @@
 
 use super::connection::place;
 use super::explained;
-use super::player::{Player, Stop};
+use super::player::{StopReason, StoryPlayer};
 use super::step::begins;
 use crate::differ::answer::Answer;
 use crate::wire::FIRST_USER_OID;
 use quorate_net::runtime::Runtime;
-use quorate_pgclient::replication::{Change, Datum, FromSender, Identity, Message, OldRow, Relation, Tuple};
-use quorate_pgclient::{Client, Config, Defaults, Tcp};
+use quorate_pgclient::replication::{Change, Datum, FromSender, Message, OldRow, Relation, ReplicaIdentity, Tuple};
+use quorate_pgclient::{Client, Config, ConnectionDefaults, TcpDialer};
 use rand::rngs::StdRng;
 use rand::{RngExt, SeedableRng};
 use std::collections::BTreeMap;
@@ -63,7 +63,7 @@ const REFERENCED: &str = "WITH RECURSIVE referenced (id) AS (\
     SELECT nspname || '.' || relname FROM referenced JOIN pg_class c ON c.oid = id JOIN pg_namespace n ON n.oid = relnamespace";
 
 /// The slots of both sides, and the statements since they were made.
-pub(super) struct Streams {
+pub(super) struct ReplicationStreams {
     /// PostgreSQL's, then Quorate's.
     consumers: [Client; 2],
     slot: String,
@@ -76,7 +76,7 @@ pub(super) struct Streams {
     marked: usize,
 }
 
-impl Streams {
+impl ReplicationStreams {
     /// Drops the slots, which would keep the story's database from being dropped.
     pub(super) async fn close(self) {
         for mut consumer in self.consumers {
@@ -103,9 +103,9 @@ struct Group {
     mark: usize,
 }
 
-impl Player<'_> {
+impl StoryPlayer<'_> {
     /// Compares the streams so far. If the argument is a seed, new ones begin under its publications.
-    pub(super) async fn stream(&mut self, argument: &str) -> Result<(), Stop> {
+    pub(super) async fn stream(&mut self, argument: &str) -> Result<(), StopReason> {
         let is_first = self.streams.is_none();
         self.mark(None).await?;
         if let Some(streams) = self.streams.take() {
@@ -139,12 +139,12 @@ impl Player<'_> {
         let consumers = [open(&self.servers.postgres).await?, open(node).await?];
         let marks = vec![publications.join("; ")];
         let (referenced, marked) = (BTreeMap::new(), self.record.succeeded.len());
-        self.streams = Some(Streams { consumers, slot, command, referenced, marks, marked });
+        self.streams = Some(ReplicationStreams { consumers, slot, command, referenced, marks, marked });
         Ok(())
     }
 
     /// Follows a statement of a session that has succeeded.
-    pub(super) async fn follow_in_stream(&mut self, session: usize, sql: &str) -> Result<(), Stop> {
+    pub(super) async fn follow_in_stream(&mut self, session: usize, sql: &str) -> Result<(), StopReason> {
         if self.streams.is_some() && !begins(sql, UNMARKED) {
             self.mark(Some(session)).await?;
             if self.is_idle() && begins(sql, &["CREATE", "ALTER", "DROP", "COMMIT"]) {
@@ -155,15 +155,15 @@ impl Player<'_> {
     }
 
     /// Ends the story if PostgreSQL has refused a write for the sake of a publication, which Quorate never does.
-    pub(super) fn check_refusal(&self, expected: &Answer) -> Result<(), Stop> {
+    pub(super) fn check_refusal(&self, expected: &Answer) -> Result<(), StopReason> {
         let refusals = ["cannot update table", "cannot delete from table"];
         if self.streams.is_some() && matches!(expected, Answer::Failed { message, .. } if begins(message, &refusals)) {
-            return Err(Stop::Explained(explained::NO_IDENTITY.to_owned()));
+            return Err(StopReason::Explained(explained::NO_IDENTITY.to_owned()));
         }
         Ok(())
     }
 
-    async fn mark(&mut self, session: Option<usize>) -> Result<(), Stop> {
+    async fn mark(&mut self, session: Option<usize>) -> Result<(), StopReason> {
         let Some(streams) = &mut self.streams else { return Ok(()) };
         let sql = format!("INSERT INTO public.{MARKS} VALUES ({})", streams.marks.len());
         streams.marks.push(self.record.succeeded[streams.marked..].join("; "));
@@ -178,20 +178,20 @@ impl Player<'_> {
         self.same("answer of a mark", expected, actual)
     }
 
-    async fn give_identities(&mut self) -> Result<(), Stop> {
+    async fn give_identities(&mut self) -> Result<(), StopReason> {
         for table in self.observer.postgres.column(WITHOUT_IDENTITY).await? {
             self.on_both(&format!("ALTER TABLE {table} REPLICA IDENTITY FULL")).await?;
         }
         Ok(())
     }
 
-    async fn on_both(&mut self, sql: &str) -> Result<(), Stop> {
+    async fn on_both(&mut self, sql: &str) -> Result<(), StopReason> {
         let (expected, actual) = futures::join!(self.observer.postgres.rows(sql), self.observer.quorate.ask(sql));
         expected?;
         if actual.state().is_some() { self.same("answer of a publication", Answer::Done(0), actual) } else { Ok(()) }
     }
 
-    async fn compare_streams(&mut self, mut streams: Streams) -> Result<(), Stop> {
+    async fn compare_streams(&mut self, mut streams: ReplicationStreams) -> Result<(), StopReason> {
         let (marks, [postgres, quorate]) = (std::mem::take(&mut streams.marks), &mut streams.consumers);
         let referenced = std::mem::take(&mut streams.referenced);
         let (command, last) = (&streams.command, marks.len() - 1);
@@ -267,11 +267,12 @@ fn publications(tables: &[Vec<Option<String>>], rng: &mut StdRng) -> Vec<String>
 async fn open_slot(server: &tokio_postgres::Config, prefix: &str, slot: &str) -> Result<Client, String> {
     let ((host, port), user) = (place(server)?, server.get_user().unwrap_or("postgres"));
     let address = format!("host={host} port={port} user={user} dbname={prefix}story sslmode=disable");
-    let mut config = Config::parse(&address, Defaults::POSTGRES, None)?.with_parameter("replication", "database");
+    let mut config =
+        Config::parse(&address, ConnectionDefaults::POSTGRES, None)?.with_parameter("replication", "database");
     if let Some(password) = server.get_password() {
         config = config.with_password(password.to_vec());
     }
-    let mut client = config.connect(&Tcp, &Runtime::real()).await.map_err(|error| error.to_string())?;
+    let mut client = config.connect(&TcpDialer, &Runtime::real()).await.map_err(|error| error.to_string())?;
     let create = format!("CREATE_REPLICATION_SLOT {slot} TEMPORARY LOGICAL pgoutput NOEXPORT_SNAPSHOT");
     client.query(&create).await.map_err(|error| format!("{create}: {error}"))?;
     Ok(client)
@@ -334,7 +335,7 @@ impl Reader {
 /// Quorate gives a table without an identity the identity FULL, where PostgreSQL sends only its inserts.
 fn with_identity(mut relation: Relation) -> Relation {
     if !relation.columns.iter().any(|column| column.is_key) {
-        relation.identity = Identity::Full;
+        relation.identity = ReplicaIdentity::Full;
         relation.columns.iter_mut().for_each(|column| column.is_key = true);
     }
     relation
@@ -361,7 +362,9 @@ fn line(relation: &Relation, change: &Change) -> Line {
         text.extend(tuple.map(|tuple| format!(" {label}{}", shown(relation, tuple, false))));
     }
     let key = match (relation.identity, old.map(OldRow::tuple).or(new)) {
-        (Identity::Default | Identity::Index, Some(row)) => format!("{table}{}", shown(relation, row, true)),
+        (ReplicaIdentity::Default | ReplicaIdentity::Index, Some(row)) => {
+            format!("{table}{}", shown(relation, row, true))
+        }
         _ => text.clone(),
     };
     Line { key, kind, text }

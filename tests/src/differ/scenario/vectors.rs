@@ -2,7 +2,7 @@
 //! The story must go on as it does without them, and the exact scan stands in for PostgreSQL's answer.
 
 use super::checks::{Relation, TABLES};
-use super::player::{Player, Stop};
+use super::player::{StopReason, StoryPlayer};
 
 /// The argument of the check that removes the indexes, which PostgreSQL could not load from a dump.
 pub(super) const REMOVED: &str = "removed";
@@ -11,9 +11,9 @@ pub(super) const REMOVED: &str = "removed";
 const KEY: &str = "ARRAY[pg_catalog.length(id::text), pg_catalog.ascii(id::text), pg_catalog.ascii(pg_catalog.reverse(id::text))]\
     ::vectors.vector(3)";
 
-impl Player<'_> {
+impl StoryPlayer<'_> {
     /// Gives each table an index unless it has one, and compares a search with the exact scan.
-    pub(super) async fn vectors(&mut self, argument: &str) -> Result<(), Stop> {
+    pub(super) async fn vectors(&mut self, argument: &str) -> Result<(), StopReason> {
         let quorate = self.observer.quorate.clone();
         if argument == REMOVED {
             quorate.rows("DROP SCHEMA IF EXISTS vectors CASCADE").await?;

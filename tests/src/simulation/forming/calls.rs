@@ -1,9 +1,9 @@
 //! Calls by secret between simulated machines. A request may be lost, outlive its caller, or arrive again seconds later.
 
-use super::site::Site;
+use super::site::FormingSite;
 use async_trait::async_trait;
 use bytes::Bytes;
-use quorate_net::secret::{CallError, Caller};
+use quorate_net::secret::{CallError, SecretClient};
 use rand::RngExt;
 use std::sync::Arc;
 use std::time::Duration;
@@ -18,8 +18,8 @@ pub(super) fn name(machine: usize) -> String {
 }
 
 /// The calls of one machine.
-pub(super) struct Line {
-    pub(super) site: Arc<Site>,
+pub(super) struct MachineCalls {
+    pub(super) site: Arc<FormingSite>,
     pub(super) from: usize,
 }
 
@@ -33,7 +33,7 @@ struct Fate {
 }
 
 #[async_trait]
-impl Caller for Line {
+impl SecretClient for MachineCalls {
     async fn call(&self, callee: &str, request: Bytes, deadline: Duration) -> Result<Bytes, CallError> {
         let (site, from) = (&self.site, self.from);
         let to = (0..site.machines()).find(|machine| name(*machine) == callee).ok_or(CallError::Unresolved)?;
@@ -59,7 +59,7 @@ impl Caller for Line {
     }
 }
 
-async fn deliver(site: Arc<Site>, (from, to): (usize, usize), request: Bytes, delay: Duration) -> Option<Bytes> {
+async fn deliver(site: Arc<FormingSite>, (from, to): (usize, usize), request: Bytes, delay: Duration) -> Option<Bytes> {
     sleep(delay).await;
     let (responder, runtime) = site.listener(to).filter(|_| !site.is_cut(from, to))?;
     // Only the kind is hashed, since keys are not drawn from the seed.

@@ -15,8 +15,8 @@ mod site;
 
 pub use script::{Event, Script};
 
-use super::{Plan, Report, World};
-use site::{Blow, Site};
+use super::{RunPlan, RunReport, World};
+use site::{FormingSite, MachineCrash};
 use std::collections::BTreeSet;
 use std::sync::Arc;
 use std::time::Duration;
@@ -24,7 +24,7 @@ use tokio::task::JoinSet;
 use tokio::time::{Instant, sleep, sleep_until, timeout};
 
 /// Virtual time that the healed machines may take to become one cluster.
-const PATIENCE: Duration = Duration::from_secs(120);
+const FORM_TIMEOUT: Duration = Duration::from_secs(120);
 /// Virtual time of the last init if a cluster is not owed.
 const LAST_CHANCE: Duration = Duration::from_secs(5);
 
@@ -32,7 +32,7 @@ const LAST_CHANCE: Duration = Duration::from_secs(5);
 ///
 /// # Errors
 /// The runtime cannot be made.
-pub fn play(script: &Script, plan: &Plan) -> std::io::Result<Report> {
+pub fn play(script: &Script, plan: &RunPlan) -> std::io::Result<RunReport> {
     let play_here = || {
         let runtime = tokio::runtime::Builder::new_current_thread().enable_time().start_paused(true).build()?;
         #[cfg(feature = "mutations")]
@@ -42,11 +42,11 @@ pub fn play(script: &Script, plan: &Plan) -> std::io::Result<Report> {
     std::thread::scope(|scope| scope.spawn(play_here).join()).unwrap_or_else(|panic| std::panic::resume_unwind(panic))
 }
 
-async fn drive(script: &Script, plan: &Plan) -> Report {
+async fn drive(script: &Script, plan: &RunPlan) -> RunReport {
     // The faults and the workload of a plan would change the settings of the nodes.
-    let plain = Plan { tells: plan.tells, ..Plan::of(plan.seed, "counter", 0, 0, &[]) };
-    let (world, began, mut report) = (World::unformed(&plain), Instant::now(), Report::default());
-    let (site, mut machines) = Site::open(world.clone(), script, plan.seed);
+    let plain = RunPlan { tells: plan.tells, ..RunPlan::of(plan.seed, "counter", 0, 0, &[]) };
+    let (world, began, mut report) = (World::unformed(&plain), Instant::now(), RunReport::default());
+    let (site, mut machines) = FormingSite::open(world.clone(), script, plan.seed);
     let mut passing = JoinSet::new();
     for (at, event) in &script.events {
         sleep_until(began + *at).await;
@@ -64,7 +64,7 @@ async fn drive(script: &Script, plan: &Plan) -> Report {
     }
     world.end().await;
     let trace = world.trace();
-    Report {
+    RunReport {
         virtual_time: began.elapsed(),
         messages: world.network().sent(),
         hash: trace.hash(),
@@ -73,11 +73,11 @@ async fn drive(script: &Script, plan: &Plan) -> Report {
     }
 }
 
-async fn happen(site: Arc<Site>, event: Event) {
+async fn happen(site: Arc<FormingSite>, event: Event) {
     match event {
         Event::Init { list_of, lasts } => drop(timeout(lasts, site.init(list_of, lasts)).await),
-        Event::Crash { machine, down } => site.strike(machine, Blow { down, loses_disk: false }).await,
-        Event::LoseDisk { machine, down } => site.strike(machine, Blow { down, loses_disk: true }).await,
+        Event::Crash { machine, down } => site.strike(machine, MachineCrash { down, loses_disk: false }).await,
+        Event::LoseDisk { machine, down } => site.strike(machine, MachineCrash { down, loses_disk: true }).await,
         Event::Cut { links, lasts } => {
             site.cut(&links, true);
             sleep(lasts).await;
@@ -86,16 +86,17 @@ async fn happen(site: Arc<Site>, event: Event) {
     }
 }
 
-async fn judge(site: &Arc<Site>) -> Result<(), String> {
+async fn judge(site: &Arc<FormingSite>) -> Result<(), String> {
     if !site.owes_a_cluster() {
         // This init may fail, but must not found a second cluster.
         drop(timeout(LAST_CHANCE * 2, site.init(0, LAST_CHANCE)).await);
         return Ok(());
     }
-    site.init(0, PATIENCE).await.map_err(|error| format!("the last init fails: {error}"))?;
-    let deadline = Instant::now() + PATIENCE;
+    site.init(0, FORM_TIMEOUT).await.map_err(|error| format!("the last init fails: {error}"))?;
+    let deadline = Instant::now() + FORM_TIMEOUT;
     loop {
-        let Err(why) = timeout(PATIENCE, check_cluster(site)).await.map_err(|_| "the cluster does not answer")? else {
+        let Err(why) = timeout(FORM_TIMEOUT, check_cluster(site)).await.map_err(|_| "the cluster does not answer")?
+        else {
             return Ok(());
         };
         if Instant::now() > deadline {
@@ -105,7 +106,7 @@ async fn judge(site: &Arc<Site>) -> Result<(), String> {
     }
 }
 
-async fn check_cluster(site: &Site) -> Result<(), String> {
+async fn check_cluster(site: &FormingSite) -> Result<(), String> {
     let ids = site.running_ids().ok_or("a machine has not joined")?;
     let (node, runtime) = site.world.running(ids[0] as usize - 1).ok_or("a node is down")?;
     let read = runtime.spawn(async move {

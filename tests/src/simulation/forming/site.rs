@@ -1,12 +1,12 @@
 //! The machines of a script. Each has a supervisor, which starts it again after every blow.
 
 use super::Script;
-use super::calls::{Line, name};
-use crate::simulation::{Weather, World};
+use super::calls::{MachineCalls, name};
+use crate::simulation::{LinkFaults, World};
 use parking_lot::Mutex;
 use quorate::node::{Forming, MemoryStorage};
-use quorate_net::secret::Responder;
-use quorate_net::{Process, Runtime};
+use quorate_net::secret::SecretServer;
+use quorate_net::{Runtime, SimulatedProcess};
 use rand::rngs::StdRng;
 use rand::{RngExt, SeedableRng};
 use std::sync::Arc;
@@ -17,15 +17,15 @@ use tokio::time::sleep;
 
 /// A crash of a machine.
 #[derive(Clone, Copy)]
-pub(super) struct Blow {
+pub(super) struct MachineCrash {
     pub(super) down: Duration,
     pub(super) loses_disk: bool,
 }
 
 /// A blow, and the notice that it is over.
-type Strike = (Blow, oneshot::Sender<()>);
+type Strike = (MachineCrash, oneshot::Sender<()>);
 
-pub(super) struct Site {
+pub(super) struct FormingSite {
     pub(super) world: Arc<World>,
     lists: Vec<Vec<usize>>,
     supervisors: Vec<mpsc::UnboundedSender<Strike>>,
@@ -53,12 +53,12 @@ struct Machine {
     files: Arc<MemoryStorage>,
     /// The id of the node that has run from this disk, if one has.
     id: Option<u64>,
-    listener: Option<(Arc<dyn Responder>, Runtime)>,
+    listener: Option<(Arc<dyn SecretServer>, Runtime)>,
 }
 
-impl Site {
+impl FormingSite {
     /// Starts the machines. They run as long as the tasks.
-    pub(super) fn open(world: Arc<World>, script: &Script, seed: u64) -> (Arc<Site>, JoinSet<()>) {
+    pub(super) fn open(world: Arc<World>, script: &Script, seed: u64) -> (Arc<FormingSite>, JoinSet<()>) {
         let (supervisors, inboxes): (Vec<_>, Vec<_>) = script.lists.iter().map(|_| mpsc::unbounded_channel()).unzip();
         let state = State {
             rng: StdRng::seed_from_u64(seed ^ 0x7369_7465),
@@ -72,7 +72,7 @@ impl Site {
             lost_ids: Vec::new(),
             is_founder_lost_early: false,
         };
-        let site = Arc::new(Site { world, lists: script.lists.clone(), supervisors, state: Mutex::new(state) });
+        let site = Arc::new(FormingSite { world, lists: script.lists.clone(), supervisors, state: Mutex::new(state) });
         let mut tasks = JoinSet::new();
         for (machine, strikes) in inboxes.into_iter().enumerate() {
             tasks.spawn(site.clone().supervise(machine, strikes));
@@ -90,7 +90,7 @@ impl Site {
         draw(&mut state.rng, state.unreliability)
     }
 
-    pub(super) fn listener(&self, machine: usize) -> Option<(Arc<dyn Responder>, Runtime)> {
+    pub(super) fn listener(&self, machine: usize) -> Option<(Arc<dyn SecretServer>, Runtime)> {
         self.state.lock().machines[machine].listener.clone()
     }
 
@@ -124,13 +124,13 @@ impl Site {
         let share = state.unreliability / 2.0;
         for ((one, from), (other, to)) in nodes().flat_map(|from| nodes().map(move |to| (from, to))) {
             let weather =
-                Weather { cut: state.is_cut(one, other), loss: share, duplicates: share, ..Weather::default() };
+                LinkFaults { cut: state.is_cut(one, other), loss: share, duplicates: share, ..LinkFaults::default() };
             self.world.network().set(from, to, |link| *link = weather);
         }
     }
 
     /// Returns when the machine starts again.
-    pub(super) async fn strike(&self, machine: usize, blow: Blow) {
+    pub(super) async fn strike(&self, machine: usize, blow: MachineCrash) {
         let (notice, over) = oneshot::channel();
         if self.supervisors[machine].send((blow, notice)).is_err() || over.await.is_err() {
             self.world.found(format!("the supervisor of m{machine} has ended"));
@@ -138,15 +138,15 @@ impl Site {
     }
 
     /// The protocol in a new process on the machine `from`, with the list of the machine `list_of`.
-    fn process(self: &Arc<Site>, from: usize, list_of: usize) -> (Forming, Process, Runtime) {
-        let process = Process::start();
+    fn process(self: &Arc<FormingSite>, from: usize, list_of: usize) -> (Forming, SimulatedProcess, Runtime) {
+        let process = SimulatedProcess::start();
         let runtime = Runtime::simulated(self.draw(|rng, _| rng.random()), process.clone());
         let names = self.lists[list_of].iter().copied().map(name).collect();
-        (Forming::new(names, Arc::new(Line { site: self.clone(), from }), runtime.clone()), process, runtime)
+        (Forming::new(names, Arc::new(MachineCalls { site: self.clone(), from }), runtime.clone()), process, runtime)
     }
 
     /// Runs an init with a password of its own.
-    pub(super) async fn init(self: &Arc<Site>, list_of: usize, wait: Duration) -> quorate::Result<()> {
+    pub(super) async fn init(self: &Arc<FormingSite>, list_of: usize, wait: Duration) -> quorate::Result<()> {
         let (forming, ..) = self.process(self.machines(), list_of);
         let number = {
             let mut state = self.state.lock();
@@ -164,7 +164,7 @@ impl Site {
         Ok(())
     }
 
-    async fn supervise(self: Arc<Site>, machine: usize, mut strikes: mpsc::UnboundedReceiver<Strike>) {
+    async fn supervise(self: Arc<FormingSite>, machine: usize, mut strikes: mpsc::UnboundedReceiver<Strike>) {
         loop {
             let (forming, process, runtime) = self.process(machine, machine);
             let Some((blow, notice)) = self.live(machine, forming, &runtime, &mut strikes).await else { return };
@@ -187,7 +187,7 @@ impl Site {
 
     /// Takes the steps of a start, and returns the blow that ends this life.
     async fn live(
-        self: &Arc<Site>,
+        self: &Arc<FormingSite>,
         machine: usize,
         forming: Forming,
         runtime: &Runtime,
@@ -207,7 +207,7 @@ impl Site {
     }
 
     /// Waits until the machine has an id. A second founder gets none, since the world has room for one cluster.
-    async fn wait(self: Arc<Site>, machine: usize, forming: Forming, runtime: Runtime) -> Option<u64> {
+    async fn wait(self: Arc<FormingSite>, machine: usize, forming: Forming, runtime: Runtime) -> Option<u64> {
         let files = self.state.lock().machines[machine].files.clone();
         let listen = |responder| self.state.lock().machines[machine].listener = Some((responder, runtime.clone()));
         let waited = forming.wait_simulated(files.clone(), name(machine), &listen).await;
@@ -221,7 +221,7 @@ impl Site {
         Some(id)
     }
 
-    async fn start_node(self: &Arc<Site>, machine: usize, id: u64, forming: Forming) -> Result<(), String> {
+    async fn start_node(self: &Arc<FormingSite>, machine: usize, id: u64, forming: Forming) -> Result<(), String> {
         {
             let mut state = self.state.lock();
             let is_new = state.machines[machine].id.is_none();

@@ -1,41 +1,41 @@
 //! Bugs in the log, the engine and what a crash leaves of them.
 
-use super::{Finder, Mutation};
+use super::{BugDetector, Mutation};
 
 pub(super) const BUGS: &[Mutation] = &[
     Mutation {
         name: "fsync-skipped",
         what: "log entries are acknowledged before they are durable",
-        finder: Finder::Seed { workload: "list-append", seed: 1, within: Some(200) },
+        finder: BugDetector::Seed { workload: "list-append", seed: 1, within: Some(200) },
     },
     Mutation {
         name: "ahead-of-fsync",
         what: "acknowledgements leave with what leaders say while entries that belong together are waited for",
-        finder: Finder::Seed { workload: "list-append", seed: 3, within: Some(200) },
+        finder: BugDetector::Seed { workload: "list-append", seed: 3, within: Some(200) },
     },
     Mutation {
         name: "applied-apart",
         what: "the applied index is written before the state, not with it",
-        finder: Finder::Seed { workload: "bank", seed: 1, within: Some(200) },
+        finder: BugDetector::Seed { workload: "bank", seed: 1, within: Some(200) },
     },
     Mutation {
         name: "checkpoint-unpersisted",
         what: "the log is truncated though the state is not durable",
-        finder: Finder::Seed { workload: "bank", seed: 1, within: Some(200) },
+        finder: BugDetector::Seed { workload: "bank", seed: 1, within: Some(200) },
     },
     Mutation {
         name: "fsync-failure-ignored",
         what: "a failed fsync is taken for a good one",
-        finder: Finder::Test("a_follower_whose_fsync_fails_acknowledges_nothing"),
+        finder: BugDetector::Test("a_follower_whose_fsync_fails_acknowledges_nothing"),
     },
     Mutation {
         name: "table-dropped",
         what: "a damaged table is dropped under the replicas that use it",
-        finder: Finder::Test("a_dropped_table_is_noticed"),
+        finder: BugDetector::Test("a_dropped_table_is_noticed"),
     },
     Mutation {
         name: "damaged-votes",
         what: "a damaged replica is emptied, and votes under its old id",
-        finder: Finder::Test("a_vote_from_an_emptied_replica_is_noticed"),
+        finder: BugDetector::Test("a_vote_from_an_emptied_replica_is_noticed"),
     },
 ];

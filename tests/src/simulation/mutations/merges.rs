@@ -1,24 +1,24 @@
 //! Bugs in the merging of ranges.
 
-use super::{Finder, Mutation};
+use super::{BugDetector, Mutation};
 
-const IN_TRANSACTIONS: Finder = Finder::Test("planted_bugs_of_merges_are_noticed");
+const IN_TRANSACTIONS: BugDetector = BugDetector::Test("planted_bugs_of_merges_are_noticed");
 
 pub(super) const BUGS: &[Mutation] = &[
     Mutation {
         name: "absorbed-twice",
         what: "a range that was absorbed is absorbed again after a split at its first key",
-        finder: Finder::Test("a_second_absorption_is_noticed"),
+        finder: BugDetector::Test("a_second_absorption_is_noticed"),
     },
     Mutation {
         name: "absorbed-over-replica",
         what: "a range absorbs keys while the replica that held them is still being deleted",
-        finder: Finder::Test("absorbing_before_the_replica_is_destroyed_is_noticed"),
+        finder: BugDetector::Test("absorbing_before_the_replica_is_destroyed_is_noticed"),
     },
     Mutation {
         name: "split-before-flush",
         what: "a merged range splits before all its members have flushed the merge",
-        finder: Finder::Test("a_split_before_the_flush_is_noticed"),
+        finder: BugDetector::Test("a_split_before_the_flush_is_noticed"),
     },
     Mutation {
         name: "range-id-reused",
@@ -27,7 +27,7 @@ pub(super) const BUGS: &[Mutation] = &[
     },
     Mutation {
         name: "merge-floor-low",
-        what: "a merged range takes writes below the promises of the range that it has absorbed",
+        what: "a merged range takes writes below the read timestamps of the range that it has absorbed",
         finder: IN_TRANSACTIONS,
     },
     Mutation {

@@ -1,7 +1,7 @@
 //! The bugs that can be planted ([`quorate_storage::mutation`]), and what finds each. Every area has a file.
 //!
 //! To add a bug, ask `planted("name")` at the line that guards against it, and list the name in the file of its area.
-//! Prefer [`Finder::Test`]: a seed is lost whenever the schedule of requests changes, and `simulate --pin` must find
+//! Prefer [`BugDetector::Test`]: a seed is lost whenever the schedule of requests changes, and `simulate --pin` must find
 //! another.
 
 mod commit;
@@ -22,7 +22,7 @@ mod sleep;
 mod sql;
 mod vectors;
 
-pub use pin::Pin;
+pub use pin::PinnedSeed;
 
 const AREAS: &[&[Mutation]] = &[
     commit::BUGS,
@@ -51,12 +51,12 @@ pub struct Mutation {
     /// The wrong behaviour, in words.
     pub what: &'static str,
     /// The check that notices the bug.
-    pub finder: Finder,
+    pub finder: BugDetector,
 }
 
 /// The check that notices a planted bug.
 #[derive(Clone, Copy, Debug)]
-pub enum Finder {
+pub enum BugDetector {
     /// A simulated run on 5 nodes, with 300 transactions and all faults.
     Seed {
         /// The name of the workload.

@@ -1,15 +1,15 @@
 //! Finds new seeds for planted bugs. After a change in the schedule of requests, many pinned seeds no longer find
 //! theirs.
 
-use super::{Finder, Mutation};
-use crate::simulation::fault::Kind;
-use crate::simulation::{Plan, run};
+use super::{BugDetector, Mutation};
+use crate::simulation::fault::FaultKind;
+use crate::simulation::{RunPlan, run};
 use std::io;
 use std::path::Path;
 
 /// The result of a search for a seed.
 #[derive(Clone, Debug, PartialEq, Eq)]
-pub enum Pin {
+pub enum PinnedSeed {
     /// The pinned seed still finds the bug.
     Holds(u64),
     /// This other seed does.
@@ -25,20 +25,20 @@ impl Mutation {
     ///
     /// # Errors
     /// A runtime cannot be made.
-    pub fn search(&self, most: u64) -> io::Result<Option<Pin>> {
-        let Finder::Seed { workload, seed: pinned, .. } = self.finder else { return Ok(None) };
+    pub fn search(&self, most: u64) -> io::Result<Option<PinnedSeed>> {
+        let BugDetector::Seed { workload, seed: pinned, .. } = self.finder else { return Ok(None) };
         for seed in pinned..=pinned.saturating_add(most) {
-            let plan = Plan::of(seed, workload, 5, 300, &Kind::ALL);
-            if run(&Plan { mutation: self.name, ..plan.clone() })?.violations.is_empty() {
+            let plan = RunPlan::of(seed, workload, 5, 300, &FaultKind::ALL);
+            if run(&RunPlan { mutation: self.name, ..plan.clone() })?.violations.is_empty() {
                 continue;
             }
             return Ok(Some(match run(&plan)?.violations {
-                violations if !violations.is_empty() => Pin::Violated(seed, violations),
-                _ if seed == pinned => Pin::Holds(seed),
-                _ => Pin::Moved(seed),
+                violations if !violations.is_empty() => PinnedSeed::Violated(seed, violations),
+                _ if seed == pinned => PinnedSeed::Holds(seed),
+                _ => PinnedSeed::Moved(seed),
             }));
         }
-        Ok(Some(Pin::Lost))
+        Ok(Some(PinnedSeed::Lost))
     }
 
     /// Writes `seed` into this bug's entry, in whichever source file of `folder` has it.

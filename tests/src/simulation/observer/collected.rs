@@ -12,10 +12,10 @@
 //! ```
 //! The witness compares every read with all versions that ever existed, so the collected ones are kept here.
 
-use super::MOST;
-use super::registers::Registers;
-use super::replicas::Replicas;
-use crate::simulation::State;
+use super::MAX_FINDINGS;
+use super::registers::ObservedRegisters;
+use super::replicas::ObservedReplicas;
+use crate::simulation::ClusterState;
 use bytes::Bytes;
 use quorate::sql::catalog::{Descriptor, IndexId};
 use quorate::sql::exec::catalog::store::descriptor_key;
@@ -24,13 +24,13 @@ use quorate_storage::keys::{CATALOG_PREFIX, END_PREFIX, unescape_terminated};
 use quorate_storage::{Keyspace, Op};
 use quorate_txn::api::RegisterState;
 use quorate_txn::mvcc::{decode_history, decode_newest, history_id, newest_id, piece};
-use quorate_txn::record::{FILL, Header, attempt_of_key};
+use quorate_txn::record::{FILL, RecordHeader, attempt_of_key};
 use quorate_txn::{Attempt, TxnId};
 use std::collections::{BTreeMap, BTreeSet};
 
 /// All versions and decisions that any node ever wrote.
 #[derive(Debug, Default)]
-pub(super) struct Collected {
+pub(super) struct CollectedWrites {
     versions: BTreeMap<Vec<u8>, BTreeMap<TxnId, Option<Bytes>>>,
     decisions: BTreeMap<Vec<u8>, (Attempt, Option<TxnId>)>,
     /// The IDs under which attempts have written rows in place, and those of them that are aborted.
@@ -43,9 +43,9 @@ pub(super) struct Collected {
     findings: Vec<String>,
 }
 
-impl Collected {
+impl CollectedWrites {
     /// Node `node` writes a batch, which `replicas` and `registers` have seen.
-    pub(super) fn writes(&mut self, node: u64, ops: &[Op], replicas: &Replicas, registers: &Registers) {
+    pub(super) fn writes(&mut self, node: u64, ops: &[Op], replicas: &ObservedReplicas, registers: &ObservedRegisters) {
         for (place, op) in ops.iter().enumerate() {
             let found = match op {
                 Op::Put { keyspace: Keyspace::Data, key, value } if is_ours(key) => self.newest(key, value),
@@ -68,7 +68,7 @@ impl Collected {
                 Op::Delete { keyspace: Keyspace::Record, key } => self.record_goes(node, key, replicas, registers),
                 _ => None,
             };
-            if self.findings.len() < MOST {
+            if self.findings.len() < MAX_FINDINGS {
                 self.findings.extend(found.map(|found| format!("n{node} {found}")));
             }
         }
@@ -82,7 +82,7 @@ impl Collected {
     }
 
     /// Adds the collected versions and decisions to the final state.
-    pub(super) fn complete(&self, state: &mut State) {
+    pub(super) fn complete(&self, state: &mut ClusterState) {
         for (key, id) in &self.gone {
             if let Some(value) = self.versions.get(key).and_then(|versions| versions.get(id)) {
                 state.version(key, *id, value.clone());
@@ -112,7 +112,7 @@ impl Collected {
             self.filled.insert(attempt, newest_id(value).ok()?);
         }
         let attempt = attempt_of_key(engine_key)?;
-        let core = Header::decode(value).ok()?.core;
+        let core = RecordHeader::decode(value).ok()?.core;
         if let Some(id) = self.filled.get(&attempt).filter(|_| core.state == RegisterState::Aborted)
             && self.aborted.insert(*id)
         {
@@ -126,7 +126,7 @@ impl Collected {
     }
 
     /// Whether a batch only deletes versions of indexes that the catalog no longer has.
-    pub(super) fn is_discard(&self, node: u64, ops: &[Op], replicas: &Replicas) -> bool {
+    pub(super) fn is_discard(&self, node: u64, ops: &[Op], replicas: &ObservedReplicas) -> bool {
         ops.iter().all(|op| match op {
             Op::Delete { keyspace: keyspace @ (Keyspace::Data | Keyspace::History | Keyspace::Values), key } => {
                 in_index(node, *keyspace, key, replicas).is_some_and(|(_, index, floor)| !self.is_listed(index, floor))
@@ -136,7 +136,7 @@ impl Collected {
     }
 
     /// Whether a key belongs to an index that may be freed; if so, its versions count as gone.
-    fn is_freed(&mut self, node: u64, keyspace: Keyspace, engine_key: &[u8], replicas: &Replicas) -> bool {
+    fn is_freed(&mut self, node: u64, keyspace: Keyspace, engine_key: &[u8], replicas: &ObservedReplicas) -> bool {
         let Some((key, (table, index), floor)) = in_index(node, keyspace, engine_key, replicas) else { return false };
         // An index that is being built has only versions above the floor, and an undo of one is no freeing.
         let versions = self.versions.get(&key).into_iter().flat_map(BTreeMap::keys).copied().collect::<Vec<TxnId>>();
@@ -160,7 +160,7 @@ impl Collected {
         })
     }
 
-    fn version_goes(&mut self, node: u64, engine_key: &[u8], replicas: &Replicas) -> Option<String> {
+    fn version_goes(&mut self, node: u64, engine_key: &[u8], replicas: &ObservedReplicas) -> Option<String> {
         let ((key, _), id) = (unescape_terminated(engine_key)?, history_id(engine_key).ok()?);
         let floor = replicas.floors(node, &key)?.0;
         self.gone.insert((key.clone(), id));
@@ -169,14 +169,20 @@ impl Collected {
         (!garbage).then(|| format!("deletes {} at {id}, which a read at {floor} sees", key.escape_ascii()))
     }
 
-    fn tombstone_goes(&mut self, node: u64, key: &[u8], replicas: &Replicas) -> Option<String> {
+    fn tombstone_goes(&mut self, node: u64, key: &[u8], replicas: &ObservedReplicas) -> Option<String> {
         let floor = replicas.floors(node, key)?.0;
         let (id, value) = self.versions.get(key)?.range(..=floor).next_back()?;
         self.gone.insert((key.to_vec(), *id));
         value.is_some().then(|| format!("deletes {} at {id}, which is no tombstone", key.escape_ascii()))
     }
 
-    fn record_goes(&mut self, node: u64, key: &[u8], replicas: &Replicas, registers: &Registers) -> Option<String> {
+    fn record_goes(
+        &mut self,
+        node: u64,
+        key: &[u8],
+        replicas: &ObservedReplicas,
+        registers: &ObservedRegisters,
+    ) -> Option<String> {
         let attempt = attempt_of_key(key)?;
         let floor = replicas.floors(node, &unescape_terminated(key)?.0)?.1;
         self.forgotten.insert(key.to_vec());
@@ -198,7 +204,7 @@ fn in_index(
     node: u64,
     keyspace: Keyspace,
     engine_key: &[u8],
-    replicas: &Replicas,
+    replicas: &ObservedReplicas,
 ) -> Option<(Vec<u8>, (u32, u32), TxnId)> {
     let older = unescape_terminated(engine_key).filter(|_| keyspace != Keyspace::Data);
     let key = older.map_or_else(|| engine_key.to_vec(), |(key, _)| key);

@@ -1,7 +1,7 @@
 //! Checks each message between nodes against the disks at the moment of sending.
 //!
 //! ```text
-//!   AppendReply{index}         the entry is durable on the sender's disk, or applied by an image
+//!   AppendReply{index}         the entry is durable on the sender's disk, or applied by a snapshot
 //!   VoteReply (granted)        the term is durable on the sender's disk
 //!   Vote, VoteReply (granted)  the sender does not say in public that it is in an earlier term
 //!   HeartbeatReply{granted}    the bound is durable on the sender's disk
@@ -11,7 +11,7 @@
 //!   an oracle's answer         its commit IDs were never given out before
 //! ```
 
-use super::{ClusterObserver, MOST};
+use super::{ClusterObserver, MAX_FINDINGS};
 use crate::simulation::disk::Disk;
 use bytes::Bytes;
 use parking_lot::Mutex;
@@ -19,8 +19,8 @@ use quorate_net::{Message, PeerId, codec};
 use quorate_storage::range::local::FIRST_INDEX;
 use quorate_storage::store::{RaftBody, RaftMessage};
 use quorate_storage::{NodeId, RangeId, ReplicaRole, StoreHandle};
-use quorate_txn::oracle::{Allocation, Ask};
-use quorate_txn::service::{Answer, kind};
+use quorate_txn::oracle::{IdAllocation, IdRequest};
+use quorate_txn::service::{ServiceAnswer, kind};
 use std::collections::BTreeMap;
 use std::sync::Arc;
 
@@ -83,9 +83,9 @@ impl MessageObserver {
         if question.kind != kind::ORACLE {
             return;
         }
-        let ask = codec::decode::<Ask>(&question.payload, question.payload.len() + 1);
-        let answer = codec::decode::<Answer<Allocation>>(answer, answer.len() + 1);
-        if let (Ok(ask), Ok(Answer::Done(given))) = (ask, answer) {
+        let ask = codec::decode::<IdRequest>(&question.payload, question.payload.len() + 1);
+        let answer = codec::decode::<ServiceAnswer<IdAllocation>>(answer, answer.len() + 1);
+        if let (Ok(ask), Ok(ServiceAnswer::Done(given))) = (ask, answer) {
             self.state.lock().gives(from.0, &ask, &given);
         }
     }
@@ -99,7 +99,7 @@ impl MessageObserver {
 
 impl State {
     fn found(&mut self, finding: String) {
-        if self.findings.len() < MOST {
+        if self.findings.len() < MAX_FINDINGS {
             self.findings.push(finding);
         }
     }
@@ -203,7 +203,7 @@ impl State {
         }
     }
 
-    fn gives(&mut self, from: u64, ask: &Ask, given: &Allocation) {
+    fn gives(&mut self, from: u64, ask: &IdRequest, given: &IdAllocation) {
         let count = if ask.catalog { 1 } else { u64::from(ask.commits) };
         let (first, end) = (given.first_commit.0, given.first_commit.0 + count);
         if count == 0 {
@@ -249,7 +249,7 @@ mod tests {
     use super::*;
     use crate::simulation::Trace;
     use quorate_storage::log::{Entry, GroupAppend, HardState, LogBatch};
-    use quorate_storage::range::local::{Position, put_applied, put_descriptor, put_tombstone};
+    use quorate_storage::range::local::{RaftPosition, put_applied, put_descriptor, put_tombstone};
     use quorate_storage::range::{RangeDescriptor, ReplicaDescriptor};
     use quorate_storage::{ReplicaId, Span};
     use quorate_txn::TxnId;
@@ -273,7 +273,7 @@ mod tests {
         };
         let disks: Vec<Disk> = (1..=3).map(|node| Disk::new(node, node, observer.clone())).collect();
         for disk in &disks {
-            let ops = vec![put_descriptor(&descriptor), put_applied(RANGE, Position::FIRST)];
+            let ops = vec![put_descriptor(&descriptor), put_applied(RANGE, RaftPosition::FIRST)];
             disk.engine().write(ops).unwrap();
             message_observer.joins(disk.clone());
         }
@@ -396,15 +396,15 @@ mod tests {
     fn no_id_is_given_out_twice() {
         let (message_observer, _) = cluster();
         let give = |commits, first| {
-            let payload = codec::encode(&Ask { commits, ..Ask::default() });
-            let given = Allocation {
+            let payload = codec::encode(&IdRequest { commits, ..IdRequest::default() });
+            let given = IdAllocation {
                 read_id: TxnId(first - 1),
                 first_commit: TxnId(first),
                 catalog_id: TxnId(0),
                 witness: None,
             };
             let question = Message { kind: kind::ORACLE, payload: payload.into() };
-            message_observer.answers(PeerId(1), &question, &codec::encode(&Answer::Done(given)).into());
+            message_observer.answers(PeerId(1), &question, &codec::encode(&ServiceAnswer::Done(given)).into());
             message_observer.take()
         };
         assert_eq!(give(3, 10), Vec::<String>::new());

@@ -9,17 +9,17 @@
 //!                            removed replicas are silent; no ID is given out twice               (durability)
 //! ```
 //! The final state would reveal most of these violations too, but not their time and cause, and not those that happen
-//! to do no harm. Promises to reads need no observer: the witness compares every read with the final state.
+//! to do no harm. Read timestamps need no observer: the witness compares every read with the final state.
 
 mod collected;
 mod messages;
 mod registers;
 mod replicas;
 
-use self::collected::Collected;
-use self::registers::Registers;
-use self::replicas::Replicas;
-use super::State;
+use self::collected::CollectedWrites;
+use self::registers::ObservedRegisters;
+use self::replicas::ObservedReplicas;
+use super::ClusterState;
 use super::trace::Trace;
 pub use messages::MessageObserver;
 use parking_lot::Mutex;
@@ -27,15 +27,15 @@ use quorate_storage::Op;
 use quorate_storage::engine::MemoryEngine;
 
 /// Maximum number of findings of one part.
-const MOST: usize = 20;
+const MAX_FINDINGS: usize = 20;
 
 /// Observes the writes to the engines of a world.
 #[derive(Debug)]
 pub struct ClusterObserver {
     trace: Trace,
-    registers: Mutex<Registers>,
-    replicas: Mutex<Replicas>,
-    collected: Mutex<Collected>,
+    registers: Mutex<ObservedRegisters>,
+    replicas: Mutex<ObservedReplicas>,
+    collected: Mutex<CollectedWrites>,
 }
 
 impl ClusterObserver {
@@ -65,7 +65,7 @@ impl ClusterObserver {
     }
 
     /// Adds the collected versions and decisions to the final state.
-    pub fn complete(&self, state: &mut State) {
+    pub fn complete(&self, state: &mut ClusterState) {
         self.collected.lock().complete(state);
     }
 

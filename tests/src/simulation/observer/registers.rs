@@ -10,18 +10,18 @@
 //!                 after ABORT
 //! ```
 
-use super::MOST;
+use super::MAX_FINDINGS;
 use quorate_storage::keys::{ARBITER_PREFIX, unescape_terminated};
 use quorate_storage::{Keyspace, Op};
 use quorate_txn::api::{RecordKey, RegisterState};
-use quorate_txn::commit::{Core, is_wide, quorum};
-use quorate_txn::record::{self, Header, Plan, attempt_of_key};
+use quorate_txn::commit::{RegisterCore, is_wide, quorum};
+use quorate_txn::record::{self, RecordHeader, RecordPlan, attempt_of_key};
 use quorate_txn::{Attempt, Ballot, TxnId};
 use std::collections::{BTreeMap, BTreeSet};
 
 /// All attempts.
 #[derive(Debug, Default)]
-pub(super) struct Registers {
+pub(super) struct ObservedRegisters {
     attempts: BTreeMap<Attempt, Seen>,
     findings: Vec<String>,
 }
@@ -30,12 +30,12 @@ pub(super) struct Registers {
 #[derive(Debug, Default)]
 struct Seen {
     /// Changes of each register, by the engine key of its header.
-    registers: BTreeMap<Vec<u8>, BTreeMap<u64, Core>>,
+    registers: BTreeMap<Vec<u8>, BTreeMap<u64, RegisterCore>>,
     participants: BTreeSet<Vec<u8>>,
     acceptors: BTreeSet<Vec<u8>>,
     /// The commit ID of the first vote on path FAST.
     fast: Option<TxnId>,
-    outcome: Option<Core>,
+    outcome: Option<RegisterCore>,
 }
 
 fn puts(ops: &[Op]) -> impl Iterator<Item = (&[u8], &[u8])> {
@@ -45,7 +45,7 @@ fn puts(ops: &[Op]) -> impl Iterator<Item = (&[u8], &[u8])> {
     })
 }
 
-impl Registers {
+impl ObservedRegisters {
     /// Checks a batch before it is written, and describes the register changes that no replica has made before.
     pub(super) fn writes(&mut self, ops: &[Op]) -> Vec<String> {
         // Plans first: a header may come before its plan in one batch.
@@ -73,7 +73,7 @@ impl Registers {
 
     fn plan(&mut self, key: &[u8], value: &[u8]) {
         let Some((&record::PLAN, header_key)) = key.split_last() else { return };
-        let (Some(attempt), Ok(plan)) = (attempt_of_key(header_key), Plan::decode(value)) else { return };
+        let (Some(attempt), Ok(plan)) = (attempt_of_key(header_key), RecordPlan::decode(value)) else { return };
         let header_key = |part_key| record::header_key(&RecordKey { part_key, attempt });
         let seen = self.attempts.entry(attempt).or_default();
         seen.participants.extend(plan.participants.into_iter().map(header_key));
@@ -82,7 +82,7 @@ impl Registers {
 
     fn header(&mut self, key: &[u8], value: &[u8]) -> Option<String> {
         let attempt = attempt_of_key(key)?;
-        let Ok(header) = Header::decode(value) else {
+        let Ok(header) = RecordHeader::decode(value) else {
             self.findings.push(format!("a register of attempt {attempt} that cannot be read"));
             return None;
         };
@@ -90,7 +90,7 @@ impl Registers {
         let known = seen.registers.get(key).map_or(0, BTreeMap::len);
         let found = seen.change(key, &header);
         let changed = seen.registers.get(key).map_or(0, BTreeMap::len) > known;
-        let room = MOST.saturating_sub(self.findings.len());
+        let room = MAX_FINDINGS.saturating_sub(self.findings.len());
         self.findings.extend(found.into_iter().take(room).map(|found| format!("attempt {attempt}: {found}")));
         let part_key = unescape_terminated(key).map(|(part_key, _)| part_key).unwrap_or_default();
         changed.then(|| format!("{attempt} at {}: {:?}", part_key.escape_ascii(), header.core))
@@ -98,7 +98,7 @@ impl Registers {
 }
 
 impl Seen {
-    fn change(&mut self, key: &[u8], header: &Header) -> Vec<String> {
+    fn change(&mut self, key: &[u8], header: &RecordHeader) -> Vec<String> {
         let (seq, core) = (header.seq, header.core);
         let mut found = Vec::new();
         let register = self.registers.entry(key.to_vec()).or_default();
@@ -146,7 +146,7 @@ impl Seen {
     }
 
     /// Describes the violation if the votes so far do not justify this outcome.
-    fn unfounded(&self, outcome: Core) -> Option<String> {
+    fn unfounded(&self, outcome: RegisterCore) -> Option<String> {
         if let Some(commit_id) = self.fast {
             let fine = match outcome.state {
                 RegisterState::Committed => outcome.commit_id == commit_id && self.all_voted(),
@@ -206,16 +206,16 @@ mod tests {
         let ballot = Ballot { round, terminator: (0, 0) };
         let commit_id = if matches!(state, PreCommit | Committed) { TxnId(70) } else { TxnId(0) };
         let accepted = if matches!(state, PreCommit | PreAbort) { ballot } else { Ballot::default() };
-        let core = Core { state, promised: ballot, accepted, commit_id, ..Core::default() };
-        put(record::header_key(&record(part)), Header::decided(seq, core).encode())
+        let core = RegisterCore { state, promised: ballot, accepted, commit_id, ..RegisterCore::default() };
+        put(record::header_key(&record(part)), RecordHeader::decided(seq, core).encode())
     }
 
     /// Three participants vote yes.
-    fn voted_all() -> Registers {
-        let mut seen = Registers::default();
+    fn voted_all() -> ObservedRegisters {
+        let mut seen = ObservedRegisters::default();
         let parts: Vec<Vec<u8>> = (0..3).map(|part| vec![part]).collect();
         for part in 0..3 {
-            let plan = Plan { participants: parts.clone(), acceptors: parts.clone(), ..Plan::default() };
+            let plan = RecordPlan { participants: parts.clone(), acceptors: parts.clone(), ..RecordPlan::default() };
             seen.writes(&[header(part, 1, Prepared, 0), put(record::plan_key(&record(part)), plan.encode())]);
         }
         seen
@@ -243,7 +243,7 @@ mod tests {
         assert_eq!(after(&again), Vec::<String>::new(), "replicas and restarts repeat what was");
         let abort = [header(0, 2, PreAbort, 4), header(1, 2, PreAbort, 4), header(2, 2, Aborted, 0)];
         assert_eq!(after(&abort), Vec::<String>::new());
-        let mut refused = Registers::default();
+        let mut refused = ObservedRegisters::default();
         refused.writes(&[header(0, 1, Aborted, 0)]);
         assert_eq!(refused.take(), Vec::<String>::new());
     }
@@ -259,14 +259,14 @@ mod tests {
     /// A vote of one of two participants on path FAST.
     fn fast(part: u8, commit_id: u64) -> [Op; 2] {
         let participants = vec![vec![0], vec![1]];
-        let core = Core { state: Prepared, commit_id: TxnId(commit_id), ..Core::default() };
-        let vote = put(record::header_key(&record(part)), Header::decided(1, core).encode());
-        let plan = Plan { participants, ..Plan::default() };
+        let core = RegisterCore { state: Prepared, commit_id: TxnId(commit_id), ..RegisterCore::default() };
+        let vote = put(record::header_key(&record(part)), RecordHeader::decided(1, core).encode());
+        let plan = RecordPlan { participants, ..RecordPlan::default() };
         [vote, put(record::plan_key(&record(part)), plan.encode())]
     }
 
     fn fast_history(steps: &[&[Op]]) -> Vec<String> {
-        let mut seen = Registers::default();
+        let mut seen = ObservedRegisters::default();
         for ops in steps {
             seen.writes(ops);
         }

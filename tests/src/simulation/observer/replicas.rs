@@ -2,13 +2,13 @@
 //!
 //! ```text
 //!   a batch with data of a range     also moves the applied position of that range, or the data lies in a span that is
-//!                                    marked as unfinished (an image is taken in, a replica is deleted)
+//!                                    marked as unfinished (a snapshot is taken in, a replica is deleted)
 //!   a commit of path ONE             lies above the floor of its range
 //!   a descriptor                     is the same wherever it has the same generation and configuration
 //!   the newest descriptors           do not overlap: for each key there is one range
 //! ```
 
-use super::MOST;
+use super::MAX_FINDINGS;
 use quorate_storage::engine::MemoryEngine;
 use quorate_storage::keys::{local_key, unescape_terminated};
 use quorate_storage::range::local::{self, LocalState};
@@ -16,14 +16,14 @@ use quorate_storage::range::merge::SEALED;
 use quorate_storage::{Engine, Error, Keyspace, Op, RangeDescriptor, RangeId, Span};
 use quorate_txn::api::RegisterState;
 use quorate_txn::participant::{ATTEMPT_FLOOR, FLOOR, HISTORY_FLOOR};
-use quorate_txn::record::Header;
+use quorate_txn::record::RecordHeader;
 use quorate_txn::{TxnId, record};
 use std::collections::{BTreeMap, BTreeSet};
 use std::ops::Bound::{self, Excluded, Included, Unbounded};
 
 /// All replicas of all disks.
 #[derive(Debug, Default)]
-pub(super) struct Replicas {
+pub(super) struct ObservedReplicas {
     nodes: BTreeMap<u64, OnDisk>,
     /// The newest descriptor of each range that any node has written.
     newest: BTreeMap<RangeId, RangeDescriptor>,
@@ -41,7 +41,7 @@ pub(super) struct Replicas {
 /// The ranges on one disk.
 #[derive(Debug, Default)]
 struct OnDisk {
-    ranges: BTreeMap<RangeId, Here>,
+    ranges: BTreeMap<RangeId, LocalReplica>,
     /// The ranges with a descriptor, by first key.
     starts: BTreeMap<Vec<u8>, RangeId>,
     /// Spans that are marked as unfinished.
@@ -50,7 +50,7 @@ struct OnDisk {
 
 impl OnDisk {
     /// Changes a range, and the indexes with it.
-    fn change<T>(&mut self, range: RangeId, change: impl FnOnce(&mut Here) -> T) -> T {
+    fn change<T>(&mut self, range: RangeId, change: impl FnOnce(&mut LocalReplica) -> T) -> T {
         let here = self.ranges.entry(range).or_default();
         if let Some(descriptor) = &here.local.descriptor {
             self.starts.remove(&descriptor.span.start);
@@ -62,7 +62,7 @@ impl OnDisk {
         result
     }
 
-    fn owner(&self, key: &[u8]) -> Option<(RangeId, &Here)> {
+    fn owner(&self, key: &[u8]) -> Option<(RangeId, &LocalReplica)> {
         let (range, here) = self.ranges.get_key_value(last_starting(&self.starts, Included(key))?)?;
         here.local.descriptor.as_ref()?.span.contains(key).then_some((*range, here))
     }
@@ -78,16 +78,16 @@ fn last_starting<'a>(starts: &'a BTreeMap<Vec<u8>, RangeId>, limit: Bound<&[u8]>
 
 /// A range on one disk.
 #[derive(Debug, Default)]
-pub(super) struct Here {
+pub(super) struct LocalReplica {
     pub(super) local: LocalState,
     floor: TxnId,
     /// The history floor and the attempt floor.
     collected: (TxnId, TxnId),
 }
 
-impl Replicas {
+impl ObservedReplicas {
     /// The history floor and attempt floor of the range that holds `key` on a node. `None` while the replica is
-    /// incomplete, because an image is being installed or the replica is being deleted.
+    /// incomplete, because a snapshot is being installed or the replica is being deleted.
     pub(super) fn floors(&self, node: u64, key: &[u8]) -> Option<(TxnId, TxnId)> {
         let here = self.nodes.get(&node)?;
         let (_, owner) = here.owner(key).filter(|_| !here.is_marked(key))?;
@@ -102,7 +102,7 @@ impl Replicas {
     }
 
     /// The state of a range on node `node`.
-    pub(super) fn here(&self, node: u64, range: RangeId) -> Option<&Here> {
+    pub(super) fn here(&self, node: u64, range: RangeId) -> Option<&LocalReplica> {
         self.nodes.get(&node)?.ranges.get(&range)
     }
 
@@ -147,7 +147,7 @@ impl Replicas {
             found.push(format!("n{node} writes {stray} without the position that covers it"));
         }
         found.extend(self.learn(node, descriptors));
-        let room = MOST.saturating_sub(self.findings.len());
+        let room = MAX_FINDINGS.saturating_sub(self.findings.len());
         self.findings.extend(found.into_iter().take(room));
     }
 
@@ -176,7 +176,7 @@ impl Replicas {
     }
 
     /// Takes the sealed ranges out that `merged` has absorbed. Any other range in its span is found by
-    /// [`Replicas::overlap`].
+    /// [`ObservedReplicas::overlap`].
     fn absorb(&mut self, merged: &RangeDescriptor) {
         let inside = self.starts.range(merged.span.start.clone()..merged.span.end.clone()).map(|(_, range)| *range);
         let is_absorbed = |range: &RangeId| self.sealed.contains(range) && merged.supersedes(&self.newest[range]);
@@ -202,7 +202,7 @@ fn left(engine: &MemoryEngine) -> Result<OnDisk, Error> {
     for (range, local) in local::load_all(engine)? {
         let floor = |suffix| Ok::<_, Error>(id(engine.get(Keyspace::Local, &local_key(range, suffix))?.as_deref()));
         let collected = (floor(HISTORY_FLOOR)?, floor(ATTEMPT_FLOOR)?);
-        let found = Here { local, floor: floor(FLOOR)?, collected };
+        let found = LocalReplica { local, floor: floor(FLOOR)?, collected };
         ranges.change(range, |here| *here = found);
     }
     Ok(ranges)
@@ -238,7 +238,7 @@ fn user_key(keyspace: Keyspace, key: &[u8]) -> Option<Vec<u8>> {
 /// unfinished.
 fn beside_their_position(here: &OnDisk, ops: &[Op]) -> Option<String> {
     let applied = |range: RangeId| {
-        let key = local::put_applied(range, local::Position::default());
+        let key = local::put_applied(range, local::RaftPosition::default());
         let (_, applied, _) = parts(&key);
         ops.iter().filter_map(local).any(|(key, value)| key == applied && value.is_some())
     };
@@ -259,7 +259,7 @@ fn beside_their_position(here: &OnDisk, ops: &[Op]) -> Option<String> {
 fn commits_below_floor(here: &OnDisk, op: &Op) -> Option<String> {
     let Op::Put { keyspace: Keyspace::Record, key, value } = op else { return None };
     record::attempt_of_key(key)?;
-    let header = Header::decode(value).ok()?;
+    let header = RecordHeader::decode(value).ok()?;
     let commits = header.core.state == RegisterState::Committed || header.core.is_fast();
     if header.seq != 1 || !commits {
         return None;
@@ -273,10 +273,10 @@ fn commits_below_floor(here: &OnDisk, op: &Op) -> Option<String> {
 mod tests {
     use super::*;
     use quorate_storage::ReplicaId;
-    use quorate_storage::range::local::{Position, put_applied, put_descriptor, put_floor, put_unfinished};
+    use quorate_storage::range::local::{RaftPosition, put_applied, put_descriptor, put_floor, put_unfinished};
     use quorate_txn::Attempt;
     use quorate_txn::api::RecordKey;
-    use quorate_txn::commit::Core;
+    use quorate_txn::commit::RegisterCore;
 
     fn descriptor(range: u64, start: &str, end: &str, generation: u64) -> RangeDescriptor {
         RangeDescriptor {
@@ -290,7 +290,7 @@ mod tests {
     }
 
     fn applied(range: u64, index: u64) -> Op {
-        put_applied(RangeId(range), Position { index, term: 6 })
+        put_applied(RangeId(range), RaftPosition { index, term: 6 })
     }
 
     fn data(key: &str) -> Op {
@@ -298,8 +298,8 @@ mod tests {
     }
 
     /// One range of `a` to `z` with floor 50 on node 1.
-    fn one() -> Replicas {
-        let mut replicas = Replicas::default();
+    fn one() -> ObservedReplicas {
+        let mut replicas = ObservedReplicas::default();
         let floor = put_floor(RangeId(4), FLOOR, 50_u64.to_be_bytes().to_vec());
         replicas.writes(1, &[put_descriptor(&descriptor(4, "a", "z", 1)), applied(4, 10), floor]);
         assert_eq!(replicas.findings, Vec::<String>::new());
@@ -331,8 +331,9 @@ mod tests {
                 part_key: b"k".to_vec(),
                 attempt: Attempt { gateway: 1, incarnation: 1, counter: 1, birth: TxnId(1) },
             };
-            let core = Core { state: RegisterState::Committed, commit_id: TxnId(id), ..Core::default() };
-            let value = Header::decided(1, core).encode();
+            let core =
+                RegisterCore { state: RegisterState::Committed, commit_id: TxnId(id), ..RegisterCore::default() };
+            let value = RecordHeader::decided(1, core).encode();
             [Op::Put { keyspace: Keyspace::Record, key: record::header_key(&record), value }, applied(4, 11)]
         };
         finds(&commit(50), "whose floor is");

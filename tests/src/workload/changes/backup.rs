@@ -4,8 +4,8 @@
 //! The expected states are those that the feed has noted, which the workload of the feed compares with AS OF. Restored
 //! tables are ordinary tables, so the feed and the backup follow them too.
 
-use super::copy::{self, Tables};
-use super::{Changes, Client, Workload};
+use super::copy::{self, TableContents};
+use super::{ChangesWorkload, Client, Workload};
 use crate::workload::is_unexplained;
 use parking_lot::Mutex;
 use quorate_bench::target::{Connection, Target, TargetError};
@@ -24,31 +24,31 @@ const TICKET: &str = "INSERT INTO ticket SELECT max(nextval('ticket_id_seq')) FR
 const LAST_RESTORED: usize = 8;
 
 /// The workload.
-pub struct Backup {
-    changes: Changes,
+pub struct BackupWorkload {
+    changes: ChangesWorkload,
     folder: PathBuf,
-    states: Mutex<BTreeMap<i64, Tables>>,
+    states: Mutex<BTreeMap<i64, TableContents>>,
 }
 
-impl Default for Backup {
+impl Default for BackupWorkload {
     /// The path is part of messages between nodes, and so of the trace. It therefore has a fixed length, and
     /// consecutive runs get the same one.
-    fn default() -> Backup {
+    fn default() -> BackupWorkload {
         let memory = Path::new("/dev/shm");
         let parent = if memory.is_dir() { memory.to_owned() } else { std::env::temp_dir() };
         let mut folders = (0..10_000).map(|number| parent.join(format!("quorate-simulated-{number:04}")));
         let folder = folders.find(|folder| std::fs::create_dir(folder).is_ok()).unwrap_or_default();
-        Backup { changes: Changes::default(), folder, states: Mutex::default() }
+        BackupWorkload { changes: ChangesWorkload::default(), folder, states: Mutex::default() }
     }
 }
 
-impl Drop for Backup {
+impl Drop for BackupWorkload {
     fn drop(&mut self) {
         drop(std::fs::remove_dir_all(&self.folder));
     }
 }
 
-impl Backup {
+impl BackupWorkload {
     fn found(&self, finding: String) {
         self.changes.state.lock().found.push(finding);
     }
@@ -115,14 +115,14 @@ impl Backup {
     }
 
     async fn restore_any(&self, client: &mut Client) -> Result<(), TargetError> {
-        let changed = self.changed(&Backup::windows(client.sql()?).await?);
+        let changed = self.changed(&BackupWorkload::windows(client.sql()?).await?);
         let Some((id, table)) = changed.get(client.rng.random_range(0..changed.len().max(1))) else { return Ok(()) };
         self.restore(client.sql()?, *id, table).await
     }
 }
 
 #[async_trait::async_trait]
-impl Workload for Backup {
+impl Workload for BackupWorkload {
     async fn set_up(&self, target: &dyn Target) -> Result<(), TargetError> {
         self.changes.set_up(target).await?;
         let mut connection = target.connect(0).await?;
@@ -177,7 +177,7 @@ impl Workload for Backup {
 
     async fn check(&self, target: &dyn Target) -> Result<Vec<String>, TargetError> {
         let mut connection = target.connect(0).await?;
-        let windows = Backup::windows(connection.as_mut()).await?;
+        let windows = BackupWorkload::windows(connection.as_mut()).await?;
         if windows.windows(2).any(|pair| pair[0].1 < pair[1].0) {
             let listed = connection.query("SHOW BACKUPS IN s").await?;
             self.found(format!("the continuous backup has a gap: {listed:?}"));

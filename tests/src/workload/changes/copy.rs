@@ -6,14 +6,14 @@ use serde_json::{Map, Value};
 use std::collections::BTreeMap;
 
 /// Strings beyond this length are compared by their length.
-const LONG: usize = 100;
+const MAX_COMPARED_LENGTH: usize = 100;
 
 /// The rows of each table as JSON, sorted.
-pub type Tables = BTreeMap<String, Vec<String>>;
+pub type TableContents = BTreeMap<String, Vec<String>>;
 
 /// One row of `quorate.changes`.
 #[derive(Clone, Debug, PartialEq, Eq)]
-pub struct Event {
+pub struct ChangeEvent {
     pub id: i64,
     table: String,
     op: String,
@@ -24,14 +24,14 @@ pub struct Event {
 
 /// The rows of each table by key.
 #[derive(Default)]
-pub struct Replica(BTreeMap<String, BTreeMap<String, Value>>);
+pub struct RebuiltTables(BTreeMap<String, BTreeMap<String, Value>>);
 
 fn document(text: &str) -> Value {
     let mut document = serde_json::from_str(text).unwrap_or(Value::Null);
     if let Value::Object(fields) = &mut document {
         fields.sort_keys();
         for value in fields.values_mut() {
-            if let Some(length) = value.as_str().map(str::len).filter(|length| *length > LONG) {
+            if let Some(length) = value.as_str().map(str::len).filter(|length| *length > MAX_COMPARED_LENGTH) {
                 *value = format!("{length} bytes").into();
             }
         }
@@ -40,7 +40,7 @@ fn document(text: &str) -> Value {
 }
 
 /// The events of `(after, upto]`.
-pub async fn events(connection: &mut dyn Connection, after: i64, upto: i64) -> Result<Vec<Event>, TargetError> {
+pub async fn events(connection: &mut dyn Connection, after: i64, upto: i64) -> Result<Vec<ChangeEvent>, TargetError> {
     let sql = format!(
         "SELECT commit_id, table_name, op, coalesce(key::text, ''), coalesce(old::text, ''), coalesce(new::text, '') \
          FROM quorate.changes({after}, {upto})"
@@ -48,7 +48,7 @@ pub async fn events(connection: &mut dyn Connection, after: i64, upto: i64) -> R
     let mut events = Vec::new();
     for row in connection.query(&sql).await? {
         let [table, op, key] = [1, 2, 3].map(|place| row[place].text().to_owned());
-        events.push(Event {
+        events.push(ChangeEvent {
             id: row[0].int(),
             table,
             op,
@@ -61,9 +61,9 @@ pub async fn events(connection: &mut dyn Connection, after: i64, upto: i64) -> R
 }
 
 /// The tables of the schema `public` as of an ID.
-pub async fn as_of(connection: &mut dyn Connection, id: i64) -> Result<Tables, TargetError> {
+pub async fn as_of(connection: &mut dyn Connection, id: i64) -> Result<TableContents, TargetError> {
     connection.batch(&format!("BEGIN AS OF SYSTEM TIME {id}")).await?;
-    let mut tables = Tables::new();
+    let mut tables = TableContents::new();
     for name in connection.query("SELECT tablename::text FROM pg_tables WHERE schemaname = 'public'").await? {
         tables.insert(name[0].text().to_owned(), rows(connection, name[0].text()).await?);
     }
@@ -79,9 +79,9 @@ pub async fn rows(connection: &mut dyn Connection, table: &str) -> Result<Vec<St
     Ok(rows)
 }
 
-impl Replica {
+impl RebuiltTables {
     /// Applies an event; `false` if it contradicts the copy.
-    pub fn apply(&mut self, Event { table, op, key, old, new, .. }: &Event) -> bool {
+    pub fn apply(&mut self, ChangeEvent { table, op, key, old, new, .. }: &ChangeEvent) -> bool {
         match op.as_str() {
             "create" => self.0.insert(table.clone(), BTreeMap::new()).is_none(),
             "drop" => self.0.remove(table).is_some(),
@@ -99,7 +99,7 @@ impl Replica {
         }
     }
 
-    pub fn tables(&self) -> Tables {
+    pub fn tables(&self) -> TableContents {
         let sorted = |rows: &BTreeMap<String, Value>| {
             let mut rows: Vec<String> = rows.values().map(Value::to_string).collect();
             rows.sort_unstable();

@@ -9,9 +9,9 @@
 mod backup;
 mod copy;
 
-pub use backup::Backup;
+pub use backup::BackupWorkload;
 
-use self::copy::{Event, Replica, Tables};
+use self::copy::{ChangeEvent, RebuiltTables, TableContents};
 use super::{Client, Workload, split_at};
 use parking_lot::Mutex;
 use quorate_bench::target::{Connection, Isolation, Target, TargetError};
@@ -23,7 +23,7 @@ const ITEMS: i64 = 16;
 const TOO_OLD: &str = "72000";
 const UNKNOWN: &str = "42704";
 /// States that one step compares.
-const COMPARED: usize = 10;
+const COMPARED_STATES: usize = 10;
 /// Bytes of each of three rows that together need more than one entry.
 const LARGE: [u32; 2] = [350_000, 180_000];
 
@@ -47,18 +47,18 @@ const CHANGES: [&str; 14] = [
 
 /// The workload.
 #[derive(Default)]
-pub struct Changes {
+pub struct ChangesWorkload {
     state: Mutex<State>,
 }
 
 #[derive(Default)]
 struct State {
-    replica: Replica,
+    replica: RebuiltTables,
     /// The ends of the intervals that were applied, after the ID at which the feed began.
     ends: Vec<i64>,
-    events: Vec<Event>,
+    events: Vec<ChangeEvent>,
     /// States of the copy that are not compared yet.
-    noted: BTreeMap<i64, Tables>,
+    noted: BTreeMap<i64, TableContents>,
     /// For the names of prepared transactions and cursors.
     names: u64,
     found: Vec<String>,
@@ -69,7 +69,7 @@ impl State {
         self.ends.last().copied().unwrap_or(0)
     }
 
-    fn apply(&mut self, events: Vec<Event>, upto: i64) {
+    fn apply(&mut self, events: Vec<ChangeEvent>, upto: i64) {
         for commit in events.chunk_by(|one, next| one.id == next.id) {
             for event in commit {
                 if !self.replica.apply(event) {
@@ -85,7 +85,7 @@ impl State {
     }
 }
 
-impl Changes {
+impl ChangesWorkload {
     fn name(&self) -> String {
         let mut state = self.state.lock();
         state.names += 1;
@@ -190,7 +190,7 @@ fn write(client: &mut Client) -> String {
 }
 
 #[async_trait::async_trait]
-impl Workload for Changes {
+impl Workload for ChangesWorkload {
     async fn set_up(&self, target: &dyn Target) -> Result<(), TargetError> {
         let mut connection = target.connect(0).await?;
         let first = connection.query("SELECT quorate.create_cursor('feed')").await?[0][0].int();
@@ -227,7 +227,7 @@ impl Workload for Changes {
                 let work = async {
                     match kind {
                         58..82 => self.follow(client.sql()?).await,
-                        82..94 => self.compare(client.sql()?, COMPARED).await,
+                        82..94 => self.compare(client.sql()?, COMPARED_STATES).await,
                         _ => self.reread(client).await,
                     }
                 };

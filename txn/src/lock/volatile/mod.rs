@@ -4,16 +4,16 @@
 //! Each key has holders and a queue (`queue.rs`). A request waits for as long as it takes, unless it is refused to end a deadlock
 //! ([`crate::deadlock`]): the table supplies the edges of the wait-for graph.
 //!
-//! All locks of an attempt in one range share one identifier, the [`Grant`]. It is issued with the first lock, moves
+//! All locks of an attempt in one range share one identifier, the [`GrantId`]. It is issued with the first lock, moves
 //! with the locks to later leaders and across splits, and is never reused. So a request that names it learns whether
 //! any lock was lost in between.
 //!
 //! Invariant: no lock is granted while another attempt holds one that conflicts.
 //! Invariant: an attempt is in the queue of at most one key per ticket, and in no queue of a key it holds in that mode.
 
-use super::queue::{Hold, LockQueue, LockSpec, Waiter};
-use super::{LiveGrants, Ticket};
-use crate::api::{Holding, KeepLocks, LockClass, LockMode, LockTerms};
+use super::queue::{LockQueue, LockSpec, LockWaiter, QueuedLock};
+use super::{LiveGrants, WaitTicket};
+use crate::api::{HeldLocks, KeepLocks, LockClass, LockMode, LockTerms};
 use crate::{Attempt, StartId};
 use bincode::{Decode, Encode};
 use quorate_storage::{RangeId, Span, invariant};
@@ -26,7 +26,7 @@ const FEW_KEYS: usize = 8;
 
 /// Identifies the locks of an attempt in a range; never reused.
 #[derive(Clone, Copy, Debug, Default, PartialEq, Eq, Encode, Decode)]
-pub struct Grant {
+pub struct GrantId {
     /// The range that granted the first lock.
     pub range: RangeId,
     /// The Raft term in which it did.
@@ -37,16 +37,16 @@ pub struct Grant {
 
 /// The locks of an attempt, packed for transfer to another leader.
 #[derive(Clone, Debug, PartialEq, Eq, Encode, Decode)]
-pub struct Travelling {
-    pub owner: Owner,
-    grant: Grant,
+pub struct TransferredLocks {
+    pub owner: LockOwner,
+    grant: GrantId,
     /// Key, mode and request order of each lock.
     holds: Vec<(Vec<u8>, LockMode, u32)>,
 }
 
-impl Travelling {
+impl TransferredLocks {
     /// The grant under which they stay known.
-    pub fn grant(&self) -> Grant {
+    pub fn grant(&self) -> GrantId {
         self.grant
     }
 
@@ -59,7 +59,7 @@ impl Travelling {
 
 /// The transaction that requests a lock.
 #[derive(Clone, Copy, Debug, PartialEq, Eq, Encode, Decode)]
-pub struct Owner {
+pub struct LockOwner {
     /// The attempt.
     pub attempt: Attempt,
     /// Its age.
@@ -68,18 +68,18 @@ pub struct Owner {
 
 /// The reason why a waiting request is woken.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
-pub enum Wake {
+pub enum WakeReason {
     /// It has the lock.
-    Granted(Ticket),
+    Granted(WaitTicket),
     /// Its attempt was unlocked by its gateway.
-    Unlocked(Ticket),
+    Unlocked(WaitTicket),
 }
 
 /// The table's entry for one attempt.
 #[derive(Debug)]
 struct Known {
-    owner: Owner,
-    grant: Grant,
+    owner: LockOwner,
+    grant: GrantId,
     /// The keys that it holds or waits for.
     keys: Vec<Vec<u8>>,
 }
@@ -90,9 +90,9 @@ pub struct LockTable {
     keys: BTreeMap<Vec<u8>, LockQueue>,
     /// An entry outlives its last key until the attempt is released, to show that its locks were released and not lost.
     attempts: BTreeMap<Attempt, Known>,
-    waiting: BTreeMap<Ticket, Vec<u8>>,
+    waiting: BTreeMap<WaitTicket, Vec<u8>>,
     /// The most recent grant.
-    last: Grant,
+    last: GrantId,
     /// The number of the last grant issued before a split.
     cut_at: u64,
 }
@@ -100,21 +100,28 @@ pub struct LockTable {
 impl LockTable {
     /// An empty table of this leadership.
     pub fn of(range: RangeId, term: u64) -> LockTable {
-        LockTable { last: Grant { range, term, number: 0 }, ..LockTable::default() }
+        LockTable { last: GrantId { range, term, number: 0 }, ..LockTable::default() }
     }
 
     /// Locks `key`, or queues under `ticket`. Returns whether the lock is held now.
-    pub fn request(&mut self, key: &[u8], owner: Owner, lock: impl Into<LockSpec>, order: u32, ticket: Ticket) -> bool {
-        self.enter(key, Hold { owner, lock: lock.into(), order, renewed: order }, Some(ticket))
+    pub fn request(
+        &mut self,
+        key: &[u8],
+        owner: LockOwner,
+        lock: impl Into<LockSpec>,
+        order: u32,
+        ticket: WaitTicket,
+    ) -> bool {
+        self.enter(key, QueuedLock { owner, lock: lock.into(), order, renewed: order }, Some(ticket))
     }
 
     /// Locks `key` unless that needs a wait; in that case it changes nothing. Returns whether the lock is held now.
-    pub fn try_request(&mut self, key: &[u8], owner: Owner, lock: LockSpec, order: u32) -> bool {
-        self.enter(key, Hold { owner, lock, order, renewed: order }, None)
+    pub fn try_request(&mut self, key: &[u8], owner: LockOwner, lock: LockSpec, order: u32) -> bool {
+        self.enter(key, QueuedLock { owner, lock, order, renewed: order }, None)
     }
 
-    fn enter(&mut self, key: &[u8], wanted: Hold, ticket: Option<Ticket>) -> bool {
-        let Hold { owner, order, .. } = wanted;
+    fn enter(&mut self, key: &[u8], wanted: QueuedLock, ticket: Option<WaitTicket>) -> bool {
+        let QueuedLock { owner, order, .. } = wanted;
         let entry = self.keys.entry(key.to_vec()).or_insert_with(|| LockQueue::of(key));
         if entry.renew(wanted) {
             // A lock of order 0 is never released on its own, so it must outlast the stronger one that covers it now.
@@ -136,7 +143,7 @@ impl LockTable {
     }
 
     /// The grant of an attempt, which is issued now if it has none.
-    pub fn enrol(&mut self, owner: Owner) -> Grant {
+    pub fn enrol(&mut self, owner: LockOwner) -> GrantId {
         enrol(&mut self.attempts, &mut self.last, owner).grant
     }
 
@@ -148,7 +155,7 @@ impl LockTable {
     }
 
     /// Whether a request would have to wait.
-    pub fn would_wait(&self, key: &[u8], owner: Owner, lock: impl Into<LockSpec>) -> bool {
+    pub fn would_wait(&self, key: &[u8], owner: LockOwner, lock: impl Into<LockSpec>) -> bool {
         let lock = lock.into();
         self.keys.get(key).is_some_and(|entry| !entry.holds(owner.attempt, lock) && entry.blocks(owner, lock))
     }
@@ -187,7 +194,7 @@ impl LockTable {
     }
 
     /// Takes a waiting request out of its queue.
-    pub fn cancel(&mut self, ticket: Ticket) -> Vec<Wake> {
+    pub fn cancel(&mut self, ticket: WaitTicket) -> Vec<WakeReason> {
         let mut wakes = Vec::new();
         let Some(key) = self.waiting.remove(&ticket) else {
             return wakes;
@@ -200,7 +207,7 @@ impl LockTable {
     }
 
     /// The attempt has ended: its locks are free, its waiting requests are woken as unlocked.
-    pub fn release(&mut self, attempt: Attempt) -> Vec<Wake> {
+    pub fn release(&mut self, attempt: Attempt) -> Vec<WakeReason> {
         let keys = self.attempts.remove(&attempt).map(|known| known.keys).unwrap_or_default();
         if self.attempts.is_empty() && self.waiting.is_empty() && keys.len() > FEW_KEYS {
             self.keys.clear();
@@ -210,13 +217,13 @@ impl LockTable {
     }
 
     /// The attempt's grant, if it has had any locks.
-    pub fn grant_of(&self, attempt: Attempt) -> Option<Grant> {
+    pub fn grant_of(&self, attempt: Attempt) -> Option<GrantId> {
         self.attempts.get(&attempt).map(|known| known.grant)
     }
 
     /// The attempt under which the transaction of `voter` has locked rows here: that one itself, or an earlier one. Its named locks
     /// have the same age, but attempts of their own.
-    pub fn locker_of(&self, voter: Owner) -> Attempt {
+    pub fn locker_of(&self, voter: LockOwner) -> Attempt {
         if voter.attempt <= voter.start.first {
             return voter.attempt;
         }
@@ -227,13 +234,13 @@ impl LockTable {
     }
 
     /// Whether none of these locks was lost.
-    pub fn has(&self, holding: &Holding) -> bool {
+    pub fn has(&self, holding: &HeldLocks) -> bool {
         self.grant_of(holding.owner) == Some(holding.grant)
     }
 
     /// Releases the locks taken by requests of an order in `(after, up_to]`; an earlier, weaker lock stays. Such a request that
     /// still waits for a row was cancelled at its gateway, and is woken as unlocked.
-    pub fn release_since(&mut self, attempt: Attempt, after: u32, up_to: u32) -> Vec<Wake> {
+    pub fn release_since(&mut self, attempt: Attempt, after: u32, up_to: u32) -> Vec<WakeReason> {
         let mut wakes = Vec::new();
         let Some(known) = self.attempts.get_mut(&attempt) else { return wakes };
         let keys = std::mem::take(&mut known.keys);
@@ -242,13 +249,14 @@ impl LockTable {
             let Some(entry) = self.keys.get_mut(&key) else { continue };
             let before = entry.holders.len();
             // The release of rows may arrive after a later request for the same key.
-            let latest = |hold: &Hold| if super::is_of_table(&key) { hold.renewed } else { hold.order };
-            let given_back = |hold: &Hold| hold.owner.attempt == attempt && hold.order > after && latest(hold) <= up_to;
+            let latest = |hold: &QueuedLock| if super::is_of_table(&key) { hold.renewed } else { hold.order };
+            let given_back =
+                |hold: &QueuedLock| hold.owner.attempt == attempt && hold.order > after && latest(hold) <= up_to;
             entry.holders.retain(|hold| !given_back(hold));
             let mut changed = entry.holders.len() < before;
             for waiter in entry.waiters.extract_if(.., |it| super::is_of_table(&key) && given_back(&it.wanted)) {
                 self.waiting.remove(&waiter.ticket);
-                wakes.push(Wake::Unlocked(waiter.ticket));
+                wakes.push(WakeReason::Unlocked(waiter.ticket));
                 changed = true;
             }
             let known = entry.knows(attempt);
@@ -266,7 +274,7 @@ impl LockTable {
     }
 
     /// Releases the locks that the request of this order has taken on `keys`.
-    pub fn release_taken(&mut self, attempt: Attempt, order: u32, keys: &[&[u8]]) -> Vec<Wake> {
+    pub fn release_taken(&mut self, attempt: Attempt, order: u32, keys: &[&[u8]]) -> Vec<WakeReason> {
         let (mut wakes, mut left) = (Vec::new(), BTreeSet::new());
         for &key in keys {
             let Some(entry) = self.keys.get_mut(key) else { continue };
@@ -289,19 +297,19 @@ impl LockTable {
 
     /// Packs the locks on keys from `from` on for another leader. Includes all attempts, so that both halves of a split
     /// know each of them.
-    pub fn pack(&self, from: &[u8]) -> Vec<Travelling> {
+    pub fn pack(&self, from: &[u8]) -> Vec<TransferredLocks> {
         self.attempts().filter_map(|attempt| self.pack_attempt(attempt, &|key| key >= from)).collect()
     }
 
     /// Packs an attempt's locks on the wanted keys.
-    pub fn pack_attempt(&self, attempt: Attempt, is_wanted: &dyn Fn(&[u8]) -> bool) -> Option<Travelling> {
+    pub fn pack_attempt(&self, attempt: Attempt, is_wanted: &dyn Fn(&[u8]) -> bool) -> Option<TransferredLocks> {
         let (known, mut holds) = (self.attempts.get(&attempt)?, Vec::new());
         for key in known.keys.iter().filter(|key| is_wanted(key)) {
             let holders = self.keys.get(key).into_iter().flat_map(|entry| &entry.holders);
             let own = holders.filter(|hold| hold.owner.attempt == attempt);
             holds.extend(own.map(|hold| (key.clone(), hold.lock.mode, hold.order)));
         }
-        Some(Travelling { owner: known.owner, grant: known.grant, holds })
+        Some(TransferredLocks { owner: known.owner, grant: known.grant, holds })
     }
 
     /// Whether all locks would take more than about `bytes` when they are packed. Looks no further than that.
@@ -310,14 +318,14 @@ impl LockTable {
     }
 
     /// Installs the locks that an earlier leader had granted, each attempt's once. No lock has been requested from this table yet.
-    pub fn unpack(&mut self, packed: Vec<Travelling>) {
+    pub fn unpack(&mut self, packed: Vec<TransferredLocks>) {
         // Terms are not packed, so each lock gets the strongest.
         let terms = LockTerms { class: LockClass::Firm, ..LockTerms::ORDINARY };
-        for Travelling { owner, grant, holds } in packed {
+        for TransferredLocks { owner, grant, holds } in packed {
             let mut keys: Vec<Vec<u8>> = Vec::with_capacity(holds.len());
             for (key, mode, order) in holds {
                 let entry = self.keys.entry(key.clone()).or_insert_with(|| LockQueue::of(&key));
-                entry.holders.push(Hold { owner, lock: LockSpec { mode, terms }, order, renewed: order });
+                entry.holders.push(QueuedLock { owner, lock: LockSpec { mode, terms }, order, renewed: order });
                 if keys.last() != Some(&key) {
                     keys.push(key);
                 }
@@ -341,7 +349,7 @@ impl LockTable {
     }
 
     /// Releases the attempt's locks on these keys, which ascend.
-    pub fn release_keys(&mut self, attempt: Attempt, keys: &[Vec<u8>]) -> Vec<Wake> {
+    pub fn release_keys(&mut self, attempt: Attempt, keys: &[Vec<u8>]) -> Vec<WakeReason> {
         let Some(known) = self.attempts.get_mut(&attempt) else { return Vec::new() };
         let held = std::mem::take(&mut known.keys);
         let (free, kept): (Vec<_>, Vec<_>) = held.into_iter().partition(|key| keys.binary_search(key).is_ok());
@@ -349,7 +357,7 @@ impl LockTable {
         self.free(attempt, free)
     }
 
-    fn free(&mut self, attempt: Attempt, keys: Vec<Vec<u8>>) -> Vec<Wake> {
+    fn free(&mut self, attempt: Attempt, keys: Vec<Vec<u8>>) -> Vec<WakeReason> {
         let mut wakes = Vec::new();
         for key in keys {
             let btree_map::Entry::Occupied(mut place) = self.keys.entry(key) else { continue };
@@ -359,7 +367,7 @@ impl LockTable {
                 let stays = waiter.wanted.owner.attempt != attempt;
                 if !stays {
                     self.waiting.remove(&waiter.ticket);
-                    wakes.push(Wake::Unlocked(waiter.ticket));
+                    wakes.push(WakeReason::Unlocked(waiter.ticket));
                 }
                 stays
             });
@@ -371,13 +379,13 @@ impl LockTable {
     }
 
     /// The attempt whose request waits under `ticket`.
-    pub fn waits_as(&self, ticket: Ticket) -> Option<Attempt> {
+    pub fn waits_as(&self, ticket: WaitTicket) -> Option<Attempt> {
         let entry = self.keys.get(self.waiting.get(&ticket)?)?;
         entry.waiters.iter().find(|waiter| waiter.ticket == ticket).map(|waiter| waiter.wanted.owner.attempt)
     }
 
     /// The edges of the wait-for graph.
-    pub fn waits(&self) -> impl Iterator<Item = (Ticket, Owner, Attempt)> {
+    pub fn waits(&self) -> impl Iterator<Item = (WaitTicket, LockOwner, Attempt)> {
         let busy = self.waiting.values().collect::<BTreeSet<_>>().into_iter().filter_map(|key| self.keys.get(key));
         busy.flat_map(LockQueue::waits)
     }
@@ -409,7 +417,7 @@ impl LockTable {
         let queue = entry
             .waiters
             .iter()
-            .map(move |Waiter { wanted, .. }| (key.as_slice(), wanted.lock.mode, wanted.owner.attempt, false));
+            .map(move |LockWaiter { wanted, .. }| (key.as_slice(), wanted.lock.mode, wanted.owner.attempt, false));
         holders.chain(queue)
     }
 
@@ -420,7 +428,7 @@ impl LockTable {
 
     /// Attempts whose grant another range may know too. After a merge this table could not tell whether that range had lost it.
     pub fn shared_attempts(&self) -> impl Iterator<Item = Attempt> {
-        let is_own = |grant: Grant| (grant.range, grant.term) == (self.last.range, self.last.term);
+        let is_own = |grant: GrantId| (grant.range, grant.term) == (self.last.range, self.last.term);
         let shared =
             self.attempts.values().filter(move |known| !is_own(known.grant) || known.grant.number <= self.cut_at);
         shared.map(|known| known.owner.attempt)
@@ -439,7 +447,7 @@ impl LockTable {
     }
 
     /// Grants `key` to the waiters that can have it, and forgets the key if no holder or waiter is left.
-    fn settle(&mut self, key: &[u8], wakes: &mut Vec<Wake>) {
+    fn settle(&mut self, key: &[u8], wakes: &mut Vec<WakeReason>) {
         if self.keys.get_mut(key).is_some_and(|entry| settle(entry, &mut self.waiting, wakes)) {
             self.keys.remove(key);
         }
@@ -447,7 +455,7 @@ impl LockTable {
 }
 
 /// The entry of `owner`; a new one gets the grant after `last`.
-fn enrol<'a>(attempts: &'a mut BTreeMap<Attempt, Known>, last: &mut Grant, owner: Owner) -> &'a mut Known {
+fn enrol<'a>(attempts: &'a mut BTreeMap<Attempt, Known>, last: &mut GrantId, owner: LockOwner) -> &'a mut Known {
     attempts.entry(owner.attempt).or_insert_with(|| {
         last.number += 1;
         Known { owner, grant: *last, keys: Vec::new() }
@@ -455,11 +463,11 @@ fn enrol<'a>(attempts: &'a mut BTreeMap<Attempt, Known>, last: &mut Grant, owner
 }
 
 /// Grants a key to the waiters that can have it. Returns whether no holder or waiter is left.
-fn settle(entry: &mut LockQueue, waiting: &mut BTreeMap<Ticket, Vec<u8>>, wakes: &mut Vec<Wake>) -> bool {
+fn settle(entry: &mut LockQueue, waiting: &mut BTreeMap<WaitTicket, Vec<u8>>, wakes: &mut Vec<WakeReason>) -> bool {
     let first = wakes.len();
     entry.grant(wakes);
     for wake in &wakes[first..] {
-        if let Wake::Granted(ticket) = wake {
+        if let WakeReason::Granted(ticket) = wake {
             waiting.remove(ticket);
         }
     }

@@ -1,4 +1,4 @@
-//! The read of changes in one range: what it promises, and where history ends.
+//! The read of changes in one range: what it records, and where history ends.
 
 use super::world::*;
 use crate::TxnId;

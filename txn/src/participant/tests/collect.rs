@@ -1,8 +1,8 @@
 //! Collecting old versions and records, as one participant does it.
 
 use super::world::*;
-use crate::api::{Base, Prepare, RecordKey, RegisterState, Reply, Request};
-use crate::participant::state::Floors;
+use crate::api::{BaseVersion, PrepareRequest, RecordKey, RegisterState, Reply, Request};
+use crate::participant::state::GcFloors;
 use crate::record::{header_key, plan_key};
 use crate::{Ballot, TxnId};
 use futures::FutureExt;
@@ -15,7 +15,7 @@ fn count(world: &World, keyspace: Keyspace) -> usize {
 }
 
 /// A vote on path FAST that has been committed in this range.
-async fn committed_here(world: &World, counter: u64, key: u8) -> Prepare {
+async fn committed_here(world: &World, counter: u64, key: u8) -> PrepareRequest {
     let mut txn = prepare(world.begin(counter), key, "new");
     txn.participants = vec![vec![key], vec![0x90]];
     txn.acceptors.clear();
@@ -26,9 +26,9 @@ async fn committed_here(world: &World, counter: u64, key: u8) -> Prepare {
     txn
 }
 
-async fn committed_one(world: &World, counter: u64, key: u8) -> Prepare {
+async fn committed_one(world: &World, counter: u64, key: u8) -> PrepareRequest {
     let mut one = prepare(world.begin(counter), key, "a");
-    (one.writes[0].base, one.commit_id) = (Base::Any, world.commit_id());
+    (one.writes[0].base, one.commit_id) = (BaseVersion::Any, world.commit_id());
     committed(world.ask(LEFT, Request::CommitOne(one.clone())).await);
     one
 }
@@ -53,14 +53,14 @@ async fn versions_below_the_floor_go_and_reads_there_are_refused() {
     assert_eq!(world.ask(LEFT, refresh).await, Reply::TooOld { floor });
     // A base below the floor can no longer be checked: a tombstone may have been collected.
     let mut stale = prepare(world.begin(3), 0x30, "x");
-    stale.writes[0].base = Base::NotAfter(early.read_id);
+    stale.writes[0].base = BaseVersion::NotAfter(early.read_id);
     stale.commit_id = world.commit_id();
     assert_eq!(world.ask(LEFT, Request::CommitOne(stale.clone())).await, Reply::TooOld { floor });
     stale.commit_id = TxnId(0);
     assert_eq!(world.ask(LEFT, Request::CanCommit(stale)).await, Reply::TooOld { floor });
     // And no write commits below it.
     let mut low = prepare(world.begin(4), 0x30, "x");
-    (low.writes[0].base, low.commit_id) = (Base::Any, floor);
+    (low.writes[0].base, low.commit_id) = (BaseVersion::Any, floor);
     assert!(matches!(world.ask(LEFT, Request::CommitOne(low)).await, Reply::NeedHigherId { .. }));
 }
 
@@ -71,7 +71,7 @@ async fn a_deleted_row_leaves_nothing() {
     world.put(LEFT, 0x20, "a").await;
     let mut delete = prepare(world.begin(1), 0x20, "");
     (delete.writes[0].value, delete.commit_id) = (None, world.commit_id());
-    delete.writes[0].base = Base::Any;
+    delete.writes[0].base = BaseVersion::Any;
     committed(world.ask(LEFT, Request::CommitOne(delete)).await);
     assert_eq!((count(&world, Keyspace::Data), count(&world, Keyspace::History)), (1, 1));
     leader.collect_history(world.read_id()).await.unwrap();
@@ -160,7 +160,7 @@ async fn others_are_told_when_nothing_is_open_here() {
 async fn an_arbiter_without_a_record_has_ended_once_none_can_be_made() {
     let world = World::new(1).await;
     let leader = world.leader(LEFT).await;
-    let mut arbiter = Prepare { writes: Vec::new(), ..prepare(world.begin(1), ARBITER_PREFIX, "") };
+    let mut arbiter = PrepareRequest { writes: Vec::new(), ..prepare(world.begin(1), ARBITER_PREFIX, "") };
     arbiter.participants = vec![vec![0x20], vec![0x90]];
     let horizon = world.commit_id();
     let (record, ballot) = (record(&arbiter), Ballot { round: 1, terminator: (1, 1) });
@@ -177,7 +177,7 @@ async fn an_arbiter_without_a_record_has_ended_once_none_can_be_made() {
 async fn an_arbiter_accepts_a_commit_that_was_fixed_before_it_was_asked() {
     let world = World::new(1).await;
     let commit_id = world.commit_id();
-    let mut arbiter = Prepare { writes: Vec::new(), ..prepare(world.begin(1), ARBITER_PREFIX, "") };
+    let mut arbiter = PrepareRequest { writes: Vec::new(), ..prepare(world.begin(1), ARBITER_PREFIX, "") };
     arbiter.participants = vec![vec![0x20], vec![0x90]];
     world.put(LEFT, 0x20, "a").await;
     assert!(matches!(world.ask(LEFT, Request::CanCommit(arbiter.clone())).await, Reply::Register(_)));
@@ -249,7 +249,7 @@ async fn a_raise_outlives_its_caller() {
     let world = World::new(3).await;
     let leader = world.leader(LEFT).await;
     let (view, early) = (leader.serving().unwrap(), world.read_id());
-    let floors = || Floors { history: world.commit_id(), attempts: TxnId(0) };
+    let floors = || GcFloors { history: world.commit_id(), attempts: TxnId(0) };
     let (first, second) = (floors(), floors());
     assert!(leader.raise(&view, first).now_or_never().is_none(), "the entry is in flight");
     assert!(leader.state.lock().has_history(early).is_err(), "nothing below the floor is admitted meanwhile");

@@ -1,28 +1,35 @@
 //! Commits that count before their intents are resolved.
 
 use super::world::*;
-use crate::api::{Base, LockMode, LockWait, Prepare, Read, ReadChanges, RegisterState, Reply, Request, TxnMeta};
+use crate::api::{
+    BaseVersion, LockMode, LockWait, PrepareRequest, Read, ReadChanges, RegisterState, Reply, Request, TxnMeta,
+};
 use crate::{ReadSpan, TxnId};
 use quorate_storage::mutation::assert_noticed;
-use quorate_storage::store::Event;
+use quorate_storage::store::StoreEvent;
 use quorate_storage::{Keyspace, Span};
 use tokio::task::JoinHandle;
 
 const KEY: u8 = 0x20;
 
 /// A vote at a new ID to write `value`, or to delete.
-fn vote(world: &World, age: u64, value: Option<&str>) -> Prepare {
+fn vote(world: &World, age: u64, value: Option<&str>) -> PrepareRequest {
     let mut vote = prepare(world.begin(age), KEY, "");
     vote.writes[0].value = value.map(Into::into);
-    Prepare { commit_id: world.commit_id(), participants: vec![vec![KEY], vec![0x90]], acceptors: Vec::new(), ..vote }
+    PrepareRequest {
+        commit_id: world.commit_id(),
+        participants: vec![vec![KEY], vec![0x90]],
+        acceptors: Vec::new(),
+        ..vote
+    }
 }
 
-async fn prepared(world: &World, vote: &Prepare) {
+async fn prepared(world: &World, vote: &PrepareRequest) {
     let reply = world.ask(LEFT, Request::PrepareFast(vote.clone())).await;
     assert!(matches!(&reply, Reply::Register(register) if register.state == RegisterState::Prepared), "{reply:?}");
 }
 
-async fn do_commit(world: &World, vote: &Prepare) -> JoinHandle<Reply> {
+async fn do_commit(world: &World, vote: &PrepareRequest) -> JoinHandle<Reply> {
     world.start(LEFT, Request::DoCommit { record: record(vote), commit_id: vote.commit_id }).await
 }
 
@@ -106,11 +113,11 @@ async fn a_resolution_that_the_store_refused_is_repeated_and_not_overtaken() {
     let resolving = do_commit(&world, &txn).await;
     let away = world.nodes.iter().map(|node| node.id).find(|id| *id != leader.node).unwrap();
     world.cut.lock().insert(away);
-    leader.store.send(Event::TransferLeader { range: LEFT, to: away });
+    leader.store.send(StoreEvent::TransferLeader { range: LEFT, to: away });
     assert!(matches!(resolving.await.unwrap(), Reply::NotLeader { maybe_applied: false, .. }));
 
     let mut next = prepare(world.begin(2), KEY, "b");
-    (next.commit_id, next.writes[0].base) = (world.commit_id(), Base::Any);
+    (next.commit_id, next.writes[0].base) = (world.commit_id(), BaseVersion::Any);
     while !matches!(world.ask(LEFT, Request::CommitOne(next.clone())).await, Reply::Committed { .. }) {
         world.pause(5).await;
     }

@@ -1,12 +1,12 @@
 //! One-round commit over several ranges, as one participant sees it.
 
 use super::world::*;
-use crate::api::{Prepare, Read, ReadResult, RegisterState, Reply, Request, TxnMeta};
+use crate::api::{PrepareRequest, Read, ReadResult, RegisterState, Reply, Request, TxnMeta};
 use crate::{Ballot, LockMode, LockWait, TxnId};
 use quorate_storage::Span;
 
 /// A vote for a commit at a fresh ID.
-fn fast(world: &World, meta: TxnMeta, key: u8) -> Prepare {
+fn fast(world: &World, meta: TxnMeta, key: u8) -> PrepareRequest {
     let mut prepare = prepare(meta, key, "new");
     prepare.participants = vec![vec![key], vec![0x90]];
     prepare.acceptors.clear();
@@ -21,7 +21,7 @@ fn state(reply: Reply) -> RegisterState {
     }
 }
 
-async fn vote(world: &World, prepare: &Prepare) -> Reply {
+async fn vote(world: &World, prepare: &PrepareRequest) -> Reply {
     world.ask(LEFT, Request::PrepareFast(prepare.clone())).await
 }
 
@@ -54,17 +54,17 @@ async fn readers_wait_from_the_commit_id_on_until_the_outcome_is_known() {
 }
 
 #[tokio::test(start_paused = true)]
-async fn a_promise_refuses_for_ever_and_writes_nothing() {
+async fn a_read_timestamp_refuses_for_ever_and_writes_nothing() {
     let world = World::new(3).await;
     let mut txn = fast(&world, world.begin(1), 0x20);
-    txn.writes[0].base = crate::api::Base::Any;
+    txn.writes[0].base = crate::api::BaseVersion::Any;
     let reader = world.begin(2);
     world.ask(LEFT, get(reader, 0x20)).await;
     let refusal = Reply::NeedHigherId { above: reader.read_id };
     assert_eq!(vote(&world, &txn).await, refusal);
     let leader = world.leader(LEFT).await;
     assert_eq!(leader.header(&record(&txn)).unwrap(), None);
-    // The next leader has forgotten the promise; its floor has not.
+    // The next leader has forgotten the read; its floor has not.
     let old = world.nodes.iter().find(|node| node.participants.get(LEFT).is_some()).unwrap().id;
     world.cut.lock().insert(old);
     assert!(matches!(vote(&world, &txn).await, Reply::NeedHigherId { .. }));
@@ -79,7 +79,7 @@ async fn a_leader_that_was_deposed_refuses_nothing() {
     let old = world.leader(LEFT).await;
     let generation = old.generation();
     world.cut.lock().insert(world.nodes.iter().find(|node| node.participants.get(LEFT).is_some()).unwrap().id);
-    // A commit that will never succeed promises its reads, which no quorum has heard of.
+    // A commit that will never succeed records its reads, which no quorum has heard of.
     let mut lost = prepare(world.begin(2), 0x30, "x");
     lost.reads = vec![quorate_storage::Span::new([0x20], [0x21]).into()];
     lost.commit_id = TxnId(600);
@@ -91,7 +91,7 @@ async fn a_leader_that_was_deposed_refuses_nothing() {
     world.pause(3).await;
     let refused = ask(Request::PrepareFast(txn.clone()));
     world.pause(3).await;
-    assert_eq!(state(vote(&world, &txn).await), RegisterState::Prepared, "the new leader knows of no promise");
+    assert_eq!(state(vote(&world, &txn).await), RegisterState::Prepared, "the new leader knows of no read");
     assert!(matches!(refused.await.unwrap(), Reply::NotLeader { .. }));
     assert!(matches!(under_way.await.unwrap(), Reply::NotLeader { maybe_applied: true, .. }));
 }
@@ -103,7 +103,7 @@ async fn it_waits_for_smaller_commit_ids_only() {
     let mut middle = fast(&world, world.begin(8), 0x20);
     let mut high = fast(&world, world.begin(7), 0x20);
     for txn in [&mut low, &mut middle, &mut high] {
-        txn.writes[0].base = crate::api::Base::Any;
+        txn.writes[0].base = crate::api::BaseVersion::Any;
     }
     assert_eq!(state(vote(&world, &middle).await), RegisterState::Prepared);
     assert_eq!(vote(&world, &low).await, Reply::NeedHigherId { above: middle.commit_id });
@@ -122,7 +122,7 @@ async fn it_never_waits_for_an_attempt_without_a_commit_id() {
     let holder = prepare(world.begin(1), 0x20, "held");
     assert_eq!(state(world.ask(LEFT, Request::CanCommit(holder.clone())).await), RegisterState::Prepared);
     let mut txn = fast(&world, world.begin(2), 0x20);
-    txn.writes[0].base = crate::api::Base::Any;
+    txn.writes[0].base = crate::api::BaseVersion::Any;
     assert!(matches!(vote(&world, &txn).await, Reply::NeedHigherId { .. }));
     world.ask(LEFT, Request::DoAbort { record: record(&holder) }).await;
     assert_eq!(state(vote(&world, &txn).await), RegisterState::Aborted, "durably");
@@ -130,7 +130,7 @@ async fn it_never_waits_for_an_attempt_without_a_commit_id() {
     let free = fast(&world, world.begin(4), 0x30);
     assert_eq!(state(vote(&world, &free).await), RegisterState::Prepared);
     let mut other = prepare(world.begin(3), 0x30, "later");
-    other.writes[0].base = crate::api::Base::Any;
+    other.writes[0].base = crate::api::BaseVersion::Any;
     let waits = world.start(LEFT, Request::CanCommit(other)).await;
     assert!(!waits.is_finished());
     world.ask(LEFT, Request::DoCommit { record: record(&free), commit_id: free.commit_id }).await;
@@ -165,7 +165,7 @@ async fn who_inquires_first_wins() {
 }
 
 /// The next attempt after `refused`, with the same writes at a fresh ID.
-fn next(world: &World, refused: &Prepare) -> Prepare {
+fn next(world: &World, refused: &PrepareRequest) -> PrepareRequest {
     let mut next = refused.clone();
     next.meta.attempt.counter += 100;
     next.commit_id = world.commit_id();
@@ -241,7 +241,7 @@ async fn the_next_attempt_waits_for_who_reads_the_record_of_the_one_before() {
 }
 
 #[tokio::test(start_paused = true)]
-async fn who_is_refused_for_a_promise_keeps_later_readers_away_until_it_comes_again() {
+async fn a_vote_refused_for_a_read_keeps_later_readers_away_until_it_comes_again() {
     let world = World::new(1).await;
     world.put(LEFT, 0x20, "old").await;
     let pushed = fast(&world, world.begin(1), 0x20);
@@ -252,7 +252,7 @@ async fn who_is_refused_for_a_promise_keeps_later_readers_away_until_it_comes_ag
     let again = next(&world, &pushed);
     let later = world.start(LEFT, get(world.begin(3), 0x20)).await;
     assert!(!later.is_finished());
-    assert_eq!(state(vote(&world, &again).await), RegisterState::Prepared, "nobody was promised anything meanwhile");
+    assert_eq!(state(vote(&world, &again).await), RegisterState::Prepared, "no read was served meanwhile");
     let do_commit = Request::DoCommit { record: record(&again), commit_id: again.commit_id };
     assert_eq!(state(world.ask(LEFT, do_commit).await), RegisterState::Committed);
     assert_eq!(later.await.unwrap(), rows(Some("new"), None));
@@ -266,7 +266,7 @@ async fn who_is_refused_for_a_promise_keeps_later_readers_away_until_it_comes_ag
     assert!(!waits.is_finished());
     let mut writer = fast(&world, world.begin(7), 0x20);
     assert!(id < writer.commit_id);
-    writer.writes[0].base = crate::api::Base::Any;
+    writer.writes[0].base = crate::api::BaseVersion::Any;
     let writes = world.start(LEFT, Request::PrepareFast(writer)).await;
     assert!(!writes.is_finished());
     world.pause(60).await;

@@ -1,20 +1,22 @@
 //! Volatile locks across a change of leader.
 
 use super::world::*;
-use crate::api::{Holding, LockClaim, LockMode, LockWait, RangeRequest, Read, RegisterState, Reply, Request, TxnMeta};
-use crate::commit::Core;
-use crate::lock::Grant;
+use crate::api::{
+    HeldLocks, LockClaim, LockMode, LockWait, RangeRequest, Read, RegisterState, Reply, Request, TxnMeta,
+};
+use crate::commit::RegisterCore;
+use crate::lock::GrantId;
 use crate::{TxnId, record};
-use quorate_storage::store::Event;
+use quorate_storage::store::StoreEvent;
 use quorate_storage::{Command, Keyspace, NodeId, Op, RangeId};
 
-fn lock(meta: TxnMeta, key: u8, wait: LockWait, held: Option<Grant>) -> Request {
+fn lock(meta: TxnMeta, key: u8, wait: LockWait, held: Option<GrantId>) -> Request {
     let (reads, lock) = (vec![Read::Get { key: vec![key] }], (LockMode::Update, wait));
     Request::Lock { meta, reads, lock, speculative: false, order: 1, held }
 }
 
 /// Locks keys for a transaction, and returns their grant.
-async fn locked(world: &World, range: RangeId, meta: TxnMeta, keys: &[u8]) -> Holding {
+async fn locked(world: &World, range: RangeId, meta: TxnMeta, keys: &[u8]) -> HeldLocks {
     let mut grant = None;
     for key in keys {
         match world.ask(range, lock(meta, *key, LockWait::Wait, grant)).await {
@@ -22,10 +24,10 @@ async fn locked(world: &World, range: RangeId, meta: TxnMeta, keys: &[u8]) -> Ho
             other => panic!("not locked: {other:?}"),
         }
     }
-    Holding { owner: meta.attempt, grant: grant.unwrap() }
+    HeldLocks { owner: meta.attempt, grant: grant.unwrap() }
 }
 
-async fn holds(world: &World, range: RangeId, key: u8, holding: Holding) -> Reply {
+async fn holds(world: &World, range: RangeId, key: u8, holding: HeldLocks) -> Reply {
     world.ask(range, Request::Holds { key: vec![key], holding }).await
 }
 
@@ -44,7 +46,7 @@ async fn locks_go_with_a_planned_hand_over_and_are_missed_after_a_crash() {
     let before = world.leader(LEFT).await;
     let to = NodeId(before.node.0 % 3 + 1);
     assert!(world.nodes[before.node.0 as usize - 1].participants.hand_over(LEFT).await);
-    before.store.send(Event::TransferLeader { range: LEFT, to });
+    before.store.send(StoreEvent::TransferLeader { range: LEFT, to });
     led_after(&world, before.term()).await;
     let now = world.leader(LEFT).await;
     assert_eq!(now.node, to);
@@ -95,8 +97,8 @@ async fn a_commit_that_fails_after_passing_on_a_lock_loses_its_claim() {
     txn.commit_id = world.commit_id();
     // A marker that is not applied yet when the commit is evaluated makes its guard fail.
     world.cut.lock().insert(leader.node);
-    let core = Core { state: RegisterState::Aborted, ..Core::default() };
-    let (key, value) = (record::header_key(&record(&txn)), record::Header::decided(1, core).encode());
+    let core = RegisterCore { state: RegisterState::Aborted, ..RegisterCore::default() };
+    let (key, value) = (record::header_key(&record(&txn)), record::RecordHeader::decided(1, core).encode());
     let (store, generation) = (leader.store.clone(), leader.store.view(LEFT).unwrap().descriptor.generation);
     let ops = vec![Op::Put { keyspace: Keyspace::Record, key, value }];
     let marker = Command { generation, term: leader.term(), guards: Vec::new(), ops, admin: None };

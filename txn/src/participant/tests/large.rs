@@ -1,7 +1,9 @@
 //! Large transactions: written in chunks, decided at once, resolved piece by piece.
 
 use super::world::*;
-use crate::api::{Base, LockMode, LockWait, Prepare, Read, ReadResult, RegisterState, Reply, Request, TxnMeta, Write};
+use crate::api::{
+    BaseVersion, LockMode, LockWait, PrepareRequest, Read, ReadResult, RegisterState, Reply, Request, TxnMeta, Write,
+};
 use crate::participant::registers::latch_key;
 use crate::participant::service::Participant;
 use crate::{ReadSpan, TxnId};
@@ -26,12 +28,12 @@ fn left(world: &World, keyspace: Keyspace) -> usize {
 }
 
 /// All rows but every tenth are written, in two chunks; the last key of the second.
-async fn laid(world: &World, counter: u64, value: Option<&str>) -> Prepare {
+async fn laid(world: &World, counter: u64, value: Option<&str>) -> PrepareRequest {
     let meta = world.begin(counter);
     let chunk = |rows: std::ops::Range<u16>| {
         let mut chunk = prepare(meta, 0x20, "");
         let value = value.map(|value| value.as_bytes().to_vec());
-        let write = |row| Write { key: key(row), value: value.clone(), base: Base::NotAfter(meta.read_id) };
+        let write = |row| Write { key: key(row), value: value.clone(), base: BaseVersion::NotAfter(meta.read_id) };
         chunk.writes = rows.filter(|row| row % 10 != 0).map(write).collect();
         chunk
     };
@@ -44,7 +46,7 @@ async fn laid(world: &World, counter: u64, value: Option<&str>) -> Prepare {
 }
 
 /// Decides the attempt, and keeps its intents from being resolved until the latch of its record is dropped.
-async fn decided(world: &World, txn: &Prepare, commit_id: Option<TxnId>) -> Arc<Participant> {
+async fn decided(world: &World, txn: &PrepareRequest, commit_id: Option<TxnId>) -> Arc<Participant> {
     let record = record(txn);
     let request = match commit_id {
         Some(commit_id) => Request::DoCommit { record: record.clone(), commit_id },
@@ -89,7 +91,7 @@ async fn scanned(world: &World, meta: TxnMeta, reverse: bool) -> Vec<(u16, Strin
     pairs.iter().map(|(key, value)| (row(key), String::from_utf8(value.to_vec()).unwrap())).collect()
 }
 
-fn one(world: &World, counter: u64, row: u16, base: Base) -> Request {
+fn one(world: &World, counter: u64, row: u16, base: BaseVersion) -> Request {
     let mut one = prepare(world.begin(counter), 0x20, "one");
     (one.part_key, one.commit_id) = (key(row), world.commit_id());
     one.writes = vec![Write { key: key(row), value: Some(b"one".to_vec()), base }];
@@ -108,7 +110,7 @@ async fn readers_apply_a_decision_before_any_intent_is_resolved() {
         rows.map(|row| (row, value(row).to_owned())).collect()
     };
     for row in 95..105 {
-        committed(world.ask(LEFT, one(&world, 100 + u64::from(row), row, Base::Any)).await);
+        committed(world.ask(LEFT, one(&world, 100 + u64::from(row), row, BaseVersion::Any)).await);
     }
     let txn = laid(&world, 1, Some("large")).await;
     let before = world.begin(2);
@@ -151,10 +153,10 @@ async fn readers_apply_a_decision_before_any_intent_is_resolved() {
 async fn a_writer_waits_for_its_own_keys_alone() {
     let world = World::new(1).await;
     let txn = laid(&world, 1, Some("large")).await;
-    let stale = Base::NotAfter(world.read_id());
+    let stale = BaseVersion::NotAfter(world.read_id());
     let commit_id = world.commit_id();
     let leader = decided(&world, &txn, Some(commit_id)).await;
-    let fresh = Base::NotAfter(world.read_id());
+    let fresh = BaseVersion::NotAfter(world.read_id());
     let writers = [(2, ROWS - 1, fresh), (3, ROWS - 2, stale), (4, ROWS - 10, fresh)];
     let mut answers = Vec::new();
     for (counter, row, base) in writers {
@@ -173,11 +175,11 @@ async fn a_writer_waits_for_its_own_keys_alone() {
 #[tokio::test(start_paused = true)]
 async fn what_was_aborted_is_gone_at_once() {
     let world = World::new(1).await;
-    committed(world.ask(LEFT, one(&world, 9, 7, Base::Any)).await);
+    committed(world.ask(LEFT, one(&world, 9, 7, BaseVersion::Any)).await);
     let txn = laid(&world, 1, None).await;
     let leader = decided(&world, &txn, None).await;
     assert_eq!(value(&world, world.begin(2), 7).await.as_deref(), Some("one"));
-    let again = world.start(LEFT, one(&world, 3, 8, Base::NotAfter(world.read_id()))).await;
+    let again = world.start(LEFT, one(&world, 3, 8, BaseVersion::NotAfter(world.read_id()))).await;
     leader.drop_latch(&latch_key(&record(&txn)));
     committed(again.await.unwrap());
     resolved(&world).await;
@@ -199,7 +201,7 @@ async fn a_new_leader_goes_on_where_the_old_one_was() {
     let engine = &world.nodes.iter().find(|node| node.id == new.node).unwrap().engine;
     let count = |keyspace| engine.scan(keyspace, &Span::new([0x20], [0x21])).count();
     assert!(count(Keyspace::Lock) > 0, "there is something left to resolve");
-    committed(world.ask(LEFT, one(&world, 3, ROWS - 1, Base::NotAfter(world.read_id()))).await);
+    committed(world.ask(LEFT, one(&world, 3, ROWS - 1, BaseVersion::NotAfter(world.read_id()))).await);
     for _ in 0..1_000 {
         if count(Keyspace::Lock) > 0 {
             world.pause(10).await;

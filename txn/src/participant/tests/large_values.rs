@@ -1,30 +1,30 @@
 //! The life of large values in one range.
 
 use super::world::*;
-use crate::api::{Base, Prepare, Reply, Request};
+use crate::api::{BaseVersion, PrepareRequest, Reply, Request};
 use crate::{TxnId, mvcc};
-use quorate_storage::large_value::{Envelope, Reference};
+use quorate_storage::large_value::{LargeRow, LargeValueRef};
 use quorate_storage::range::NewVersions;
 use quorate_storage::sorted::BlockBuilder;
 use quorate_storage::{Keyspace, Span};
 
 const KEY: u8 = 0x20;
 
-fn reference(letter: u8) -> Reference {
-    Reference { column: letter.into(), length: 1, token: 1 }
+fn reference(letter: u8) -> LargeValueRef {
+    LargeValueRef { column: letter.into(), length: 1, token: 1 }
 }
 
 /// A row whose values are letters: some that it keeps, and some that it brings.
 fn row(kept: &[u8], new: &[u8]) -> Option<Vec<u8>> {
     let kept = kept.iter().map(|letter| (reference(*letter), None));
     let new = new.chunks(1).map(|letter| (reference(letter[0]), Some(letter)));
-    Some(Envelope::encode(b"row", &Vec::from_iter(kept.chain(new))))
+    Some(LargeRow::encode(b"row", &Vec::from_iter(kept.chain(new))))
 }
 
-fn writing(world: &World, counter: u64, row: Option<Vec<u8>>) -> Prepare {
+fn writing(world: &World, counter: u64, row: Option<Vec<u8>>) -> PrepareRequest {
     let mut txn = prepare(world.begin(counter), KEY, "");
     txn.writes[0].value = row;
-    Prepare { commit_id: world.commit_id(), ..txn }
+    PrepareRequest { commit_id: world.commit_id(), ..txn }
 }
 
 async fn write(world: &World, counter: u64, row: Option<Vec<u8>>) -> TxnId {
@@ -59,12 +59,12 @@ pub(super) async fn a_value_goes_with_the_last_version_that_refers_to_it() {
 pub(super) async fn an_undo_deletes_only_the_values_that_its_rows_brought() {
     let world = World::new(1).await;
     write(&world, 1, row(b"", b"ab")).await;
-    let txn = Prepare { writes: Vec::new(), ..prepare(world.begin(2), KEY, "") };
+    let txn = PrepareRequest { writes: Vec::new(), ..prepare(world.begin(2), KEY, "") };
     let mut block = BlockBuilder::default();
     block.push(&[KEY], &[]);
     world.ask(LEFT, Request::Reserve(txn.clone(), block.finish().unwrap())).await;
     world.ask(LEFT, Request::CanCommit(txn.clone())).await;
-    mvcc::push_row(&mut block, &[KEY], Base::Any.limit(), row(b"a", b"c").as_deref());
+    mvcc::push_row(&mut block, &[KEY], BaseVersion::Any.limit(), row(b"a", b"c").as_deref());
     let versions = NewVersions { id: world.commit_id().0, rows: block.finish().unwrap() };
     assert_eq!(world.ask(LEFT, Request::Fill(record(&txn), versions)).await, Reply::Ok);
     assert_eq!(stored(&world), b"abc");
@@ -77,7 +77,7 @@ pub(super) async fn an_undo_deletes_only_the_values_that_its_rows_brought() {
 pub(super) async fn a_value_is_found_in_its_intent_and_afterwards() {
     let world = World::new(1).await;
     let participants = vec![vec![KEY], vec![0x90]];
-    let txn = Prepare { participants, acceptors: Vec::new(), ..writing(&world, 1, row(b"", b"a")) };
+    let txn = PrepareRequest { participants, acceptors: Vec::new(), ..writing(&world, 1, row(b"", b"a")) };
     let commit = Request::DoCommit { record: record(&txn), commit_id: txn.commit_id };
     for (request, apart) in [(Request::PrepareFast(txn.clone()), ""), (commit, "a")] {
         world.ask(LEFT, request).await;

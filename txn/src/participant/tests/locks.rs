@@ -2,7 +2,7 @@
 
 use super::world::*;
 use crate::api::{LockMode, LockWait, Read, ReadResult, Reply, Request, TxnMeta};
-use crate::deadlock::Refusal;
+use crate::deadlock::DeadlockVictim;
 use quorate_storage::Span;
 
 fn lock(meta: TxnMeta, key: u8, wait: LockWait) -> Request {
@@ -66,7 +66,7 @@ async fn only_a_request_that_waits_is_refused() {
     assert_eq!((wait.range, wait.waiter, wait.holder), (LEFT, second.owner(), first.attempt));
     let refuse = |circle: &[TxnMeta]| {
         let circle = circle.iter().map(|meta| meta.attempt).collect();
-        participants.refuse(vec![Refusal { range: LEFT, ticket: wait.ticket, circle }]);
+        participants.refuse(vec![DeadlockVictim { range: LEFT, ticket: wait.ticket, circle }]);
     };
     refuse(&[first, second]);
     world.pause(10).await;
@@ -79,7 +79,7 @@ async fn only_a_request_that_waits_is_refused() {
     let [wait] = participants.waits()[..] else { panic!("one waits") };
     assert_eq!(world.ask(LEFT, Request::Unlock { attempt: first.attempt }).await, Reply::Ok);
     let circle = vec![second.attempt, first.attempt];
-    participants.refuse(vec![Refusal { range: LEFT, ticket: wait.ticket, circle }]);
+    participants.refuse(vec![DeadlockVictim { range: LEFT, ticket: wait.ticket, circle }]);
     assert_eq!(waiting.await.unwrap(), rows(None, None), "it was granted before");
 }
 
@@ -135,7 +135,7 @@ async fn locks_outlast_a_vote_and_its_abort() {
     let waiting = world.start(LEFT, lock(second, 0x20, LockWait::Wait)).await;
     let other = world.start(LEFT, lock(third, 0x21, LockWait::Wait)).await;
     world.pause(500).await;
-    let holder = |wait: &crate::deadlock::Wait| (wait.waiter, wait.holder);
+    let holder = |wait: &crate::deadlock::WaitEdge| (wait.waiter, wait.holder);
     let waits: Vec<_> = world.nodes[0].participants.waits().iter().map(holder).collect();
     assert_eq!(waits, [(second.owner(), first.attempt), (third.owner(), first.attempt)]);
     world.ask(LEFT, do_abort).await;

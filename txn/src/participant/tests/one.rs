@@ -2,7 +2,7 @@
 
 use super::world::*;
 use crate::TxnId;
-use crate::api::{Base, Prepare, Read, ReadResult, Reply, Request};
+use crate::api::{BaseVersion, PrepareRequest, Read, ReadResult, Reply, Request};
 use quorate_storage::{RangeId, Span};
 use std::sync::atomic::Ordering;
 
@@ -26,7 +26,7 @@ pub(super) async fn a_commit_shows_from_its_id_on_and_is_never_done_twice() {
 }
 
 #[tokio::test(start_paused = true)]
-async fn nobody_commits_below_a_promise_or_the_floor() {
+async fn nothing_commits_below_a_read_timestamp_or_the_floor() {
     let world = World::new(1).await;
     let mut txn = prepare(world.begin(1), 0x20, "a");
     txn.commit_id = world.commit_id();
@@ -48,7 +48,7 @@ async fn nobody_commits_below_a_promise_or_the_floor() {
     };
     assert_eq!(world.ask(LEFT, own).await, Reply::Ok);
     let commit_id = txn.commit_id;
-    assert_eq!(committed(world.ask(LEFT, Request::CommitOne(txn)).await), commit_id, "own promises");
+    assert_eq!(committed(world.ask(LEFT, Request::CommitOne(txn)).await), commit_id, "own reads");
 }
 
 #[tokio::test(start_paused = true)]
@@ -67,7 +67,7 @@ async fn what_was_read_must_not_have_changed() {
     txn.writes[0].key = vec![0x35];
     let conflict = Reply::WriteConflict { key: vec![0x35], newest };
     assert_eq!(world.ask(LEFT, Request::CommitOne(txn.clone())).await, conflict);
-    txn.writes[0].base = Base::NotAfter(newest);
+    txn.writes[0].base = BaseVersion::NotAfter(newest);
     assert_eq!(committed(world.ask(LEFT, Request::CommitOne(txn.clone())).await), to);
 }
 
@@ -143,7 +143,7 @@ pub(super) async fn a_leader_that_is_cut_off_answers_what_is_confirmed_and_nothi
     };
     assert_eq!(ask(reader).await, rows(Some("a"), None));
     world.cut.lock().insert(old.node);
-    assert_eq!(ask(reader).await, rows(Some("a"), None), "promised before");
+    assert_eq!(ask(reader).await, rows(Some("a"), None), "read before");
     let newer = world.commit_id();
     let late = ask(crate::api::TxnMeta { read_id: newer, ..reader });
     let answer = world.runtime.timeout(std::time::Duration::from_secs(5), late).await;
@@ -264,7 +264,7 @@ async fn a_scan_that_begins_among_deleted_rows_says_nothing_of_those_before_it()
 pub(super) async fn no_commit_lands_below_the_deletion_of_an_absent_key() {
     let world = World::new(1).await;
     let mut blind = prepare(world.begin(1), 0x20, "a");
-    (blind.commit_id, blind.writes[0].base) = (world.commit_id(), Base::Any);
+    (blind.commit_id, blind.writes[0].base) = (world.commit_id(), BaseVersion::Any);
     let deleted = world.delete(LEFT, 0x20).await;
     assert_eq!(world.ask(LEFT, Request::CommitOne(blind)).await, Reply::NeedHigherId { above: deleted });
 }
@@ -272,7 +272,7 @@ pub(super) async fn no_commit_lands_below_the_deletion_of_an_absent_key() {
 #[tokio::test(start_paused = true)]
 pub(super) async fn an_id_that_the_leader_draws_is_above_s() {
     let world = World::new(1).await;
-    let mut txn = Prepare { catalog_id: Some(TxnId(0)), ..prepare(world.begin(1), 0x20, "a") };
+    let mut txn = PrepareRequest { catalog_id: Some(TxnId(0)), ..prepare(world.begin(1), 0x20, "a") };
     assert!(committed(world.ask(LEFT, Request::CommitOne(txn.clone())).await) > txn.meta.read_id);
     // A newer leader of the oracle has given this S, and the one on this node has not heard of that.
     (txn.meta, txn.writes[0].key) = (world.begin(2), vec![0x21]);

@@ -2,7 +2,7 @@
 
 use super::world::*;
 use crate::api::{LockMode, Register, RegisterState, Reply, Request, Write};
-use crate::participant::Alive;
+use crate::participant::GatewayHeartbeat;
 use crate::participant::service::Participant;
 use crate::{Ballot, TxnId};
 use quorate_storage::{NodeId, RangeId, Span};
@@ -16,7 +16,7 @@ fn state(reply: Reply) -> RegisterState {
     }
 }
 
-async fn prepared(world: &World, key: u8, counter: u64) -> (crate::api::Prepare, Register) {
+async fn prepared(world: &World, key: u8, counter: u64) -> (crate::api::PrepareRequest, Register) {
     let txn = prepare(world.begin(counter), key, "new");
     let Reply::Register(register) = world.ask(LEFT, Request::CanCommit(txn.clone())).await else { panic!("no vote") };
     assert_eq!(register.state, RegisterState::Prepared);
@@ -128,7 +128,7 @@ async fn chunks_are_left_alone_while_their_gateway_goes_on() {
     let txn = prepare(world.begin(1), 0x20, "new");
     assert_eq!(state(world.ask(LEFT, Request::Spill(txn.clone())).await), RegisterState::Pending);
     let asked = || world.seam.terminated.lock().contains(&record(&txn));
-    let gateway = |active: &[u64]| Alive {
+    let gateway = |active: &[u64]| GatewayHeartbeat {
         gateway: NodeId(1),
         incarnation: 1,
         locking: 9,

@@ -2,7 +2,7 @@
 
 use super::world::*;
 use crate::TxnId;
-use crate::api::{Base, LockMode, LockWait, Prepare, Read, ReadResult, Reply, Request, TxnMeta};
+use crate::api::{BaseVersion, LockMode, LockWait, PrepareRequest, Read, ReadResult, Reply, Request, TxnMeta};
 use crate::participant::Participant;
 use std::sync::Arc;
 use tokio::task::JoinHandle;
@@ -28,7 +28,7 @@ struct Chain {
     /// The commit of "b".
     first: (TxnId, JoinHandle<Reply>),
     /// Writes "c".
-    next: Prepare,
+    next: PrepareRequest,
 }
 
 async fn chain() -> Chain {
@@ -46,7 +46,7 @@ async fn chain() -> Chain {
     assert_eq!(speculated(waiting.await.unwrap()), (b"b".to_vec(), commit_id));
     assert!(!commit.is_finished());
     let mut next = prepare(second, 0x20, "c");
-    (next.commit_id, next.writes[0].base) = (world.commit_id(), Base::Is(commit_id));
+    (next.commit_id, next.writes[0].base) = (world.commit_id(), BaseVersion::Is(commit_id));
     Chain { world, leader, first: (commit_id, commit), next }
 }
 
@@ -96,10 +96,10 @@ pub(super) async fn nothing_is_committed_on_top_of_what_was_lost() {
 async fn writers_of_a_key_take_turns_in_the_order_of_their_ids() {
     let world = World::new(1).await;
     let leader = world.leader(LEFT).await;
-    let mut early: Vec<Prepare> = (1..=5)
+    let mut early: Vec<PrepareRequest> = (1..=5)
         .map(|age| {
             let mut txn = prepare(world.begin(age), 0x20, &age.to_string());
-            (txn.commit_id, txn.writes[0].base) = (world.commit_id(), Base::Any);
+            (txn.commit_id, txn.writes[0].base) = (world.commit_id(), BaseVersion::Any);
             txn
         })
         .collect();

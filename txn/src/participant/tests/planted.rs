@@ -14,8 +14,8 @@ fn grant_ignored() {
 }
 
 #[test]
-fn changes_unpromised() {
-    assert_noticed("changes-unpromised", changes::no_commit_lands_in_an_interval_that_was_read);
+fn changes_unrecorded() {
+    assert_noticed("changes-unrecorded", changes::no_commit_lands_in_an_interval_that_was_read);
 }
 
 #[test]
@@ -64,8 +64,8 @@ fn speculation_unchecked() {
 }
 
 #[test]
-fn deletion_unpromised() {
-    assert_noticed("deletion-unpromised", one::no_commit_lands_below_the_deletion_of_an_absent_key);
+fn deletion_unrecorded() {
+    assert_noticed("deletion-unrecorded", one::no_commit_lands_below_the_deletion_of_an_absent_key);
 }
 
 #[test]

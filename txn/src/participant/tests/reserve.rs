@@ -1,7 +1,7 @@
 //! Reserved keys, and rows that are written in place.
 
 use super::world::*;
-use crate::api::{Base, LockMode, LockWait, Prepare, Read, RegisterState, Reply, Request, ReservedSpan};
+use crate::api::{BaseVersion, LockMode, LockWait, PrepareRequest, Read, RegisterState, Reply, Request, ReservedSpan};
 use crate::participant::registers::latch_key;
 use crate::{TxnId, mvcc};
 use quorate_storage::range::NewVersions;
@@ -12,12 +12,12 @@ use quorate_storage::{Keyspace, Span};
 const ROWS: [(u8, Option<&str>); 3] = [(0x20, Some("new")), (0x22, None), (0x23, Some("new"))];
 
 /// Reserves the keys, twice, and votes.
-async fn voted(world: &World) -> Prepare {
+async fn voted(world: &World) -> PrepareRequest {
     for key in 0x20..0x23 {
         world.put(LEFT, key, "old").await;
     }
     let (txn, mut keys) =
-        (Prepare { writes: Vec::new(), ..prepare(world.begin(1), 0x20, "") }, BlockBuilder::default());
+        (PrepareRequest { writes: Vec::new(), ..prepare(world.begin(1), 0x20, "") }, BlockBuilder::default());
     ROWS.iter().for_each(|(key, _)| keys.push(&[*key], &[]));
     let reserve = Request::Reserve(txn.clone(), keys.finish().unwrap());
     for request in [reserve.clone(), reserve, Request::CanCommit(txn.clone())] {
@@ -26,7 +26,7 @@ async fn voted(world: &World) -> Prepare {
     txn
 }
 
-fn fill(txn: &Prepare, id: TxnId, base: Base) -> Request {
+fn fill(txn: &PrepareRequest, id: TxnId, base: BaseVersion) -> Request {
     let mut rows = BlockBuilder::default();
     ROWS.iter().for_each(|(key, value)| mvcc::push_row(&mut rows, &[*key], base.limit(), value.map(str::as_bytes)));
     Request::Fill(record(txn), NewVersions { id: id.0, rows: rows.finish().unwrap() })
@@ -51,7 +51,7 @@ async fn rows_in_place_show_with_the_commit_and_other_keys_stay_free() {
     let txn = voted(&world).await;
     let (earlier, commit_id) = (world.begin(2), world.commit_id());
     for _ in 0..2 {
-        assert_eq!(world.ask(LEFT, fill(&txn, commit_id, Base::NotAfter(txn.meta.read_id))).await, Reply::Ok);
+        assert_eq!(world.ask(LEFT, fill(&txn, commit_id, BaseVersion::NotAfter(txn.meta.read_id))).await, Reply::Ok);
     }
     assert_eq!(world.ask(LEFT, get(earlier, 0x22)).await, rows(Some("old"), None));
     world.put(LEFT, 0x21, "beside").await;
@@ -67,7 +67,7 @@ async fn rows_in_place_show_with_the_commit_and_other_keys_stay_free() {
 pub(super) async fn a_new_leader_hides_aborted_rows_and_undoes_them() {
     let world = World::new(3).await;
     let txn = voted(&world).await;
-    let rows = fill(&txn, world.commit_id(), Base::Any);
+    let rows = fill(&txn, world.commit_id(), BaseVersion::Any);
     assert_eq!(world.ask(LEFT, rows.clone()).await, Reply::Ok);
     let deposed = world.leader(LEFT).await.node;
     world.cut.lock().insert(deposed);
@@ -87,20 +87,20 @@ async fn one_row_over_a_newer_version_refuses_its_block() {
     let world = World::new(1).await;
     let txn = voted(&world).await;
     let newest = txn.meta.read_id;
-    let refused = world.ask(LEFT, fill(&txn, world.commit_id(), Base::NotAfter(TxnId(newest.0 - 1)))).await;
+    let refused = world.ask(LEFT, fill(&txn, world.commit_id(), BaseVersion::NotAfter(TxnId(newest.0 - 1)))).await;
     assert_eq!(refused, Reply::WriteConflict { key: vec![0x22], newest });
     assert_eq!(stored(&world).await, [3, 0, 1]);
 }
 
 /// A transaction, and its reservation of the span of [`ROWS`].
-fn spanning(world: &World) -> (Prepare, Request) {
-    let txn = Prepare { writes: Vec::new(), ..prepare(world.begin(5), 0x20, "") };
+fn spanning(world: &World) -> (PrepareRequest, Request) {
+    let txn = PrepareRequest { writes: Vec::new(), ..prepare(world.begin(5), 0x20, "") };
     let span = ReservedSpan { first: vec![0x20], last: vec![0x23], keys: 3 };
     (txn.clone(), Request::ReserveSpan(txn, span))
 }
 
 /// Writes [`ROWS`] under a span, around a row that takes a whole step of the search for them. Returns their ID too.
-async fn filled_span(world: &World) -> (Prepare, TxnId) {
+async fn filled_span(world: &World) -> (PrepareRequest, TxnId) {
     for (key, value) in [(0x20, "old"), (0x21, &"x".repeat(600 << 10)), (0x22, "old")] {
         world.put(LEFT, key, value).await;
     }
@@ -109,7 +109,7 @@ async fn filled_span(world: &World) -> (Prepare, TxnId) {
         assert!(matches!(world.ask(LEFT, request).await, Reply::Register(register) if !register.state.is_decided()));
     }
     let id = world.commit_id();
-    assert_eq!(world.ask(LEFT, fill(&txn, id, Base::Any)).await, Reply::Ok);
+    assert_eq!(world.ask(LEFT, fill(&txn, id, BaseVersion::Any)).await, Reply::Ok);
     (txn, id)
 }
 
@@ -165,7 +165,7 @@ pub(super) async fn intents_in_a_span_are_read_and_resolved_without_being_listed
     for (changes_leader, value) in [(false, None), (false, Some("new")), (true, Some("new"))] {
         let world = World::new(3).await;
         let (txn, reserve) = spanning(&world);
-        let with = |key| Prepare { writes: prepare(txn.meta, key, "new").writes, ..txn.clone() };
+        let with = |key| PrepareRequest { writes: prepare(txn.meta, key, "new").writes, ..txn.clone() };
         for request in [reserve, Request::Spill(with(0x22)), Request::CanCommit(with(0x23))] {
             world.ask(LEFT, request).await;
         }

@@ -1,12 +1,12 @@
 //! The record of a commit token: which attempts may prepare under it, and when it is closed.
 
 use super::world::*;
-use crate::api::{Prepare, RegisterState, Reply, Request};
+use crate::api::{PrepareRequest, RegisterState, Reply, Request};
 use crate::{Attempt, TxnId};
 use quorate_storage::{Keyspace, Span};
 
 /// Attempt number `counter` of a transaction that writes `key` and whose first attempt is number 1.
-fn attempt(world: &World, counter: u64, key: u8) -> Prepare {
+fn attempt(world: &World, counter: u64, key: u8) -> PrepareRequest {
     let mut later = prepare(world.begin(counter), key, "new");
     later.meta.attempt.birth = TxnId(10);
     later.token = Some(first(key).attempt).filter(|first| *first != later.meta.attempt);
@@ -25,9 +25,9 @@ async fn close(world: &World, key: u8, aborted: Attempt) -> Reply {
 }
 
 /// Every kind of request that prepares the attempt.
-fn requests(prepare: &Prepare) -> [Request; 4] {
-    let fast = Prepare { acceptors: Vec::new(), ..prepare.clone() };
-    let phases = Prepare { commit_id: TxnId(0), ..prepare.clone() };
+fn requests(prepare: &PrepareRequest) -> [Request; 4] {
+    let fast = PrepareRequest { acceptors: Vec::new(), ..prepare.clone() };
+    let phases = PrepareRequest { commit_id: TxnId(0), ..prepare.clone() };
     [
         Request::CommitOne(prepare.clone()),
         Request::PrepareFast(fast),
@@ -51,7 +51,7 @@ async fn nothing_prepares_under_a_token_that_is_closed() {
         assert_eq!(header.core.state, RegisterState::Aborted, "others read it");
     }
     // Without a token, the same prepare is accepted.
-    let other = Prepare { token: None, ..attempt(&world, 9, 0x20) };
+    let other = PrepareRequest { token: None, ..attempt(&world, 9, 0x20) };
     committed(world.ask(LEFT, Request::CommitOne(other)).await);
 }
 

@@ -1,9 +1,11 @@
 //! A few nodes with real stores in memory, driven inline by one task; an oracle that counts.
 
-use crate::api::{Base, Prepare, RangeRequest, Read, ReadResult, RecordKey, Reply, Request, TxnMeta, Write};
+use crate::api::{
+    BaseVersion, PrepareRequest, RangeRequest, Read, ReadResult, RecordKey, Reply, Request, TxnMeta, Write,
+};
 use crate::oracle::CommitIds;
-use crate::participant::{Ended, Ids, Participant, Participants, Resolver};
-use crate::record::Plan;
+use crate::participant::{AttemptResolver, IdSource, Participant, Participants, RecoveryOutcome};
+use crate::record::RecordPlan;
 use crate::{Attempt, StartId, TxnId};
 use async_trait::async_trait;
 use parking_lot::Mutex;
@@ -11,7 +13,7 @@ use quorate_net::runtime::Runtime;
 use quorate_storage::engine::MemoryEngine;
 use quorate_storage::keys::ARBITER_PREFIX;
 use quorate_storage::log::MemoryLog;
-use quorate_storage::store::{Event, Opened, Store, StoreSettings, driver};
+use quorate_storage::store::{OpenedStore, Store, StoreEvent, StoreSettings, driver};
 use quorate_storage::{Engine, NodeId, RangeDescriptor, RangeId, ReplicaDescriptor, ReplicaId, ReplicaRole, Span};
 use std::collections::{BTreeMap, BTreeSet};
 use std::sync::Arc;
@@ -36,7 +38,7 @@ pub struct Seam {
 }
 
 #[async_trait]
-impl Ids for Seam {
+impl IdSource for Seam {
     async fn newest_id(&self) -> Option<TxnId> {
         Some(TxnId(self.next.load(Ordering::SeqCst)))
     }
@@ -54,14 +56,14 @@ impl Ids for Seam {
 }
 
 #[async_trait]
-impl Resolver for Seam {
+impl AttemptResolver for Seam {
     async fn raise_horizon(&self, wanted: TxnId) -> Option<TxnId> {
         Some(wanted)
     }
 
-    async fn terminate(&self, record: RecordKey, plan: Plan) -> Ended {
+    async fn terminate(&self, record: RecordKey, plan: RecordPlan) -> RecoveryOutcome {
         self.terminated.lock().push(record);
-        if plan.detached.is_some() { Ended::Detached } else { Ended::Perhaps }
+        if plan.detached.is_some() { RecoveryOutcome::Detached } else { RecoveryOutcome::Perhaps }
     }
 
     async fn ended(&self, records: Vec<RecordKey>) -> Vec<bool> {
@@ -105,8 +107,8 @@ impl World {
         let mut stores = BTreeMap::new();
         for id in 1..=count {
             let (node, opened) = open(NodeId(id), count, leases, &runtime);
-            let resolver: Arc<dyn Resolver> = seam.clone();
-            let ids: Arc<dyn Ids> = seam.clone();
+            let resolver: Arc<dyn AttemptResolver> = seam.clone();
+            let ids: Arc<dyn IdSource> = seam.clone();
             node.participants.connect(Arc::downgrade(&resolver), Arc::downgrade(&ids));
             stores.insert(node.id, (opened, node.participants.clone()));
             nodes.push(node);
@@ -182,7 +184,7 @@ impl World {
         prepare.writes[0].value = value.map(Into::into);
         prepare.meta.attempt.counter += self.read_id().0 << 10;
         prepare.commit_id = self.commit_id();
-        prepare.writes[0].base = Base::Any;
+        prepare.writes[0].base = BaseVersion::Any;
         let commit_id = prepare.commit_id;
         assert_eq!(committed(self.ask(range, Request::CommitOne(prepare)).await), commit_id);
         commit_id
@@ -214,14 +216,15 @@ pub fn committed(reply: Reply) -> TxnId {
     }
 }
 
-pub fn record(prepare: &Prepare) -> RecordKey {
+pub fn record(prepare: &PrepareRequest) -> RecordKey {
     RecordKey { part_key: prepare.part_key.clone(), attempt: prepare.meta.attempt }
 }
 
 /// A prepare that writes one key, read at the transaction's S.
-pub fn prepare(meta: TxnMeta, key: u8, value: &str) -> Prepare {
-    let write = Write { key: vec![key], value: Some(value.as_bytes().to_vec()), base: Base::NotAfter(meta.read_id) };
-    Prepare {
+pub fn prepare(meta: TxnMeta, key: u8, value: &str) -> PrepareRequest {
+    let write =
+        Write { key: vec![key], value: Some(value.as_bytes().to_vec()), base: BaseVersion::NotAfter(meta.read_id) };
+    PrepareRequest {
         meta,
         part_key: vec![key],
         commit_id: TxnId(0),
@@ -266,7 +269,7 @@ fn descriptor(id: RangeId, start: u8, end: u8, nodes: u64) -> RangeDescriptor {
     }
 }
 
-fn open(id: NodeId, nodes: u64, leases: bool, runtime: &Runtime) -> (Node, Opened) {
+fn open(id: NodeId, nodes: u64, leases: bool, runtime: &Runtime) -> (Node, OpenedStore) {
     let engine: Arc<dyn Engine> = Arc::new(MemoryEngine::new());
     let settings = StoreSettings { seed: 7, heartbeat_ticks: 1, election_ticks: 4, leases, ..StoreSettings::default() };
     let mut opened = Store::open(id, engine.clone(), Arc::new(MemoryLog::new()), settings).unwrap();
@@ -281,7 +284,7 @@ fn open(id: NodeId, nodes: u64, leases: bool, runtime: &Runtime) -> (Node, Opene
 
 /// Drives all stores for ever: a round every millisecond, a tick every ten.
 async fn drive(
-    mut stores: BTreeMap<NodeId, (Opened, Arc<Participants>)>,
+    mut stores: BTreeMap<NodeId, (OpenedStore, Arc<Participants>)>,
     cut: Arc<Mutex<BTreeSet<NodeId>>>,
     count: Arc<AtomicU64>,
 ) {
@@ -289,23 +292,23 @@ async fn drive(
         let participants = participants.clone();
         tokio::spawn(async move { participants.run().await });
     }
-    let mut mail: Vec<(NodeId, Event)> = Vec::new();
+    let mut mail: Vec<(NodeId, StoreEvent)> = Vec::new();
     for round in 0u64.. {
         let mut sent = Vec::new();
         for (id, (opened, participants)) in &mut stores {
             let mut events = opened.inbox.drain();
             if round % 10 == 0 {
-                events.push(Event::Tick);
+                events.push(StoreEvent::Tick);
             }
             let (own, others) = std::mem::take(&mut mail).into_iter().partition(|(to, _)| to == id);
             mail = others;
-            let own: Vec<(NodeId, Event)> = own;
+            let own: Vec<(NodeId, StoreEvent)> = own;
             events.extend(own.into_iter().map(|(_, event)| event));
             let effects = driver::step(&mut opened.store, &mut opened.applier, events).unwrap();
             for (to, messages) in effects.messages {
                 count.fetch_add(1, Ordering::SeqCst);
                 if !cut.lock().contains(id) && !cut.lock().contains(&to) {
-                    sent.push((to, Event::Messages { from: *id, messages }));
+                    sent.push((to, StoreEvent::Messages { from: *id, messages }));
                 }
             }
             for change in effects.roles {

@@ -10,13 +10,13 @@
 //! Invariant: no commit depends on a barrier, so its locks may be lost and its marks missed.
 
 use super::gate::{ANY, Gate, PAUSES};
-use super::hold::Hold;
-use super::{Keeper, Sharing, key};
+use super::hold::NamedLock;
+use super::{LockSharing, SessionLocks, key};
 use crate::Attempt;
 use crate::api::LockWait;
-use crate::bulletin::Post;
+use crate::bulletin::BroadcastMessage;
 use crate::error::Result;
-use crate::lock::Owner;
+use crate::lock::LockOwner;
 use crate::transaction::Transaction;
 use parking_lot::Mutex;
 use quorate_net::runtime::Instant;
@@ -25,35 +25,35 @@ use std::sync::Arc;
 use std::time::Duration;
 
 /// How long one call of [`Barrier::close`] waits for the transactions inside its gates.
-const PATIENCE: Duration = Duration::from_millis(250);
+const CLOSE_TIMEOUT: Duration = Duration::from_millis(250);
 
 /// Gates that a session keeps closed to all others. Needs `Feature::NamedLocks`.
 #[derive(Debug, quorate_derive::SendSync)]
 pub struct Barrier {
-    holds: Arc<Holds>,
+    holds: Arc<BarrierHolds>,
     until: Instant,
 }
 
 /// A granted lock with its mode.
-type Granted = (Arc<Hold>, Sharing);
+type Granted = (Arc<NamedLock>, LockSharing);
 
 /// The locks of a barrier, by name. The mutex is held for one look or change.
 #[derive(Debug, Default)]
-pub(super) struct Holds(Mutex<BTreeMap<Vec<u8>, Granted>>);
+pub(super) struct BarrierHolds(Mutex<BTreeMap<Vec<u8>, Granted>>);
 
-impl Holds {
+impl BarrierHolds {
     pub fn attempts(&self) -> Vec<Attempt> {
         self.0.lock().values().map(|(hold, _)| hold.attempt).collect()
     }
 
     /// Gives up a name for which the session would otherwise wait behind itself.
-    pub fn remove(&self, name: &[u8]) -> Option<Arc<Hold>> {
+    pub fn remove(&self, name: &[u8]) -> Option<Arc<NamedLock>> {
         self.0.lock().remove(name).map(|(hold, _)| hold)
     }
 
     /// Whether the session may pass a gate because it alone has closed it. A shared lock is given up instead.
     pub fn admits_owner(&self, name: &[u8]) -> bool {
-        let is_exclusive = matches!(self.0.lock().get(name), Some((_, Sharing::Exclusive)));
+        let is_exclusive = matches!(self.0.lock().get(name), Some((_, LockSharing::Exclusive)));
         if !is_exclusive {
             drop(self.remove(name));
         }
@@ -63,8 +63,8 @@ impl Holds {
 
 impl Barrier {
     /// A barrier without gates, which opens by itself after `limit`. A session has one at a time.
-    pub fn new(session: &Keeper, limit: Duration) -> Barrier {
-        let (holds, runtime) = (Arc::<Holds>::default(), session.0.client.router().runtime().clone());
+    pub fn new(session: &SessionLocks, limit: Duration) -> Barrier {
+        let (holds, runtime) = (Arc::<BarrierHolds>::default(), session.0.client.router().runtime().clone());
         let (weak, until) = (Arc::downgrade(&holds), runtime.now() + limit);
         session.0.state.lock().barrier = weak.clone();
         session.0.client.spawn(async move {
@@ -85,31 +85,32 @@ impl Barrier {
     /// # Errors
     /// As [`Transaction::claim`].
     #[crate::boxed]
-    pub async fn close(&self, txn: &Transaction, gates: &[(Gate, Sharing)], wait: LockWait) -> Result<()> {
-        let (runtime, mut patience) = (txn.client.router().runtime(), PATIENCE);
-        self.lock(txn, ANY.to_vec(), Sharing::Shared, LockWait::Wait).await?;
+    pub async fn close(&self, txn: &Transaction, gates: &[(Gate, LockSharing)], wait: LockWait) -> Result<()> {
+        let (runtime, mut timeout) = (txn.client.router().runtime(), CLOSE_TIMEOUT);
+        self.lock(txn, ANY.to_vec(), LockSharing::Shared, LockWait::Wait).await?;
         for (gate, sharing) in gates {
             if !self.lock(txn, gate.name(), *sharing, wait).await? {
                 continue;
             }
             let (began, mut pauses) = (runtime.now(), PAUSES);
-            while txn.client.post(&Post::Close(*gate)).await.0.iter().any(|inside| *inside != txn.attempt)
-                && runtime.now() - began < patience
+            while txn.client.post(&BroadcastMessage::Close(*gate)).await.0.iter().any(|inside| *inside != txn.attempt)
+                && runtime.now() - began < timeout
             {
                 pauses.wait(runtime).await;
             }
-            patience = patience.saturating_sub(runtime.now() - began);
+            timeout = timeout.saturating_sub(runtime.now() - began);
         }
         Ok(())
     }
 
     /// Locks a name, unless the session has. Returns whether it is locked.
-    async fn lock(&self, txn: &Transaction, name: Vec<u8>, sharing: Sharing, wait: LockWait) -> Result<bool> {
+    async fn lock(&self, txn: &Transaction, name: Vec<u8>, sharing: LockSharing, wait: LockWait) -> Result<bool> {
         if txn.keeper()?.claims(&name) || self.holds.0.lock().contains_key(&name) {
             return Ok(true);
         }
-        let (runtime, hold) = (txn.client.router().runtime(), Hold::new(&txn.client, key(b'l', &name), txn.read_id));
-        let _waiting = txn.link(Owner { attempt: hold.attempt, start: txn.start });
+        let (runtime, hold) =
+            (txn.client.router().runtime(), NamedLock::new(&txn.client, key(b'l', &name), txn.read_id));
+        let _waiting = txn.link(LockOwner { attempt: hold.attempt, start: txn.start });
         let left = self.until.saturating_duration_since(runtime.now());
         let granted =
             runtime.timeout(left, hold.lock(sharing, wait, txn.start, txn.read_id)).await.unwrap_or(Ok(false))?;

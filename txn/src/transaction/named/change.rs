@@ -10,11 +10,11 @@
 //! Invariant: these marks only spare open transactions a 40001. Their dependencies on the catalog are checked anyway, so a
 //! mark may be missed or forgotten. Prepared transactions are found by their records.
 
-use super::Sharing;
-use super::gate::{Gate, Gates};
-use super::hold::Hold;
+use super::LockSharing;
+use super::gate::{ClosedGates, Gate};
+use super::hold::NamedLock;
 use crate::api::LockWait;
-use crate::bulletin::Post;
+use crate::bulletin::BroadcastMessage;
 use crate::error::{Error, Result};
 use crate::transaction::{Isolation, Transaction};
 use crate::{Attempt, TxnId};
@@ -25,11 +25,11 @@ use std::sync::Arc;
 
 /// Maximum marks on a node; beyond that it drops the older half. The marks of dropped tables would otherwise stay for
 /// ever.
-const MOST_MARKS: usize = 16_384;
+const MAX_MARKS: usize = 16_384;
 
 /// The mark of a schema change.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
-pub(super) struct Change {
+pub(super) struct SchemaChangeMark {
     number: u64,
     /// The newest change of the catalog when the gate was found open again.
     opened: Option<TxnId>,
@@ -37,32 +37,37 @@ pub(super) struct Change {
 
 /// The marks of schema changes on a node.
 #[derive(Debug, Default)]
-pub(super) struct Changes {
-    marked: BTreeMap<Gate, Change>,
+pub(super) struct SchemaChangeMarks {
+    marked: BTreeMap<Gate, SchemaChangeMark>,
     markings: u64,
 }
 
 /// A statement at READ COMMITTED.
 #[derive(Clone, Copy)]
-pub(super) struct Plan<'a> {
+pub(super) struct StatementPlan<'a> {
     /// The newest catalog in which its plan is known to hold.
     holds_in: TxnId,
     /// The gates whose changes are its own, or wait for it.
     own: &'a [Gate],
 }
 
-impl Changes {
+impl SchemaChangeMarks {
     fn mark(&mut self, gate: Gate) {
         self.markings += 1;
-        self.marked.insert(gate, Change { number: self.markings, opened: None });
-        if self.marked.len() > MOST_MARKS {
-            let oldest = self.markings - MOST_MARKS as u64 / 2;
+        self.marked.insert(gate, SchemaChangeMark { number: self.markings, opened: None });
+        if self.marked.len() > MAX_MARKS {
+            let oldest = self.markings - MAX_MARKS as u64 / 2;
             self.marked.retain(|_, change| change.number > oldest);
         }
     }
 
     /// The first mark that is closed, or newer than the plan.
-    pub fn first_in_the_way(&self, plan: Plan<'_>, gates: &[Gate], passed: &[Gate]) -> Option<(Gate, Change)> {
+    pub fn first_in_the_way(
+        &self,
+        plan: StatementPlan<'_>,
+        gates: &[Gate],
+        passed: &[Gate],
+    ) -> Option<(Gate, SchemaChangeMark)> {
         if self.marked.is_empty() {
             return None;
         }
@@ -78,7 +83,7 @@ fn name_of(gate: Gate) -> Vec<u8> {
     [&b"d"[..], &gate.object.to_be_bytes(), &[gate.level]].concat()
 }
 
-impl Gates {
+impl ClosedGates {
     /// Marks a gate, and returns the transactions at READ COMMITTED inside.
     pub fn close_for_change(&self, gate: Gate) -> Vec<Attempt> {
         self.marks.lock().changes.mark(gate);
@@ -88,9 +93,9 @@ impl Gates {
 
 impl Transaction {
     /// The statement as the gates of schema changes see it; `None` if they do not block this transaction.
-    pub(super) fn plan<'a>(&self, holds_in: TxnId, own: &'a [Gate]) -> Option<Plan<'a>> {
+    pub(super) fn plan<'a>(&self, holds_in: TxnId, own: &'a [Gate]) -> Option<StatementPlan<'a>> {
         match self.options.isolation {
-            Isolation::ReadCommitted => Some(Plan { holds_in, own }),
+            Isolation::ReadCommitted => Some(StatementPlan { holds_in, own }),
             _ => None,
         }
     }
@@ -121,9 +126,9 @@ impl Transaction {
     pub(super) async fn await_change(
         &self,
         gate: Gate,
-        change: Change,
+        change: SchemaChangeMark,
         wait: LockWait,
-    ) -> Result<(TxnId, Option<Arc<Hold>>)> {
+    ) -> Result<(TxnId, Option<Arc<NamedLock>>)> {
         let turn = if change.opened.is_none() { Some(self.await_turn(name_of(gate), wait).await?) } else { None };
         let now = self.client.oracle().read_id().await?;
         if let Some(known) = self.gates().marks.lock().changes.marked.get_mut(&gate).filter(|known| **known == change) {
@@ -146,7 +151,7 @@ impl Transaction {
         if !is_possible || gate.and_lower().any(|gate| self.is_changing(gate)) || planted("change-awaits-nobody") {
             return Ok(None);
         }
-        self.lock_name(name_of(gate), Sharing::Shared, LockWait::Wait).await?;
-        Ok(Some(self.in_time(self.drain(gate, Post::Change, LockWait::Wait)).await?.has_waited))
+        self.lock_name(name_of(gate), LockSharing::Shared, LockWait::Wait).await?;
+        Ok(Some(self.in_time(self.drain(gate, BroadcastMessage::Change, LockWait::Wait)).await?.has_waited))
     }
 }

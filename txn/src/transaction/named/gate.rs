@@ -12,17 +12,17 @@
 //!
 //! Invariant: on a node that has answered, every transaction is either waited for or meets the mark.
 
-use super::change::{Change, Changes, Plan};
-use super::hold::Hold;
-use super::{Claim, Scope, Sharing, key};
+use super::change::{SchemaChangeMark, SchemaChangeMarks, StatementPlan};
+use super::hold::NamedLock;
+use super::{LockScope, LockSharing, NamedLockRequest, key};
 use crate::Attempt;
 use crate::api::LockWait;
-use crate::bulletin::Post;
-use crate::detached::Stage;
+use crate::bulletin::BroadcastMessage;
+use crate::detached::DetachedStage;
 use crate::error::{Error, Result, RetryReason};
 use crate::history::holds::PREPARED;
-use crate::inspect::{Listed, Open};
-use crate::lock::Owner;
+use crate::inspect::{OpenTransactionEntry, OpenTransactions};
+use crate::lock::LockOwner;
 use crate::transaction::Transaction;
 use bincode::{Decode, Encode};
 use parking_lot::Mutex;
@@ -49,7 +49,7 @@ pub struct Gate {
 }
 
 /// The gates that a transaction has passed.
-pub(crate) type Passed = SmallVec<[Gate; 4]>;
+pub(crate) type PassedGates = SmallVec<[Gate; 4]>;
 
 impl Gate {
     pub(super) fn name(self) -> Vec<u8> {
@@ -67,14 +67,14 @@ impl Gate {
 
 /// The gates that are marked as closed on a node.
 #[derive(Debug)]
-pub(crate) struct Gates {
-    pub(super) open: Arc<Open>,
+pub(crate) struct ClosedGates {
+    pub(super) open: Arc<OpenTransactions>,
     /// Held for moments, before the mutex of `open`.
-    pub(super) marks: Mutex<Marks>,
+    pub(super) marks: Mutex<GateMarks>,
 }
 
 #[derive(Debug, Default)]
-pub(super) struct Marks {
+pub(super) struct GateMarks {
     /// The marked gates, each with the serial number of its latest marking.
     marked: BTreeMap<Gate, u64>,
     markings: u64,
@@ -82,7 +82,7 @@ pub(super) struct Marks {
     complete: bool,
     /// The gates that the node has marked as a precaution, until `complete`.
     suspected: BTreeSet<Gate>,
-    pub changes: Changes,
+    pub changes: SchemaChangeMarks,
 }
 
 /// The reason why a transaction cannot pass.
@@ -90,25 +90,25 @@ enum Stop {
     /// A lock has marked the gate, with this number.
     Lock(Gate, u64),
     /// A schema change has marked the gate.
-    Change(Gate, Change),
+    Change(Gate, SchemaChangeMark),
 }
 
 /// The result of a wait for the transactions inside a gate.
-pub(super) struct Drained {
+pub(super) struct DrainOutcome {
     pub all_answered: bool,
     pub has_waited: bool,
 }
 
-impl Marks {
+impl GateMarks {
     fn mark(&mut self, gate: Gate) {
         self.markings += 1;
         self.marked.insert(gate, self.markings);
     }
 }
 
-impl Gates {
-    pub fn new(open: Arc<Open>) -> Gates {
-        Gates { open, marks: Mutex::default() }
+impl ClosedGates {
+    pub fn new(open: Arc<OpenTransactions>) -> ClosedGates {
+        ClosedGates { open, marks: Mutex::default() }
     }
 
     /// Marks a gate, and returns the transactions inside.
@@ -120,11 +120,11 @@ impl Gates {
     /// Lets a transaction pass all of `gates` or none. `own` are the gates whose names it has locked itself.
     fn enter(
         &self,
-        marks: &Marks,
-        listed: Listed,
+        marks: &GateMarks,
+        listed: OpenTransactionEntry,
         gates: &[Gate],
         own: &[Gate],
-        plan: Option<Plan<'_>>,
+        plan: Option<StatementPlan<'_>>,
     ) -> Option<Stop> {
         self.open.passes(listed, |passed| {
             if !marks.marked.is_empty() {
@@ -146,7 +146,7 @@ impl Gates {
 }
 
 /// A statement may have a gate for each of thousands of partitions, which must not be compared in pairs.
-fn add_gates(passed: &mut Passed, gates: &[Gate]) {
+fn add_gates(passed: &mut PassedGates, gates: &[Gate]) {
     if gates.len() > FEW_GATES {
         let known = BTreeSet::from_iter(passed.iter().copied());
         let is_new = |gate: &&Gate| known.range(**gate..).next().is_none_or(|next| next.object != gate.object);
@@ -160,7 +160,7 @@ fn add_gates(passed: &mut Passed, gates: &[Gate]) {
 }
 
 impl Transaction {
-    pub(super) fn gates(&self) -> &Gates {
+    pub(super) fn gates(&self) -> &ClosedGates {
         &self.client.server().bulletin.gates
     }
 
@@ -180,7 +180,7 @@ impl Transaction {
     #[crate::boxed]
     pub async fn pass(&self, gates: &[Gate], wait: LockWait) -> Result<bool> {
         self.complete_marks(gates).await?;
-        let (mut own, mut turn, mut was_marked) = (Vec::new(), None::<Arc<Hold>>, false);
+        let (mut own, mut turn, mut was_marked) = (Vec::new(), None::<Arc<NamedLock>>, false);
         let (mut holds_in, mut changing) = (self.catalog.id, Vec::new());
         loop {
             let plan = self.plan(holds_in, &changing);
@@ -207,7 +207,7 @@ impl Transaction {
             self.keeper()?.needs_fresh_read();
             was_marked = true;
             if self.keeper()?.claims(&gate.name()) {
-                self.lock_name(gate.name(), Sharing::Exclusive, wait).await?;
+                self.lock_name(gate.name(), LockSharing::Exclusive, wait).await?;
                 own.push(gate);
                 continue;
             }
@@ -236,10 +236,10 @@ impl Transaction {
         Ok(())
     }
 
-    pub(super) async fn await_turn(&self, name: Vec<u8>, wait: LockWait) -> Result<Arc<Hold>> {
-        let hold = Hold::new(&self.client, key(b'l', &name), self.read_id);
-        let _waiting = self.link_with(self.keeper()?.clone(), Owner { attempt: hold.attempt, start: self.start });
-        let granted = self.in_time(hold.lock(Sharing::Exclusive, wait, self.start, self.read_id)).await?;
+    pub(super) async fn await_turn(&self, name: Vec<u8>, wait: LockWait) -> Result<Arc<NamedLock>> {
+        let hold = NamedLock::new(&self.client, key(b'l', &name), self.read_id);
+        let _waiting = self.link_with(self.keeper()?.clone(), LockOwner { attempt: hold.attempt, start: self.start });
+        let granted = self.in_time(hold.lock(LockSharing::Exclusive, wait, self.start, self.read_id)).await?;
         if granted { Ok(hold) } else { Err(Error::LockNotAvailable { key: name }) }
     }
 
@@ -248,8 +248,8 @@ impl Transaction {
         if self.gates().marks.lock().complete || !self.client.version().has(Feature::NamedLocks) {
             return Ok(());
         }
-        let any = Hold::new(&self.client, key(b'l', ANY), self.read_id);
-        let none_closed = any.lock(Sharing::Exclusive, LockWait::NoWait, self.start, self.read_id).await?;
+        let any = NamedLock::new(&self.client, key(b'l', ANY), self.read_id);
+        let none_closed = any.lock(LockSharing::Exclusive, LockWait::NoWait, self.start, self.read_id).await?;
         any.release().await;
         let mut marks = self.gates().marks.lock();
         marks.complete |= none_closed;
@@ -265,8 +265,8 @@ impl Transaction {
     ///
     /// # Errors
     /// As [`Transaction::pass`].
-    pub async fn lock_name(&self, name: Vec<u8>, sharing: Sharing, wait: LockWait) -> Result<()> {
-        let claim = Claim { name, sharing, scope: Scope::Transaction };
+    pub async fn lock_name(&self, name: Vec<u8>, sharing: LockSharing, wait: LockWait) -> Result<()> {
+        let claim = NamedLockRequest { name, sharing, scope: LockScope::Transaction };
         if self.claim(&claim, wait).await? { Ok(()) } else { Err(Error::LockNotAvailable { key: claim.name }) }
     }
 
@@ -276,10 +276,10 @@ impl Transaction {
     /// # Errors
     /// As [`Transaction::pass`].
     #[crate::boxed]
-    pub async fn close_gate(&self, gate: Gate, sharing: Sharing, wait: LockWait) -> Result<bool> {
-        self.lock_name(ANY.to_vec(), Sharing::Shared, LockWait::Wait).await?;
+    pub async fn close_gate(&self, gate: Gate, sharing: LockSharing, wait: LockWait) -> Result<bool> {
+        self.lock_name(ANY.to_vec(), LockSharing::Shared, LockWait::Wait).await?;
         self.lock_name(gate.name(), sharing, wait).await?;
-        Ok(self.in_time(self.drain(gate, Post::Close, wait)).await?.all_answered)
+        Ok(self.in_time(self.drain(gate, BroadcastMessage::Close, wait)).await?.all_answered)
     }
 
     /// Lets the transaction close gates without waiting for the prepared transactions inside.
@@ -290,13 +290,18 @@ impl Transaction {
     /// The prepared transactions inside a gate. They cannot fail any more, so schema changes wait for those of every level.
     async fn detached_inside(&self, gate: Gate) -> Result<Vec<Attempt>> {
         let records = self.client.all_detached(&Span::prefix(&PREPARED)).await?.into_iter().map(|(_, record)| record);
-        let undecided = records.filter(|record| !matches!(record.stage, Stage::Committing(_)));
+        let undecided = records.filter(|record| !matches!(record.stage, DetachedStage::Committing(_)));
         Ok(undecided.filter(|record| gate.is_among(&record.gates)).map(|record| record.attempt).collect())
     }
 
     /// Broadcasts a mark repeatedly until no other transaction is inside the gate.
-    pub(super) async fn drain(&self, gate: Gate, post: fn(Gate) -> Post, wait: LockWait) -> Result<Drained> {
-        let waiting = self.link_with(self.keeper()?.clone(), Owner { attempt: self.attempt, start: self.start });
+    pub(super) async fn drain(
+        &self,
+        gate: Gate,
+        post: fn(Gate) -> BroadcastMessage,
+        wait: LockWait,
+    ) -> Result<DrainOutcome> {
+        let waiting = self.link_with(self.keeper()?.clone(), LockOwner { attempt: self.attempt, start: self.start });
         let (mut pauses, mut has_waited) = (PAUSES, false);
         loop {
             let (mut inside, all_answered) = self.client.post(&post(gate)).await;
@@ -306,7 +311,7 @@ impl Transaction {
                 inside = self.detached_inside(gate).await?;
             }
             if inside.is_empty() {
-                return Ok(Drained { all_answered, has_waited });
+                return Ok(DrainOutcome { all_answered, has_waited });
             }
             if wait != LockWait::Wait {
                 return Err(Error::LockNotAvailable { key: gate.name() });

@@ -1,11 +1,11 @@
 //! The volatile lock of one key, under an attempt dedicated to it.
 
-use super::Sharing;
-use crate::api::{Holding, LockMode, LockWait, Read, Reply, Request, TxnMeta};
+use super::LockSharing;
+use crate::api::{HeldLocks, LockMode, LockWait, Read, Reply, Request, TxnMeta};
 use crate::coordinator::unexpected;
 use crate::error::{Error, Result, RetryReason};
-use crate::lock::Grant;
-use crate::router::Answer;
+use crate::lock::GrantId;
+use crate::router::SendOutcome;
 use crate::transaction::Client;
 use crate::transaction::release::unlock;
 use crate::{Attempt, StartId, TxnId};
@@ -16,11 +16,11 @@ use std::time::Duration;
 use tokio::sync::oneshot;
 
 /// How long a release is waited for, so that the key is free when the client gets its answer.
-const RELEASING: Duration = Duration::from_secs(1);
+const RELEASE_TIMEOUT: Duration = Duration::from_secs(1);
 
 /// A lock that is held or asked for. Dropping it releases the lock, and ends a request that still waits.
 #[derive(Debug)]
-pub(super) struct Hold {
+pub(super) struct NamedLock {
     client: Client,
     key: Vec<u8>,
     pub attempt: Attempt,
@@ -31,16 +31,16 @@ pub(super) struct Hold {
 #[derive(Debug, Default)]
 struct State {
     /// The first grant. If the lock is lost and taken again, the new grant differs and does not replace this one.
-    grant: Option<Grant>,
+    grant: Option<GrantId>,
     /// Counts exclusive requests. Shared ones have order 0, and stay when the exclusive ones are released.
     order: u32,
     released: bool,
 }
 
-impl Hold {
-    pub fn new(client: &Client, key: Vec<u8>, birth: TxnId) -> Arc<Hold> {
+impl NamedLock {
+    pub fn new(client: &Client, key: Vec<u8>, birth: TxnId) -> Arc<NamedLock> {
         let attempt = client.begin_locking(client.next_attempt(birth));
-        Arc::new(Hold { client: client.clone(), key, attempt, state: Mutex::default() })
+        Arc::new(NamedLock { client: client.clone(), key, attempt, state: Mutex::default() })
     }
 
     /// An age older than every transaction in a queue. It is for a holder, which the others wait for anyway.
@@ -49,10 +49,10 @@ impl Hold {
     }
 
     /// Requests the lock; `false` if another holder blocks it and `wait` says not to wait.
-    pub async fn lock(&self, sharing: Sharing, wait: LockWait, start: StartId, read_id: TxnId) -> Result<bool> {
+    pub async fn lock(&self, sharing: LockSharing, wait: LockWait, start: StartId, read_id: TxnId) -> Result<bool> {
         let (mode, order) = match sharing {
-            Sharing::Shared => (LockMode::Share, 0),
-            Sharing::Exclusive => {
+            LockSharing::Shared => (LockMode::Share, 0),
+            LockSharing::Exclusive => {
                 let mut state = self.state.lock();
                 state.order += 1;
                 (LockMode::Update, state.order)
@@ -67,23 +67,23 @@ impl Hold {
         loop {
             let route = router.locate(&self.key).await?;
             return match router.send(&route, request).await.answer {
-                Answer::Reply(Reply::Locked { grant: Some(grant), .. }) => {
+                SendOutcome::Reply(Reply::Locked { grant: Some(grant), .. }) => {
                     self.state.lock().grant.get_or_insert(grant);
                     Ok(true)
                 }
-                Answer::Reply(Reply::LockNotAvailable { .. }) => Ok(false),
-                Answer::Reply(Reply::Deadlock { circle }) => Err(Error::Retry(RetryReason::Deadlock { circle })),
-                Answer::Reply(Reply::Aborted) => Err(Error::Retry(RetryReason::Aborted)),
-                Answer::Reply(Reply::TooOld { floor }) => Err(Error::TooOld { read_id, floor }),
-                Answer::Reply(other) => Err(unexpected(&other)),
-                Answer::Moved => continue,
-                Answer::Unavailable => Err(Error::Unavailable(Some(route.descriptor.id))),
+                SendOutcome::Reply(Reply::LockNotAvailable { .. }) => Ok(false),
+                SendOutcome::Reply(Reply::Deadlock { circle }) => Err(Error::Retry(RetryReason::Deadlock { circle })),
+                SendOutcome::Reply(Reply::Aborted) => Err(Error::Retry(RetryReason::Aborted)),
+                SendOutcome::Reply(Reply::TooOld { floor }) => Err(Error::TooOld { read_id, floor }),
+                SendOutcome::Reply(other) => Err(unexpected(&other)),
+                SendOutcome::Moved => continue,
+                SendOutcome::Unavailable => Err(Error::Unavailable(Some(route.descriptor.id))),
             };
         }
     }
 
     /// Retakes a lost lock, ahead of a stronger request of this attempt that may be waiting in the queue.
-    pub async fn lock_again(&self, sharing: Sharing, read_id: TxnId) -> Result<()> {
+    pub async fn lock_again(&self, sharing: LockSharing, read_id: TxnId) -> Result<()> {
         let asked = self.lock(sharing, LockWait::NoWait, StartId::default(), read_id).await;
         // A release may have overtaken the request.
         if self.state.lock().released {
@@ -96,16 +96,16 @@ impl Hold {
     /// Turns an exclusive lock into a shared one, without a moment in which the key is free.
     pub async fn share(&self) -> Result<()> {
         let read_id = self.client.oracle().read_id().await?.read_id;
-        self.lock(Sharing::Shared, LockWait::NoWait, self.foremost(), read_id).await?;
+        self.lock(LockSharing::Shared, LockWait::NoWait, self.foremost(), read_id).await?;
         let (attempt, up_to) = (self.attempt, self.state.lock().order);
         let request = || Request::UnlockSince { attempt, after: 0, up_to };
         self.client.router().send_to_key(&self.key, request).await.map(drop)
     }
 
     /// The lock in the form that a commit checks, once it has been granted.
-    pub fn holding(&self) -> Option<(Span, Holding)> {
+    pub fn holding(&self) -> Option<(Span, HeldLocks)> {
         let grant = self.state.lock().grant?;
-        Some((Span::point(&self.key), Holding { owner: self.attempt, grant }))
+        Some((Span::point(&self.key), HeldLocks { owner: self.attempt, grant }))
     }
 
     /// Whether its range says that the lock is gone.
@@ -119,7 +119,7 @@ impl Hold {
 
     pub async fn release(&self) {
         if let Some(released) = self.start_release() {
-            self.client.router().runtime().timeout(RELEASING, released).await;
+            self.client.router().runtime().timeout(RELEASE_TIMEOUT, released).await;
         }
     }
 
@@ -139,7 +139,7 @@ impl Hold {
     }
 }
 
-impl Drop for Hold {
+impl Drop for NamedLock {
     fn drop(&mut self) {
         drop(self.start_release());
     }

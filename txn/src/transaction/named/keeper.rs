@@ -1,21 +1,21 @@
 //! The claims of one session, and the locks that back them.
 //!
 //! A statement may be run again, so its claims can be undone, and the names that it releases stay locked until it ends
-//! ([`Keeper::settle`]).
+//! ([`SessionLocks::settle`]).
 //!
 //! Invariant: the lock of a name is at least as strong as its claims.
 
-use super::barrier::Holds;
-use super::hold::Hold;
+use super::barrier::BarrierHolds;
+use super::hold::NamedLock;
 use super::key;
-use super::lasting::{self, Lasting};
-use crate::admission::{self, Wait};
-use crate::api::{Holding, LockWait};
+use super::lasting::{self, LockRow};
+use crate::admission::{self, WaitReason};
+use crate::api::{HeldLocks, LockWait};
 use crate::error::{Error, Result};
-use crate::lock::Owner;
-use crate::oracle::Dated;
+use crate::lock::LockOwner;
+use crate::oracle::DatedReading;
 use crate::router::Route;
-use crate::transaction::postponed::Habit;
+use crate::transaction::postponed::CallHistory;
 use crate::transaction::{Client, Transaction};
 use crate::{Attempt, TxnId};
 use bincode::{Decode, Encode};
@@ -29,7 +29,7 @@ use tokio::sync::Notify;
 
 /// Whether other sessions may hold a name at the same time.
 #[derive(Clone, Copy, Debug, PartialEq, Eq, PartialOrd, Ord, Encode, Decode)]
-pub enum Sharing {
+pub enum LockSharing {
     /// Compatible with other shared claims.
     Shared,
     /// Compatible with no claim of another session.
@@ -38,7 +38,7 @@ pub enum Sharing {
 
 /// How long a claim lasts.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
-pub enum Scope {
+pub enum LockScope {
     /// Until the transaction ends. A crash of the lock's leader takes it away, and the transaction cannot commit.
     Transaction,
     /// Until it is released as often as it was made. It outlives crashes of other nodes.
@@ -47,22 +47,22 @@ pub enum Scope {
 
 /// A request for a named lock.
 #[derive(Clone, Debug, PartialEq, Eq)]
-pub struct Claim {
+pub struct NamedLockRequest {
     /// No name may be a prefix of another.
     pub name: Vec<u8>,
-    pub sharing: Sharing,
-    pub scope: Scope,
+    pub sharing: LockSharing,
+    pub scope: LockScope,
 }
 
 /// The named locks of a session. Clones share them; dropping the last clone releases them.
 #[derive(Clone, Debug, quorate_derive::SendSync)]
-pub struct Keeper(pub(super) Arc<Shared>);
+pub struct SessionLocks(pub(super) Arc<SessionLocksShared>);
 
 #[derive(Debug)]
-pub(super) struct Shared {
+pub(super) struct SessionLocksShared {
     pub client: Client,
     /// Held for moments only.
-    pub state: Mutex<State>,
+    pub state: Mutex<SessionLocksState>,
     /// Some lock may be stronger than its claims, or the running statement has changed a count.
     unsettled: AtomicBool,
     lost: AtomicBool,
@@ -73,32 +73,32 @@ pub(super) struct Shared {
     number: u64,
     /// The greatest S or commit ID of the session's ended transactions.
     seen: AtomicU64,
-    /// See [`Keeper::needs_fresh_read`].
+    /// See [`SessionLocks::needs_fresh_read`].
     is_behind: AtomicBool,
     /// The S of its last stale transaction. Held for a copy.
-    stale: Mutex<Option<Dated>>,
+    stale: Mutex<Option<DatedReading>>,
     /// Held for one look or change.
-    habit: Mutex<Habit>,
+    habit: Mutex<CallHistory>,
 }
 
 #[derive(Debug, Default)]
-pub(super) struct State {
-    pub names: BTreeMap<Vec<u8>, Kept>,
+pub(super) struct SessionLocksState {
+    pub names: BTreeMap<Vec<u8>, HeldClaims>,
     /// Counts the claims of transactions.
     serial: u64,
     /// Whether the task that retakes the session's lost locks is running.
     pub tended: bool,
     /// The locks of the running statement's [`super::Barrier`].
-    pub barrier: Weak<Holds>,
+    pub barrier: Weak<BarrierHolds>,
 }
 
-/// The claims on one name, by [`Sharing`].
+/// The claims on one name, by [`LockSharing`].
 #[derive(Debug)]
-pub(super) struct Kept {
-    pub hold: Arc<Hold>,
+pub(super) struct HeldClaims {
+    pub hold: Arc<NamedLock>,
     /// The strongest mode that `hold` may have.
-    pub asked: Sharing,
-    pub lasting: Option<Lasting>,
+    pub asked: LockSharing,
+    pub lasting: Option<LockRow>,
     session: [Count; 2],
     /// The serial number of the transaction's first claim.
     transaction: [Option<u64>; 2],
@@ -112,17 +112,17 @@ struct Count {
     given_up: u64,
 }
 
-impl Kept {
-    fn strongest(claimed: impl Fn(usize) -> bool) -> Option<Sharing> {
-        [Sharing::Exclusive, Sharing::Shared].into_iter().find(|sharing| claimed(*sharing as usize))
+impl HeldClaims {
+    fn strongest(claimed: impl Fn(usize) -> bool) -> Option<LockSharing> {
+        [LockSharing::Exclusive, LockSharing::Shared].into_iter().find(|sharing| claimed(*sharing as usize))
     }
 
-    pub fn of_session(&self) -> Option<Sharing> {
-        Kept::strongest(|at| self.session[at].held > 0)
+    pub fn of_session(&self) -> Option<LockSharing> {
+        HeldClaims::strongest(|at| self.session[at].held > 0)
     }
 
-    fn claimed(&self) -> Option<Sharing> {
-        Kept::strongest(|at| self.session[at].held > 0 || self.transaction[at].is_some())
+    fn claimed(&self) -> Option<LockSharing> {
+        HeldClaims::strongest(|at| self.session[at].held > 0 || self.transaction[at].is_some())
     }
 
     fn is_too_strong(&self) -> bool {
@@ -130,16 +130,28 @@ impl Kept {
     }
 }
 
-impl Keeper {
+impl SessionLocks {
     /// A keeper without claims.
-    pub fn new(client: Client) -> Keeper {
+    pub fn new(client: Client) -> SessionLocks {
         let (state, unsettled, lost, loss, waited, seen, is_behind, stale, habit) = Default::default();
         let number = client.shared.sessions.fetch_add(1, Ordering::Relaxed);
-        Keeper(Arc::new(Shared { client, state, unsettled, lost, loss, waited, number, seen, is_behind, stale, habit }))
+        SessionLocks(Arc::new(SessionLocksShared {
+            client,
+            state,
+            unsettled,
+            lost,
+            loss,
+            waited,
+            number,
+            seen,
+            is_behind,
+            stale,
+            habit,
+        }))
     }
 
     /// The ID below which the session must not read any more, and the S of its last stale transaction.
-    pub(in crate::transaction) fn seen(&self) -> (TxnId, Option<Dated>) {
+    pub(in crate::transaction) fn seen(&self) -> (TxnId, Option<DatedReading>) {
         let is_behind = self.0.is_behind.load(Ordering::Relaxed) && !planted("stale-after-lock");
         (TxnId(if is_behind { u64::MAX } else { self.0.seen.load(Ordering::Relaxed) }), *self.0.stale.lock())
     }
@@ -155,11 +167,11 @@ impl Keeper {
         self.0.seen.fetch_max(id.0, Ordering::Relaxed);
     }
 
-    pub(in crate::transaction) fn habit(&self) -> parking_lot::MutexGuard<'_, Habit> {
+    pub(in crate::transaction) fn habit(&self) -> parking_lot::MutexGuard<'_, CallHistory> {
         self.0.habit.lock()
     }
 
-    pub(in crate::transaction) fn reads_stale(&self, dated: Dated) {
+    pub(in crate::transaction) fn reads_stale(&self, dated: DatedReading) {
         *self.0.stale.lock() = Some(dated);
         self.saw(dated.reading.read_id);
         self.0.is_behind.store(false, Ordering::Relaxed);
@@ -178,10 +190,10 @@ impl Keeper {
     }
 
     /// Whether it has a claim of this scope.
-    pub fn has_claims(&self, scope: Scope) -> bool {
+    pub fn has_claims(&self, scope: LockScope) -> bool {
         self.0.state.lock().names.values().any(|kept| match scope {
-            Scope::Session => kept.of_session().is_some(),
-            Scope::Transaction => kept.transaction != [None; 2],
+            LockScope::Session => kept.of_session().is_some(),
+            LockScope::Transaction => kept.transaction != [None; 2],
         })
     }
 
@@ -191,7 +203,7 @@ impl Keeper {
     }
 
     /// Releases one claim of session scope; `false` if there is none.
-    pub fn give_up(&self, name: &[u8], sharing: Sharing) -> bool {
+    pub fn give_up(&self, name: &[u8], sharing: LockSharing) -> bool {
         let mut state = self.0.state.lock();
         let count = state.names.get_mut(name).map(|kept| &mut kept.session[sharing as usize]);
         let Some(count) = count.filter(|count| count.given_up < count.held) else { return false };
@@ -222,7 +234,7 @@ impl Keeper {
         self.change(|kept| kept.transaction = kept.transaction.map(|first| first.filter(|first| *first <= mark)));
     }
 
-    fn change(&self, change: impl FnMut(&mut Kept)) {
+    fn change(&self, change: impl FnMut(&mut HeldClaims)) {
         let mut state = self.0.state.lock();
         state.names.values_mut().for_each(change);
         if !state.names.is_empty() {
@@ -230,7 +242,7 @@ impl Keeper {
         }
     }
 
-    /// Whether [`Keeper::settle`] has nothing to do.
+    /// Whether [`SessionLocks::settle`] has nothing to do.
     pub fn is_settled(&self) -> bool {
         !self.0.unsettled.load(Ordering::Relaxed)
     }
@@ -247,7 +259,7 @@ impl Keeper {
         self.change(|kept| {
             kept.session = kept.session.map(|count| Count { held: count.held - count.given_up, ..Count::default() });
         });
-        let too_strong = |(name, kept): (&Vec<u8>, &Kept)| kept.is_too_strong().then(|| name.clone());
+        let too_strong = |(name, kept): (&Vec<u8>, &HeldClaims)| kept.is_too_strong().then(|| name.clone());
         let names: Vec<Vec<u8>> = self.0.state.lock().names.iter().filter_map(too_strong).collect();
         let mut failed = false;
         for name in names {
@@ -286,7 +298,7 @@ impl Keeper {
         self.0.lost.load(Ordering::Acquire)
     }
 
-    /// Waits until [`Keeper::is_lost`] holds.
+    /// Waits until [`SessionLocks::is_lost`] holds.
     pub async fn lost(&self) {
         loop {
             let loss = self.0.loss.notified();
@@ -302,7 +314,7 @@ impl Keeper {
         self.0.loss.notify_waiters();
     }
 
-    pub(super) fn with<T>(&self, name: &[u8], look: impl FnOnce(&mut Kept) -> T) -> Option<T> {
+    pub(super) fn with<T>(&self, name: &[u8], look: impl FnOnce(&mut HeldClaims) -> T) -> Option<T> {
         self.0.state.lock().names.get_mut(name).map(look)
     }
 
@@ -319,12 +331,12 @@ impl Keeper {
         !state.names.is_empty() || state.barrier.strong_count() > 0
     }
 
-    pub(super) fn barrier(&self) -> Option<Arc<Holds>> {
+    pub(super) fn barrier(&self) -> Option<Arc<BarrierHolds>> {
         self.0.state.lock().barrier.upgrade()
     }
 
     /// Adds the locks that a commit must check. For a claim that a row backs, that is only the liveness lock.
-    pub(super) fn add_holdings(&self, all: &mut Vec<(Span, Holding)>) {
+    pub(super) fn add_holdings(&self, all: &mut Vec<(Span, HeldLocks)>) {
         for kept in self.0.state.lock().names.values() {
             let lasting = kept.lasting.as_ref().filter(|_| kept.of_session().is_some());
             all.extend(lasting.and_then(|lasting| lasting.sign.holding()));
@@ -334,19 +346,20 @@ impl Keeper {
         }
     }
 
-    fn covers(&self, claim: &Claim) -> bool {
-        let held = |kept: &mut Kept| if claim.scope == Scope::Session { kept.of_session() } else { kept.claimed() };
+    fn covers(&self, claim: &NamedLockRequest) -> bool {
+        let held =
+            |kept: &mut HeldClaims| if claim.scope == LockScope::Session { kept.of_session() } else { kept.claimed() };
         self.with(&claim.name, held).flatten() >= Some(claim.sharing)
     }
 
-    fn count(&self, claim: &Claim) {
+    fn count(&self, claim: &NamedLockRequest) {
         let mut state = self.0.state.lock();
         state.serial += 1;
         let (serial, at) = (state.serial, claim.sharing as usize);
         let Some(kept) = state.names.get_mut(&claim.name) else { return };
         match claim.scope {
-            Scope::Transaction => kept.transaction[at] = kept.transaction[at].or(Some(serial)),
-            Scope::Session => {
+            LockScope::Transaction => kept.transaction[at] = kept.transaction[at].or(Some(serial)),
+            LockScope::Session => {
                 kept.session[at].held += 1;
                 kept.session[at].made += 1;
             }
@@ -355,12 +368,12 @@ impl Keeper {
     }
 
     /// Returns the hold for a name that is about to be requested, and whether the session already has a claim on it. If
-    /// the request is cancelled, the next [`Keeper::settle`] cleans up after it.
-    fn prepare(&self, claim: &Claim, birth: TxnId) -> (Arc<Hold>, bool) {
+    /// the request is cancelled, the next [`SessionLocks::settle`] cleans up after it.
+    fn prepare(&self, claim: &NamedLockRequest, birth: TxnId) -> (Arc<NamedLock>, bool) {
         self.0.unsettled.store(true, Ordering::Relaxed);
         let mut state = self.0.state.lock();
-        let kept = state.names.entry(claim.name.clone()).or_insert_with(|| Kept {
-            hold: Hold::new(&self.0.client, key(b'l', &claim.name), birth),
+        let kept = state.names.entry(claim.name.clone()).or_insert_with(|| HeldClaims {
+            hold: NamedLock::new(&self.0.client, key(b'l', &claim.name), birth),
             asked: claim.sharing,
             lasting: None,
             session: Default::default(),
@@ -370,14 +383,14 @@ impl Keeper {
         (kept.hold.clone(), kept.claimed().is_some())
     }
 
-    async fn take(&self, txn: &Transaction, claim: &Claim, wait: LockWait) -> Result<bool> {
+    async fn take(&self, txn: &Transaction, claim: &NamedLockRequest, wait: LockWait) -> Result<bool> {
         if let Some(own) = self.barrier().and_then(|holds| holds.remove(&claim.name)) {
             own.release().await;
         }
         loop {
             let (hold, is_holder) = self.prepare(claim, txn.read_id);
             let start = if is_holder { hold.foremost() } else { txn.start };
-            let waiting = txn.link(Owner { attempt: hold.attempt, start });
+            let waiting = txn.link(LockOwner { attempt: hold.attempt, start });
             let granted = hold.lock(claim.sharing, wait, start, txn.read_id).await?;
             drop(waiting);
             let rival = if granted { lasting::enter(self, claim, &hold).await? } else { None };
@@ -391,13 +404,13 @@ impl Keeper {
                 if wait != LockWait::Wait {
                     return Ok(false);
                 }
-                self.0.client.router().runtime().sleep(lasting::LOOK).await;
+                self.0.client.router().runtime().sleep(lasting::POLL_INTERVAL).await;
             }
         }
     }
 }
 
-impl Drop for Shared {
+impl Drop for SessionLocksShared {
     fn drop(&mut self) {
         for (name, kept) in std::mem::take(&mut self.state.get_mut().names) {
             lasting::leave_behind(&self.client, name, kept);
@@ -407,7 +420,7 @@ impl Drop for Shared {
 
 /// Times a request for a lock until it is dropped.
 pub(in crate::transaction) struct LockTimer<'a> {
-    keeper: &'a Shared,
+    keeper: &'a SessionLocksShared,
     began: quorate_net::runtime::Instant,
 }
 
@@ -420,11 +433,11 @@ impl Drop for LockTimer<'_> {
 
 impl Transaction {
     /// Attaches the transaction to a session's keeper: it commits only while the keeper's locks are held.
-    pub fn belongs_to(&mut self, keeper: &Keeper) {
+    pub fn belongs_to(&mut self, keeper: &SessionLocks) {
         self.named.keeper = Some(keeper.clone());
     }
 
-    pub(in crate::transaction) fn session(&self) -> Option<&Keeper> {
+    pub(in crate::transaction) fn session(&self) -> Option<&SessionLocks> {
         self.named.keeper.as_ref()
     }
 
@@ -445,7 +458,7 @@ impl Transaction {
         }
     }
 
-    pub(super) fn keeper(&self) -> Result<&Keeper> {
+    pub(super) fn keeper(&self) -> Result<&SessionLocks> {
         self.named.keeper.as_ref().ok_or_else(|| Error::Stopped("a named lock needs a session".into()))
     }
 
@@ -454,7 +467,7 @@ impl Transaction {
     /// # Errors
     /// [`Error::LockTimeout`]; [`Error::Retry`] for a deadlock; [`Error::Unavailable`].
     #[crate::boxed]
-    pub async fn claim(&self, claim: &Claim, wait: LockWait) -> Result<bool> {
+    pub async fn claim(&self, claim: &NamedLockRequest, wait: LockWait) -> Result<bool> {
         let keeper = self.keeper()?;
         let granted = keeper.covers(claim) || self.in_time(keeper.take(self, claim, wait)).await?;
         if granted {
@@ -474,7 +487,7 @@ impl Transaction {
     pub(super) async fn in_time<T>(&self, waiting: impl Future<Output = Result<T>>) -> Result<T> {
         let _timer = self.lock_timer();
         let waiting = std::pin::pin!(waiting);
-        let waiting = admission::waiting(waiting, || Wait::Lock);
+        let waiting = admission::waiting(waiting, || WaitReason::Lock);
         match self.lock_timeout {
             None => waiting.await,
             Some(limit) => {

@@ -9,9 +9,9 @@
 //!
 //! Invariant: a row is written under the volatile lock of its name, and deleted by others only under the lock of its sign.
 
-use super::hold::Hold;
-use super::keeper::{Kept, Shared};
-use super::{Claim, Keeper, Scope, Sharing, key};
+use super::hold::NamedLock;
+use super::keeper::{HeldClaims, SessionLocksShared};
+use super::{LockScope, LockSharing, NamedLockRequest, SessionLocks, key};
 use crate::Attempt;
 use crate::api::{LockMode, LockWait};
 use crate::error::{Error, Result};
@@ -23,20 +23,20 @@ use std::sync::{Arc, Weak};
 use std::time::Duration;
 
 /// A contender's pause between two checks of a holder.
-pub(super) const LOOK: Duration = Duration::from_millis(100);
+pub(super) const POLL_INTERVAL: Duration = Duration::from_millis(100);
 
 /// The row of a session's lock.
 #[derive(Clone, Debug)]
-pub(super) struct Lasting {
+pub(super) struct LockRow {
     /// Identifies the row: the attempt of the holder's first sign.
     holder: Attempt,
-    pub sign: Arc<Hold>,
+    pub sign: Arc<NamedLock>,
     /// The strongest mode that the row may have.
-    pub sharing: Sharing,
+    pub sharing: LockSharing,
 }
 
 /// The row of another session that conflicts with a claim.
-pub(super) struct Rival {
+pub(super) struct ConflictingRow {
     row: Vec<u8>,
     holder: Attempt,
 }
@@ -55,22 +55,26 @@ async fn begin(client: &Client) -> Result<Transaction> {
 }
 
 /// Completes a claim whose volatile lock has been granted, unless another session's row conflicts with it.
-pub(super) async fn enter(keeper: &Keeper, claim: &Claim, hold: &Hold) -> Result<Option<Rival>> {
+pub(super) async fn enter(
+    keeper: &SessionLocks,
+    claim: &NamedLockRequest,
+    hold: &NamedLock,
+) -> Result<Option<ConflictingRow>> {
     let client = &keeper.0.client;
     let own = keeper.with(&claim.name, |kept| kept.lasting.clone()).flatten();
     let mut txn = begin(client).await?;
     let rival = find_rival(&mut txn, claim, own.as_ref().map(|own| own.holder)).await?;
-    if rival.is_some() || claim.scope == Scope::Transaction {
+    if rival.is_some() || claim.scope == LockScope::Transaction {
         txn.rollback().await;
         return Ok(rival);
     }
     let lasting = match own {
-        Some(own) => Lasting { sharing: own.sharing.max(claim.sharing), ..own },
+        Some(own) => LockRow { sharing: own.sharing.max(claim.sharing), ..own },
         None => {
             let holder = client.next_attempt(txn.read_id);
-            let sign = Hold::new(client, sign_key(holder), txn.read_id);
-            sign.lock(Sharing::Exclusive, LockWait::Wait, sign.foremost(), txn.read_id).await?;
-            Lasting { holder, sign, sharing: claim.sharing }
+            let sign = NamedLock::new(client, sign_key(holder), txn.read_id);
+            sign.lock(LockSharing::Exclusive, LockWait::Wait, sign.foremost(), txn.read_id).await?;
+            LockRow { holder, sign, sharing: claim.sharing }
         }
     };
     keeper.with(&claim.name, |kept| kept.lasting.get_or_insert_with(|| lasting.clone()).sharing = lasting.sharing);
@@ -82,14 +86,18 @@ pub(super) async fn enter(keeper: &Keeper, claim: &Claim, hold: &Hold) -> Result
     Ok(None)
 }
 
-async fn find_rival(txn: &mut Transaction, claim: &Claim, own: Option<Attempt>) -> Result<Option<Rival>> {
+async fn find_rival(
+    txn: &mut Transaction,
+    claim: &NamedLockRequest,
+    own: Option<Attempt>,
+) -> Result<Option<ConflictingRow>> {
     let mut next = Some(Span::prefix(&key(b'r', &claim.name))).filter(|_| !planted("lock-rows-unread"));
     while let Some(span) = next {
         let page = txn.scan(Scan::all(span)).await?;
         for (row, value) in page.pairs {
-            let (holder, sharing): (Attempt, Sharing) = codec::decode(&value)?;
-            if Some(holder) != own && sharing.max(claim.sharing) == Sharing::Exclusive {
-                return Ok(Some(Rival { row: row.to_vec(), holder }));
+            let (holder, sharing): (Attempt, LockSharing) = codec::decode(&value)?;
+            if Some(holder) != own && sharing.max(claim.sharing) == LockSharing::Exclusive {
+                return Ok(Some(ConflictingRow { row: row.to_vec(), holder }));
             }
         }
         next = page.resume;
@@ -98,14 +106,14 @@ async fn find_rival(txn: &mut Transaction, claim: &Claim, own: Option<Attempt>) 
 }
 
 /// Writes the row. It commits only while the sign is held, so a row that was taken over does not come back.
-async fn write(mut txn: Transaction, name: &[u8], lasting: &Lasting) -> Result<()> {
+async fn write(mut txn: Transaction, name: &[u8], lasting: &LockRow) -> Result<()> {
     txn.named.holdings.extend(lasting.sign.holding());
     txn.put(row_key(name, lasting.holder), codec::encode(&(lasting.holder, lasting.sharing)));
     txn.commit().await.map(drop)
 }
 
 /// Deletes the row. If that fails, the row stays without a sign, and the next contender deletes it.
-async fn erase(client: &Client, name: &[u8], lasting: Lasting) {
+async fn erase(client: &Client, name: &[u8], lasting: LockRow) {
     let erased = async {
         let mut txn = begin(client).await?;
         txn.delete_any(row_key(name, lasting.holder));
@@ -118,7 +126,7 @@ async fn erase(client: &Client, name: &[u8], lasting: Lasting) {
 }
 
 /// Downgrades or deletes the row of a name to match the session's claims.
-pub(super) async fn weaken(keeper: &Keeper, name: &[u8]) -> Result<()> {
+pub(super) async fn weaken(keeper: &SessionLocks, name: &[u8]) -> Result<()> {
     let client = &keeper.0.client;
     let Some((Some(lasting), claimed)) = keeper.with(name, |kept| (kept.lasting.clone(), kept.of_session())) else {
         return Ok(());
@@ -129,7 +137,7 @@ pub(super) async fn weaken(keeper: &Keeper, name: &[u8]) -> Result<()> {
             erase(client, name, lasting).await;
         }
         Some(sharing) if sharing < lasting.sharing => {
-            write(begin(client).await?, name, &Lasting { sharing, ..lasting }).await?;
+            write(begin(client).await?, name, &LockRow { sharing, ..lasting }).await?;
             keeper.with(name, |kept| kept.lasting.iter_mut().for_each(|lasting| lasting.sharing = sharing));
         }
         Some(_) => {}
@@ -138,8 +146,8 @@ pub(super) async fn weaken(keeper: &Keeper, name: &[u8]) -> Result<()> {
 }
 
 /// Releases a lock whose session is gone.
-pub(super) fn leave_behind(client: &Client, name: Vec<u8>, kept: Kept) {
-    let Kept { hold, lasting: Some(lasting), .. } = kept else { return };
+pub(super) fn leave_behind(client: &Client, name: Vec<u8>, kept: HeldClaims) {
+    let HeldClaims { hold, lasting: Some(lasting), .. } = kept else { return };
     if tokio::runtime::Handle::try_current().is_ok() {
         let own = client.clone();
         client.router().tasks().spawn(async move {
@@ -149,7 +157,7 @@ pub(super) fn leave_behind(client: &Client, name: Vec<u8>, kept: Kept) {
     }
 }
 
-impl Rival {
+impl ConflictingRow {
     /// Waits until the holder has locked its sign, or its row is gone. Deletes the row of a holder that stays silent,
     /// and at once if that was an earlier process of this node.
     pub async fn is_alive(&self, client: &Client) -> Result<bool> {
@@ -164,7 +172,7 @@ impl Rival {
             match looked {
                 Ok(true) => return Ok(false),
                 Err(Error::LockNotAvailable { .. }) => return Ok(true),
-                Ok(false) | Err(Error::Retry(_) | Error::Ambiguous) => runtime.sleep(LOOK).await,
+                Ok(false) | Err(Error::Retry(_) | Error::Ambiguous) => runtime.sleep(POLL_INTERVAL).await,
                 Err(error) => return Err(error),
             }
         }
@@ -186,10 +194,10 @@ impl Rival {
 }
 
 /// Retakes the locks that leaders have lost, for as long as the session has rows.
-async fn tend(client: Client, shared: Weak<Shared>) {
+async fn tend(client: Client, shared: Weak<SessionLocksShared>) {
     loop {
         client.router().runtime().sleep(HOLDER_CHECK).await;
-        let Some(keeper) = shared.upgrade().map(Keeper) else { return };
+        let Some(keeper) = shared.upgrade().map(SessionLocks) else { return };
         let names: Vec<Vec<u8>> = {
             let mut state = keeper.0.state.lock();
             let lasting = state.names.iter().filter(|(_, kept)| kept.lasting.is_some());
@@ -208,8 +216,9 @@ async fn tend(client: Client, shared: Weak<Shared>) {
     }
 }
 
-async fn mend(keeper: &Keeper, name: &[u8]) -> Result<()> {
-    let claimed = |kept: &mut Kept| Some((kept.of_session()?, kept.asked, kept.lasting.clone()?, kept.hold.clone()));
+async fn mend(keeper: &SessionLocks, name: &[u8]) -> Result<()> {
+    let claimed =
+        |kept: &mut HeldClaims| Some((kept.of_session()?, kept.asked, kept.lasting.clone()?, kept.hold.clone()));
     let Some((sharing, asked, lasting, hold)) = keeper.with(name, claimed).flatten() else { return Ok(()) };
     if lasting.sign.is_lost().await {
         mend_sign(keeper, name, lasting.holder).await?;
@@ -221,7 +230,7 @@ async fn mend(keeper: &Keeper, name: &[u8]) -> Result<()> {
         if asked > sharing && !planted("upgrade-unmended") {
             return hold.lock_again(sharing, read_id).await;
         }
-        let again = Hold::new(&keeper.0.client, key(b'l', name), read_id);
+        let again = NamedLock::new(&keeper.0.client, key(b'l', name), read_id);
         if again.lock(sharing, LockWait::NoWait, again.foremost(), read_id).await? {
             keeper.with(name, |kept| {
                 if Arc::ptr_eq(&kept.hold, &hold) && kept.asked == sharing && kept.of_session() == Some(sharing) {
@@ -233,11 +242,11 @@ async fn mend(keeper: &Keeper, name: &[u8]) -> Result<()> {
     Ok(())
 }
 
-async fn mend_sign(keeper: &Keeper, name: &[u8], holder: Attempt) -> Result<()> {
+async fn mend_sign(keeper: &SessionLocks, name: &[u8], holder: Attempt) -> Result<()> {
     let client = &keeper.0.client;
     let read_id = client.oracle().read_id().await?.read_id;
-    let sign = Hold::new(client, sign_key(holder), read_id);
-    sign.lock(Sharing::Exclusive, LockWait::Wait, sign.foremost(), read_id).await?;
+    let sign = NamedLock::new(client, sign_key(holder), read_id);
+    sign.lock(LockSharing::Exclusive, LockWait::Wait, sign.foremost(), read_id).await?;
     let mut txn = begin(client).await?;
     let row = txn.get(&row_key(name, holder), None).await?;
     txn.rollback().await;

@@ -4,10 +4,10 @@
 //! transaction that closes a gate waits for those inside, which no range knows; if the detector picks it as a victim,
 //! the refusal comes back here.
 
-use super::Keeper;
-use crate::deadlock::{Refusal, Wait};
+use super::SessionLocks;
+use crate::deadlock::{DeadlockVictim, WaitEdge};
 use crate::inspect::Contention;
-use crate::lock::{Owner, Ticket};
+use crate::lock::{LockOwner, WaitTicket};
 use crate::transaction::Transaction;
 use crate::{Attempt, StartId};
 use parking_lot::Mutex;
@@ -20,7 +20,7 @@ const NO_RANGE: RangeId = RangeId(0);
 
 /// The sessions of a node that hold named locks and wait.
 #[derive(Debug, Default)]
-pub(crate) struct Links {
+pub(crate) struct WaitingHolders {
     /// The last ticket, and the waits by ticket. Held for moments, before the mutex of a keeper.
     all: Mutex<(u64, BTreeMap<u64, Link>)>,
     begins: Notify,
@@ -28,34 +28,34 @@ pub(crate) struct Links {
 
 #[derive(Debug)]
 struct Link {
-    waiter: Owner,
+    waiter: LockOwner,
     transaction: Attempt,
-    keeper: Keeper,
+    keeper: SessionLocks,
     /// The transactions inside a gate.
     inside: Vec<Attempt>,
     refused: Option<Vec<Attempt>>,
 }
 
 /// A wait in progress; dropping this ends it.
-pub(in crate::transaction) struct Linked<'a> {
-    links: &'a Links,
+pub(in crate::transaction) struct WaitGuard<'a> {
+    links: &'a WaitingHolders,
     ticket: u64,
 }
 
-impl Links {
+impl WaitingHolders {
     /// Returns when a wait has begun since the last call.
     pub async fn wait_begins(&self) {
         self.begins.notified().await;
     }
 
-    pub fn waits(&self) -> Vec<Wait> {
+    pub fn waits(&self) -> Vec<WaitEdge> {
         let mut waits = Vec::new();
         for (ticket, link) in &self.all.lock().1 {
-            let wait = |waiter, holder| Wait { range: NO_RANGE, ticket: Ticket(*ticket), waiter, holder };
+            let wait = |waiter, holder| WaitEdge { range: NO_RANGE, ticket: WaitTicket(*ticket), waiter, holder };
             waits.extend(link.inside.iter().map(|holder| wait(link.waiter, *holder)));
             let others = link.keeper.attempts().into_iter().chain([link.transaction]);
             // The holding attempts have no request to refuse, so they count as the oldest, which is never the victim.
-            let oldest = |attempt| Owner { attempt, start: StartId::default() };
+            let oldest = |attempt| LockOwner { attempt, start: StartId::default() };
             let others = others.filter(|other| *other != link.waiter.attempt);
             waits.extend(others.map(|other| wait(oldest(other), link.waiter.attempt)));
         }
@@ -71,7 +71,7 @@ impl Links {
         }
     }
 
-    pub fn refuse(&self, refusals: &[Refusal]) {
+    pub fn refuse(&self, refusals: &[DeadlockVictim]) {
         let mut all = self.all.lock();
         for refusal in refusals.iter().filter(|refusal| refusal.range == NO_RANGE) {
             if let Some(link) = all.1.get_mut(&refusal.ticket.0) {
@@ -81,7 +81,7 @@ impl Links {
     }
 }
 
-impl Linked<'_> {
+impl WaitGuard<'_> {
     /// Notes the transactions that are waited for now. Returns the deadlock that this wait is the victim of, if there is one.
     pub fn waits_for(&self, inside: Vec<Attempt>) -> Option<Vec<Attempt>> {
         let mut all = self.links.all.lock();
@@ -91,7 +91,7 @@ impl Linked<'_> {
     }
 }
 
-impl Drop for Linked<'_> {
+impl Drop for WaitGuard<'_> {
     fn drop(&mut self) {
         self.links.all.lock().1.remove(&self.ticket);
     }
@@ -99,18 +99,18 @@ impl Drop for Linked<'_> {
 
 impl Transaction {
     /// Announces that its session may wait as `waiter`; `None` if the session holds no named lock.
-    pub(in crate::transaction) fn link(&self, waiter: Owner) -> Option<Linked<'_>> {
+    pub(in crate::transaction) fn link(&self, waiter: LockOwner) -> Option<WaitGuard<'_>> {
         let keeper = self.named.keeper.as_ref().filter(|keeper| keeper.holds_any())?.clone();
         Some(self.link_with(keeper, waiter))
     }
 
-    pub(super) fn link_with(&self, keeper: Keeper, waiter: Owner) -> Linked<'_> {
+    pub(super) fn link_with(&self, keeper: SessionLocks, waiter: LockOwner) -> WaitGuard<'_> {
         let links = &self.client.shared.links;
         let mut all = links.all.lock();
         all.0 += 1;
         let ticket = all.0;
         all.1.insert(ticket, Link { waiter, transaction: self.attempt, keeper, inside: Vec::new(), refused: None });
         links.begins.notify_one();
-        Linked { links, ticket }
+        WaitGuard { links, ticket }
     }
 }

@@ -5,7 +5,7 @@
 //!   06 'r' name holder   a row for each session that holds the name, so that it outlives a leader     lasting.rs
 //!   06 's' holder        volatile: the sign of life of that holder
 //! ```
-//! A session's [`Keeper`] counts its claims. Each name is locked by its own attempt, so that it can be released alone;
+//! A session's [`SessionLocks`] counts its claims. Each name is locked by its own attempt, so that it can be released alone;
 //! `links` tells the deadlock detector that these attempts belong together. A `gate` is a name that ordinary statements
 //! pass without a request, until a transaction closes it, or the `barrier` of a statement that keeps failing.
 //!
@@ -21,7 +21,7 @@ mod keeper;
 mod lasting;
 mod links;
 
-use crate::api::Holding;
+use crate::api::HeldLocks;
 use quorate_storage::Span;
 use quorate_storage::keys::NAMED_PREFIX;
 use quorate_storage::mutation::planted;
@@ -29,24 +29,24 @@ use std::collections::BTreeMap;
 
 pub use barrier::Barrier;
 pub use gate::Gate;
-pub(crate) use gate::{Gates, Passed};
-pub use keeper::{Claim, Keeper, Scope, Sharing};
-pub(crate) use links::Links;
+pub(crate) use gate::{ClosedGates, PassedGates};
+pub use keeper::{LockScope, LockSharing, NamedLockRequest, SessionLocks};
+pub(crate) use links::WaitingHolders;
 
 /// The named locks that a transaction's commit depends on.
 #[derive(Debug, Default)]
-pub(super) struct Named {
-    keeper: Option<Keeper>,
+pub(super) struct NamedLockDependencies {
+    keeper: Option<SessionLocks>,
     /// Locks that belong to no claim yet: those under which the row of a claim is written.
-    holdings: Vec<(Span, Holding)>,
+    holdings: Vec<(Span, HeldLocks)>,
     /// See `Transaction::goes_before_changes`. Each has the number of the last request for a lock until then.
     locked_objects: Option<BTreeMap<u32, u32>>,
     /// See `Transaction::ignore_prepared`.
     ignores_prepared: bool,
 }
 
-impl Named {
-    pub(super) fn holdings(&self) -> Vec<(Span, Holding)> {
+impl NamedLockDependencies {
+    pub(super) fn holdings(&self) -> Vec<(Span, HeldLocks)> {
         let mut all = self.holdings.clone();
         if let Some(keeper) = self.keeper.as_ref().filter(|_| !planted("named-locks-unasked")) {
             keeper.add_holdings(&mut all);

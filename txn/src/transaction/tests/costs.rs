@@ -1,7 +1,7 @@
 //! The cost of a commit over several ranges, in entries and calls.
 
 use super::world::{World, key};
-use crate::trace::{Event, Phase};
+use crate::trace::{RequestPhase, TraceEvent};
 use crate::{CommitPath, CommitProtocol, CommitTrace, Error, RetryReason, Transaction, TxnOptions, TxnStatus};
 use std::time::Duration;
 
@@ -9,8 +9,8 @@ fn write_everywhere(txn: &mut Transaction, name: &str) {
     (0..3).for_each(|range| txn.put(key(range, name), b"new".to_vec()));
 }
 
-fn phases(trace: &CommitTrace) -> Vec<Phase> {
-    let phase = |event: &Event| if let Event::Answered { phase, .. } = event { Some(*phase) } else { None };
+fn phases(trace: &CommitTrace) -> Vec<RequestPhase> {
+    let phase = |event: &TraceEvent| if let TraceEvent::Answered { phase, .. } = event { Some(*phase) } else { None };
     trace.steps.iter().filter_map(|step| phase(&step.event)).collect()
 }
 
@@ -18,7 +18,8 @@ fn phases(trace: &CommitTrace) -> Vec<Phase> {
 async fn a_single_node_commits_without_votes_and_its_token_tells() {
     let world = World::new(5, 1).await;
     let client = &world.clients[0];
-    for (protocol, phase) in [(CommitProtocol::Auto, Phase::CommitOne), (CommitProtocol::OneRound, Phase::PrepareFast)]
+    for (protocol, phase) in
+        [(CommitProtocol::Auto, RequestPhase::CommitOne), (CommitProtocol::OneRound, RequestPhase::PrepareFast)]
     {
         let mut txn = world.begin().await;
         txn.set_commit_protocol(protocol);
@@ -49,6 +50,6 @@ async fn the_votes_for_one_node_share_a_call() {
         let mut txn = client.begin(TxnOptions::default()).await.unwrap();
         write_everywhere(&mut txn, "a");
         let trace = txn.commit().await.unwrap().trace;
-        assert_eq!((phases(&trace), trace.messages as usize), (vec![Phase::PrepareFast; 3], 2 * nodes.len()));
+        assert_eq!((phases(&trace), trace.messages as usize), (vec![RequestPhase::PrepareFast; 3], 2 * nodes.len()));
     }
 }

@@ -2,8 +2,8 @@
 
 use super::world::{World, key, poll_some};
 use crate::api::{RecordKey, Reply, Request};
-use crate::detached::{Detached, Stage};
-use crate::{Attempt, CommitProtocol, Detach, Error, Finish, RetryReason, Transaction, TxnOptions};
+use crate::detached::{DetachedRecord, DetachedStage};
+use crate::{Attempt, CommitProtocol, DetachOutcome, Error, FinishOutcome, RetryReason, Transaction, TxnOptions};
 use bytes::Bytes;
 use quorate_net::PeerId;
 use quorate_storage::Span;
@@ -37,11 +37,11 @@ async fn writing(world: &World, ranges: usize, text: &str) -> Transaction {
 
 async fn prepared(world: &World, ranges: usize, text: &str) -> Attempt {
     let mut txn = writing(world, ranges, text).await;
-    assert!(matches!(txn.detach(NAME, Vec::new()).await, Ok(Detach::Prepared(_))));
+    assert!(matches!(txn.detach(NAME, Vec::new()).await, Ok(DetachOutcome::Prepared(_))));
     txn.attempt()
 }
 
-async fn record(world: &World) -> Option<Detached> {
+async fn record(world: &World) -> Option<DetachedRecord> {
     world.clients[0].detached(NAME).await.unwrap()
 }
 
@@ -77,14 +77,16 @@ async fn it_outlives_silence_and_leaders_and_is_committed_from_another_node() {
         let attempt = prepared(&world, ranges, "new").await;
         everybody_is_cut_off_once(&world, 3).await;
         world.runtime.sleep(LONG).await;
-        let Some(Detached { stage: Stage::Prepared(commit_id), .. }) = record(&world).await else { panic!() };
+        let Some(DetachedRecord { stage: DetachedStage::Prepared(commit_id), .. }) = record(&world).await else {
+            panic!()
+        };
         assert_eq!(values(&world, ranges).await, None, "whoever reads what it wrote waits");
         let newer = world.write(&[(&key(2, "other"), "1")]).await.commit_id.unwrap();
         assert!(newer > commit_id);
-        assert_eq!(world.clients[2].end_detached(NAME, attempt, true).await, Ok(Finish::Done));
+        assert_eq!(world.clients[2].end_detached(NAME, attempt, true).await, Ok(FinishOutcome::Done));
         assert_eq!(values(&world, ranges).await, Some(vec![value("new"); ranges]));
         assert_eq!(record(&world).await, None);
-        assert_eq!(world.clients[1].end_detached(NAME, attempt, true).await, Ok(Finish::Unknown));
+        assert_eq!(world.clients[1].end_detached(NAME, attempt, true).await, Ok(FinishOutcome::Unknown));
     }
 }
 
@@ -93,13 +95,17 @@ async fn it_is_rolled_back_and_its_name_is_free() {
     let world = world(72, 3).await;
     let attempt = prepared(&world, 3, "new").await;
     let mut second = writing(&world, 0, "").await;
-    assert_eq!(second.detach(NAME, Vec::new()).await, Ok(Detach::NameTaken));
-    assert_eq!(world.clients[1].end_detached(NAME, attempt, false).await, Ok(Finish::Done));
+    assert_eq!(second.detach(NAME, Vec::new()).await, Ok(DetachOutcome::NameTaken));
+    assert_eq!(world.clients[1].end_detached(NAME, attempt, false).await, Ok(FinishOutcome::Done));
     assert_eq!(values(&world, 3).await, Some(vec![None; 3]));
-    assert_eq!(world.clients[1].end_detached(NAME, attempt, true).await, Ok(Finish::Unknown));
+    assert_eq!(world.clients[1].end_detached(NAME, attempt, true).await, Ok(FinishOutcome::Unknown));
     let next = prepared(&world, 0, "").await;
-    assert_eq!(world.clients[1].end_detached(NAME, attempt, true).await, Ok(Finish::Unknown), "another has the name");
-    assert_eq!(world.clients[1].end_detached(NAME, next, true).await, Ok(Finish::Done));
+    assert_eq!(
+        world.clients[1].end_detached(NAME, attempt, true).await,
+        Ok(FinishOutcome::Unknown),
+        "another has the name"
+    );
+    assert_eq!(world.clients[1].end_detached(NAME, next, true).await, Ok(FinishOutcome::Done));
 }
 
 /// A recovery from a lost quorum leaves this state if it takes participants back to before the commit.
@@ -107,7 +113,10 @@ async fn it_is_rolled_back_and_its_name_is_free() {
 async fn participants_learn_of_a_commit_whose_record_is_gone() {
     let world = world(80, 3).await;
     let attempt = prepared(&world, 3, "new").await;
-    let Some(Detached { stage: Stage::Prepared(commit_id), participants, .. }) = record(&world).await else { panic!() };
+    let Some(DetachedRecord { stage: DetachedStage::Prepared(commit_id), participants, .. }) = record(&world).await
+    else {
+        panic!()
+    };
     let told = RecordKey { part_key: participants[0].clone(), attempt };
     let commit = || Request::DoCommit { record: told.clone(), commit_id };
     world.clients[0].router().send_to_key(&told.part_key, commit).await.unwrap();
@@ -129,10 +138,10 @@ async fn who_prepares_may_die_at_any_step() {
         drop(txn);
         world.runtime.sleep(LONG).await;
         match record(&world).await {
-            Some(Detached { stage: Stage::Prepared(_), attempt, .. }) => {
+            Some(DetachedRecord { stage: DetachedStage::Prepared(_), attempt, .. }) => {
                 kept += 1;
                 assert_eq!(values(&world, 3).await, None);
-                assert_eq!(world.clients[1].end_detached(NAME, attempt, true).await, Ok(Finish::Done));
+                assert_eq!(world.clients[1].end_detached(NAME, attempt, true).await, Ok(FinishOutcome::Done));
                 assert_eq!(values(&world, 3).await, Some(vec![value("new"); 3]));
             }
             Some(other) => panic!("after {polls} polls: {other:?}"),
@@ -157,9 +166,9 @@ async fn a_large_one_is_prepared_for_as_long_as_it_takes() {
     world.runtime.sleep(Duration::from_secs(9)).await;
     let mut txn = world.writing_slowly("k").await;
     let began = world.runtime.now();
-    assert!(matches!(txn.detach(NAME, Vec::new()).await, Ok(Detach::Prepared(_))));
+    assert!(matches!(txn.detach(NAME, Vec::new()).await, Ok(DetachOutcome::Prepared(_))));
     assert!(world.runtime.now() - began > Duration::from_secs(15), "it was looked at twice");
-    assert_eq!(world.clients[0].end_detached(NAME, txn.attempt(), true).await, Ok(Finish::Done));
+    assert_eq!(world.clients[0].end_detached(NAME, txn.attempt(), true).await, Ok(FinishOutcome::Done));
     assert!(world.value(&key(2, "k")).await.is_some());
 }
 
@@ -172,9 +181,9 @@ async fn who_ends_it_may_die(seed: u64, commit: bool) -> usize {
         let finished =
             poll_some(&mut std::pin::pin!(world.clients[1].end_detached(NAME, attempt, commit)), polls).await;
         let is_decided = match record(&world).await.map(|detached| detached.stage) {
-            Some(Stage::Prepared(_)) => false,
-            Some(Stage::Committing(_)) => commit,
-            Some(Stage::Preparing) => panic!(),
+            Some(DetachedStage::Prepared(_)) => false,
+            Some(DetachedStage::Committing(_)) => commit,
+            Some(DetachedStage::Preparing) => panic!(),
             None => true,
         };
         world.runtime.sleep(LONG).await;
@@ -183,7 +192,7 @@ async fn who_ends_it_may_die(seed: u64, commit: bool) -> usize {
             let outcome = if commit { value("new") } else { None };
             assert_eq!(values(&world, 3).await, Some(vec![outcome; 3]), "after {polls} polls");
             assert_eq!(record(&world).await, None);
-        } else if let Some(Detached { stage: Stage::Prepared(_), .. }) = record(&world).await {
+        } else if let Some(DetachedRecord { stage: DetachedStage::Prepared(_), .. }) = record(&world).await {
             assert!(finished.is_none());
             assert_eq!(values(&world, 3).await, None);
         }
@@ -211,12 +220,12 @@ async fn what_it_read_may_be_overwritten_behind_it() {
     world.write(&[(&key(1, "read"), "old")]).await;
     let mut txn = writing(&world, 1, "new").await;
     assert_eq!(txn.get(&key(1, "read"), None).await.unwrap(), value("old"));
-    let Ok(Detach::Prepared(commit_id)) = txn.detach(NAME, Vec::new()).await else { panic!() };
+    let Ok(DetachOutcome::Prepared(commit_id)) = txn.detach(NAME, Vec::new()).await else { panic!() };
     let attempt = txn.attempt();
     drop(txn);
     let overwritten = world.write(&[(&key(1, "read"), "young")]).await.commit_id.unwrap();
     assert!(overwritten > commit_id);
-    assert_eq!(world.clients[2].end_detached(NAME, attempt, true).await, Ok(Finish::Done));
+    assert_eq!(world.clients[2].end_detached(NAME, attempt, true).await, Ok(FinishOutcome::Done));
     assert_eq!(values(&world, 1).await, Some(vec![value("new")]));
 
     let mut late = writing(&world, 1, "late").await;
@@ -248,7 +257,7 @@ async fn others_that_are_prepared_give_up_instead_of_waiting() {
             assert!(matches!(result, Some(Err(Error::Retry(_)))), "{protocol:?}: {result:?}");
             assert!(world.runtime.now() - began < Duration::from_secs(3));
         }
-        assert_eq!(world.clients[0].end_detached(NAME, detached, false).await, Ok(Finish::Done));
+        assert_eq!(world.clients[0].end_detached(NAME, detached, false).await, Ok(FinishOutcome::Done));
         assert_eq!(values(&world, 3).await, Some(vec![None; 3]));
     }
 }
@@ -258,7 +267,7 @@ async fn a_range_is_not_split_through_it() {
     let world = world(78, 1).await;
     let mut txn = writing(&world, 1, "new").await;
     txn.put(key(0, "z"), b"new".to_vec());
-    assert!(matches!(txn.detach(NAME, Vec::new()).await, Ok(Detach::Prepared(_))));
+    assert!(matches!(txn.detach(NAME, Vec::new()).await, Ok(DetachOutcome::Prepared(_))));
     let (router, began) = (world.clients[0].router(), world.runtime.now());
     let right = router.new_range_id().await.unwrap();
     for (at, refused) in [("m", true), ("zz", false)] {
@@ -281,7 +290,7 @@ async fn a_commit_waits_for_nobody_who_may_be_detached_for_days() {
         let attempt = prepared(&world, 1, "detached").await;
         let ended = world.runtime.timeout(Duration::from_secs(5), txn.commit()).await;
         assert!(matches!(ended, Some(Err(Error::Retry(_)))), "{ended:?}");
-        assert_eq!(world.clients[0].end_detached(NAME, attempt, false).await, Ok(Finish::Done));
+        assert_eq!(world.clients[0].end_detached(NAME, attempt, false).await, Ok(FinishOutcome::Done));
         assert_eq!(world.value(&key(0, "other")).await, None, "no late copy of the commit is taken");
     }
 }

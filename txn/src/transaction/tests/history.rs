@@ -1,17 +1,17 @@
 //! The read of changes, holds and the horizon.
 
 use super::world::{World, key};
-use crate::history::{ChangeScan, Interval, KeyChange, OrderedChanges, holds};
+use crate::history::{ChangeInterval, ChangeScan, KeyChange, OrderedChanges, holds};
 use crate::{Client, Error, TxnId};
 use quorate_sort::IndirectSort;
 use quorate_storage::Span;
 use std::time::Duration;
 
-fn interval(after: TxnId, upto: TxnId) -> Interval {
-    Interval { spans: vec![Span::new(key(0, ""), [0xff])], after, upto, old_values: true }
+fn interval(after: TxnId, upto: TxnId) -> ChangeInterval {
+    ChangeInterval { spans: vec![Span::new(key(0, ""), [0xff])], after, upto, old_values: true }
 }
 
-async fn by_key(client: &Client, interval: Interval) -> Result<Vec<KeyChange>, Error> {
+async fn by_key(client: &Client, interval: ChangeInterval) -> Result<Vec<KeyChange>, Error> {
     let (mut scan, mut all) = (ChangeScan::new(interval), Vec::new());
     while let Some(page) = scan.next(client).await? {
         all.extend(page);
@@ -36,12 +36,12 @@ async fn pages_end_within_a_key_and_passes_within_a_transaction() {
     }
     let wanted = interval(written[0].id, written[written.len() - 1].id);
     let mut expected = written[1..].to_vec();
-    for most_bytes in [1, 700_000, 64 << 20] {
-        let (mut ordered, mut all) = (OrderedChanges::within(wanted.clone(), most_bytes), Vec::new());
+    for max_bytes in [1, 700_000, 64 << 20] {
+        let (mut ordered, mut all) = (OrderedChanges::within(wanted.clone(), max_bytes), Vec::new());
         while let Some(page) = ordered.next(client).await.unwrap() {
             all.extend(page);
         }
-        assert!(all == expected, "within {most_bytes} bytes");
+        assert!(all == expected, "within {max_bytes} bytes");
     }
     expected.indirect_sort_by_key(|change| (change.key.clone(), std::cmp::Reverse(change.id)));
     assert!(by_key(client, wanted).await.unwrap() == expected);

@@ -1,7 +1,7 @@
 //! Keys that are read before they are inserted, one after the other.
 
 use super::world::{World, key};
-use crate::{Detach, Error, Transaction};
+use crate::{DetachOutcome, Error, Transaction};
 use quorate_storage::mutation::assert_noticed;
 use std::ops::Range;
 
@@ -64,7 +64,7 @@ async fn a_prepared_neighbour_is_not_waited_for() {
     let world = World::new(4, 1).await;
     let mut prepared = world.begin().await;
     prepared.put(row(200), b"undecided".to_vec());
-    assert!(matches!(prepared.detach(b"\x03bx", Vec::new()).await, Ok(Detach::Prepared(_))));
+    assert!(matches!(prepared.detach(b"\x03bx", Vec::new()).await, Ok(DetachOutcome::Prepared(_))));
     world.write(&[(&key(0, "later"), "")]).await;
     let mut txn = world.begin().await;
     insert(&mut txn, 0..100).await;

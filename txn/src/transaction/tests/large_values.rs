@@ -1,19 +1,19 @@
 //! Reads of large values through a gateway that has no replica of them.
 
 use super::world::{World, key};
-use crate::history::{ChangeScan, Interval};
+use crate::history::{ChangeInterval, ChangeScan};
 use crate::transaction::PART_BYTES;
 use crate::{Scan, TxnId};
 use quorate_storage::Span;
-use quorate_storage::large_value::{Envelope, Reference, head};
+use quorate_storage::large_value::{LargeRow, LargeValueRef, head};
 
 #[tokio::test(start_paused = true)]
 async fn values_are_attached_on_demand_and_in_bounded_parts() {
     const LENGTH: usize = PART_BYTES / 8;
     let world = World::with_all_ranges_apart(1).await;
     let keys = Vec::from_iter((0..10).map(|number| key(number / 4, &number.to_string())));
-    let reference = Reference { column: 2, length: LENGTH as u32, token: 1 };
-    let rows = Vec::from_iter((0..10).map(|byte| Envelope::encode(b"", &[(reference, Some(&vec![byte; LENGTH]))])));
+    let reference = LargeValueRef { column: 2, length: LENGTH as u32, token: 1 };
+    let rows = Vec::from_iter((0..10).map(|byte| LargeRow::encode(b"", &[(reference, Some(&vec![byte; LENGTH]))])));
     let mut writer = world.begin().await;
     keys.iter().zip(&rows).for_each(|(key, row)| writer.write(key, Some(row)));
     let upto = writer.commit().await.unwrap().commit_id.unwrap();
@@ -35,7 +35,8 @@ async fn values_are_attached_on_demand_and_in_bounded_parts() {
         assert_eq!((page.pairs.len(), page.resume), if at < 8 { (1, None) } else { (0, Some(Span::point(&keys[at]))) });
     }
 
-    let mut changes = ChangeScan::new(Interval { spans: vec![all], after: TxnId(upto.0 - 1), upto, old_values: true });
+    let mut changes =
+        ChangeScan::new(ChangeInterval { spans: vec![all], after: TxnId(upto.0 - 1), upto, old_values: true });
     for two in rows.chunks(2) {
         let page = changes.next(&world.clients[0]).await.unwrap().unwrap();
         assert!(page.iter().flat_map(|change| &change.value).eq(two));

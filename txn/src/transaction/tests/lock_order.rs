@@ -1,7 +1,7 @@
 //! The order of the commits of transactions that have held one lock.
 
 use super::world::{World, key};
-use crate::{CommitProtocol, First, Isolation, LockMode, LockWait, Transaction, TxnId, TxnOptions};
+use crate::{CommitProtocol, FirstOperation, Isolation, LockMode, LockWait, Transaction, TxnId, TxnOptions};
 use quorate_storage::mutation::plant;
 
 /// Locks a key of the first range, and writes only in others.
@@ -20,7 +20,7 @@ async fn an_early_commit_id_does_not_pass_a_holder_that_came_and_went() {
     world.write(&[(&key(0, "mutex"), ""), (&key(1, "a"), ""), (&key(2, "a"), "")]).await;
     for isolation in [Isolation::Serializable, Isolation::Snapshot, Isolation::ReadCommitted] {
         let is_ordered = async |path| {
-            let options = TxnOptions { isolation, first: First::OnlyWrite, ..TxnOptions::default() };
+            let options = TxnOptions { isolation, first: FirstOperation::OnlyWrite, ..TxnOptions::default() };
             let later = world.clients[0].begin(options).await.unwrap();
             let former = commit_under_lock(world.clients[0].begin(options).await.unwrap(), "former", path).await;
             commit_under_lock(later, "later", path).await > former

@@ -1,14 +1,14 @@
 //! The oracle over three nodes: only a confirmed leader's answer counts.
 
 use super::world::*;
-use crate::oracle::{Ask, Witness};
-use crate::service::{Answer, Service as _, kind};
+use crate::oracle::{IdRequest, TermWitness};
+use crate::service::{RangeService as _, ServiceAnswer, kind};
 use quorate_net::codec;
 use quorate_storage::{NodeId, ReplicaId};
 use std::time::Duration;
 
 /// Whether a node says that its replica of r2 is this one, and in this term.
-async fn confirms(world: &World, node: u64, witness: Witness) -> bool {
+async fn confirms(world: &World, node: u64, witness: TermWitness) -> bool {
     let server = world.clients[node as usize - 1].server();
     let answer = server.serve(kind::TERM, &codec::encode(&witness)).await.unwrap();
     codec::decode(&answer, answer.len() + 1).unwrap()
@@ -19,8 +19,8 @@ async fn an_answer_holds_while_the_asker_is_in_the_term_of_the_one_who_gave_it()
     let world = World::new(31, 3).await;
     let mut given = Vec::new();
     for (node, asker) in [(1, 2), (2, 3), (3, 1)] {
-        let ask = Ask { confirm: true, asker: Some(NodeId(asker)), ..Ask::default() };
-        if let Answer::Done(answer) = world.clients[node as usize - 1].oracle().service().serve(&ask).await {
+        let ask = IdRequest { confirm: true, asker: Some(NodeId(asker)), ..IdRequest::default() };
+        if let ServiceAnswer::Done(answer) = world.clients[node as usize - 1].oracle().service().serve(&ask).await {
             given.push((node, asker, answer.witness.expect("two of three are enough")));
         }
     }
@@ -28,16 +28,16 @@ async fn an_answer_holds_while_the_asker_is_in_the_term_of_the_one_who_gave_it()
     assert_eq!(witness.replica, ReplicaId(asker));
     assert!(confirms(&world, asker, witness).await);
     assert!(!confirms(&world, leader, witness).await, "that is another replica");
-    assert!(!confirms(&world, asker, Witness { term: witness.term - 1, ..witness }).await);
+    assert!(!confirms(&world, asker, TermWitness { term: witness.term - 1, ..witness }).await);
 
     // For its own requests the leader asks other voters to confirm.
-    let alone = Ask { confirm: true, asker: Some(NodeId(leader)), ..Ask::default() };
+    let alone = IdRequest { confirm: true, asker: Some(NodeId(leader)), ..IdRequest::default() };
     let oracle = world.clients[leader as usize - 1].oracle();
-    assert!(matches!(oracle.service().serve(&alone).await, Answer::Done(answer) if answer.witness.is_none()));
+    assert!(matches!(oracle.service().serve(&alone).await, ServiceAnswer::Done(answer) if answer.witness.is_none()));
 
     world.cut_off(leader);
     let cut_off = oracle.service().serve(&alone).await;
-    assert_eq!(cut_off, Answer::NotReady, "nobody confirms what it says");
+    assert_eq!(cut_off, ServiceAnswer::NotReady, "nobody confirms what it says");
     world.runtime.sleep(Duration::from_secs(10)).await;
     let later = world.clients[asker as usize - 1].oracle().fresh_commit_id().await.unwrap();
     assert!(later.commit_id.0 > 0, "another node leads");
@@ -65,8 +65,8 @@ async fn a_dead_node_delays_nobody_who_asks_the_oracle() {
     let world = World::new(32, 3).await;
     let mut leader = 0;
     for node in 1..=3 {
-        let ask = Ask::default();
-        if let Answer::Done(_) = world.clients[node as usize - 1].oracle().service().serve(&ask).await {
+        let ask = IdRequest::default();
+        if let ServiceAnswer::Done(_) = world.clients[node as usize - 1].oracle().service().serve(&ask).await {
             leader = node;
         }
     }
@@ -88,7 +88,10 @@ pub(super) async fn requests_share_a_round_that_begins_after_they_have_arrived()
     let answered_after = async |pause| {
         world.runtime.sleep(pause).await;
         let arrived = world.runtime.now();
-        assert!(matches!(oracle.serve(&Ask { confirm: true, ..Ask::default() }).await, Answer::Done(_)));
+        assert!(matches!(
+            oracle.serve(&IdRequest { confirm: true, ..IdRequest::default() }).await,
+            ServiceAnswer::Done(_)
+        ));
         world.runtime.now() - arrived
     };
     world.delay_terms(UNDER_WAY);

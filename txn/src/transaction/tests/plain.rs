@@ -4,10 +4,10 @@ use super::ranges::split;
 use super::world::{World, key, poll_some};
 use crate::lock::BLOCK_KEYS;
 use crate::transaction::plain::TURN_READS;
-use crate::transaction::request::Lock;
+use crate::transaction::request::RequestedLock;
 use crate::{
-    Client, CommitPath, Detach, Error, First, Isolation, LockMode, LockWait, RetryReason, Scan, Transaction, TxnId,
-    TxnOptions,
+    Client, CommitPath, DetachOutcome, Error, FirstOperation, Isolation, LockMode, LockWait, RetryReason, Scan,
+    Transaction, TxnId, TxnOptions,
 };
 use bytes::Bytes;
 use quorate_storage::mutation::assert_noticed;
@@ -17,9 +17,9 @@ use std::time::Duration;
 
 /// The range of `key(0, ..)`.
 const RANGE: RangeId = RangeId(4);
-const LOCK: Lock = Some((LockMode::Update, LockWait::Wait));
+const LOCK: RequestedLock = Some((LockMode::Update, LockWait::Wait));
 
-fn now(txn: &mut Transaction, key: &[u8], lock: Lock) -> Option<Option<Bytes>> {
+fn now(txn: &mut Transaction, key: &[u8], lock: RequestedLock) -> Option<Option<Bytes>> {
     txn.get_now(key, lock, &None).unwrap()
 }
 
@@ -88,9 +88,9 @@ async fn both_ways_give_the_same_values_and_count_alike() {
 }
 
 #[tokio::test(start_paused = true)]
-async fn a_plain_read_is_promised_and_validated() {
+async fn a_plain_read_is_recorded_and_validated() {
     let (world, row) = (World::new(2, 1).await, key(0, "row"));
-    let mut writer = begin_now(&world, TxnOptions { first: First::OnlyWrite, ..TxnOptions::default() });
+    let mut writer = begin_now(&world, TxnOptions { first: FirstOperation::OnlyWrite, ..TxnOptions::default() });
     let mut reader = begin_now(&world, TxnOptions::default());
     assert_eq!(writer.drawn.map(|drawn| drawn.commit_id), Some(reader.read_id()));
     assert_eq!(now(&mut reader, &row, None), Some(None));
@@ -105,7 +105,7 @@ async fn an_intent_is_left_to_the_waiting_way() {
     let (world, row) = (World::new(3, 1).await, key(0, "row"));
     let (mut earlier, mut prepared) = (world.begin().await, world.begin().await);
     prepared.put(row.clone(), b"undecided".to_vec());
-    assert!(matches!(prepared.detach(b"\x03bx", Vec::new()).await, Ok(Detach::Prepared(_))));
+    assert!(matches!(prepared.detach(b"\x03bx", Vec::new()).await, Ok(DetachOutcome::Prepared(_))));
     world.write(&[(&key(0, "later"), "")]).await;
     assert_eq!(now(&mut earlier, &row, None), Some(None));
     let mut later = world.begin().await;

@@ -3,8 +3,8 @@
 use super::world::{World, key};
 use crate::api::Reply;
 use crate::router::DirectoryRequest;
-use crate::trace::{Event, Step};
-use crate::{CommitPath, Error, LockMode, LockWait, Reason, RetryReason, Scan};
+use crate::trace::{TraceEvent, TraceStep};
+use crate::{CommitPath, Error, FallbackReason, LockMode, LockWait, RetryReason, Scan};
 use bytes::Bytes;
 use quorate_storage::{NodeId, RangeDescriptor, ReplicaDescriptor, Span};
 
@@ -46,7 +46,7 @@ async fn a_commit_that_was_cut_before_the_split_is_cut_again() {
     txn.put(m.clone(), b"1".to_vec());
     let before = txn.attempt();
     let path = txn.commit().await.unwrap().path;
-    assert_eq!(path, CommitPath::ThreePhase { participants: 2, reason: Reason::Moved });
+    assert_eq!(path, CommitPath::ThreePhase { participants: 2, reason: FallbackReason::Moved });
     assert_ne!(txn.attempt(), before);
     assert_eq!(world.value(&m).await, Some(Bytes::from_static(b"1")));
     split(&world, &key(0, "c")).await;
@@ -65,8 +65,8 @@ pub(super) async fn an_attempt_that_met_a_split_is_ended_before_its_writes_are_t
     txn.put(a.clone(), b"1".to_vec());
     txn.put(b, b"1".to_vec());
     let committed = txn.commit().await.unwrap();
-    assert_eq!(committed.path, CommitPath::ThreePhase { participants: 2, reason: Reason::Moved });
-    let ended = |step: &Step| matches!(step.event, Event::Terminated { commit_id: None });
+    assert_eq!(committed.path, CommitPath::ThreePhase { participants: 2, reason: FallbackReason::Moved });
+    let ended = |step: &TraceStep| matches!(step.event, TraceEvent::Terminated { commit_id: None });
     assert!(committed.trace.steps.iter().any(ended), "{:#?}", committed.trace.steps);
     assert_eq!(world.value(&a).await, Some(Bytes::from_static(b"1")));
 }
@@ -78,7 +78,7 @@ pub(super) async fn an_attempt_that_was_pushed_too_often_is_ended_before_its_wri
     let mut txn = world.begin().await;
     assert_eq!(txn.get(&there, None).await.unwrap(), None);
     txn.put(there.clone(), b"1".to_vec());
-    world.push_commits(2, crate::transaction::commit::MOST_IDS);
+    world.push_commits(2, crate::transaction::commit::MAX_IDS);
     let told = txn.commit().await;
     assert_eq!(world.value(&there).await, Some(Bytes::from_static(b"1")), "the late copy was taken");
     assert!(told.is_ok(), "{told:?}");

@@ -1,10 +1,10 @@
 //! Locks whose leader is cut off, and runs on.
 
 use super::world::{World, key, vote};
-use crate::api::{Extent, LockClass, LockTerms, Prepare, Read, Reply, Request};
+use crate::api::{LockClass, LockExtent, LockTerms, PrepareRequest, Read, Reply, Request};
 use crate::{
-    Client, CommitPath, CommitProtocol, Detach, Error, First, Isolation, LockMode, LockWait, Reason, RetryReason,
-    Transaction, TxnOptions,
+    Client, CommitPath, CommitProtocol, DetachOutcome, Error, FallbackReason, FirstOperation, Isolation, LockMode,
+    LockWait, RetryReason, Transaction, TxnOptions,
 };
 use quorate_storage::RangeId;
 use std::time::Duration;
@@ -59,7 +59,8 @@ pub(super) async fn the_next_holder_commits_after_one_that_has_reclaimed() {
     depose(&world, leader).await;
     // Its ID is drawn now, above the new leader's floor.
     world.clients[(leader + 2) % 3].oracle().fresh_commit_id().await.unwrap();
-    let mut later = gateway.begin(TxnOptions { first: First::OnlyWrite, ..TxnOptions::default() }).await.unwrap();
+    let mut later =
+        gateway.begin(TxnOptions { first: FirstOperation::OnlyWrite, ..TxnOptions::default() }).await.unwrap();
     former.put(key(1, "former"), Vec::new());
     let former = former.commit().await.unwrap().commit_id;
     later.get(&mutex, LOCK).await.unwrap();
@@ -73,7 +74,8 @@ pub(super) async fn a_commit_in_flight_keeps_the_locks_that_it_does_not_write() 
     let (world, leader, _) = cluster(82).await;
     let (gateway, mutex) = (&world.clients[leader], key(0, "mutex"));
     let mut waiter = gateway.begin(TxnOptions::default()).await.unwrap();
-    let mut writer = gateway.begin(TxnOptions { first: First::OnlyWrite, ..TxnOptions::default() }).await.unwrap();
+    let mut writer =
+        gateway.begin(TxnOptions { first: FirstOperation::OnlyWrite, ..TxnOptions::default() }).await.unwrap();
     writer.get(&mutex, LOCK).await.unwrap();
     writer.put(key(0, "written"), Vec::new());
     let waiter = tokio::spawn(async move { waiter.get(&mutex, LOCK).await });
@@ -91,7 +93,7 @@ pub(super) async fn a_commit_in_flight_keeps_the_locks_that_it_does_not_write() 
 /// Has a detached attempt vote for a write of this key. It has no record, so recovery aborts it.
 async fn vote_detached(gateway: &Client, txn: &Transaction, written: &[u8]) {
     let request = || match vote(txn, &[written.to_vec()], 0, None) {
-        Request::CanCommit(prepare) => Request::CanCommit(Prepare { detached: Some(NAME.to_vec()), ..prepare }),
+        Request::CanCommit(prepare) => Request::CanCommit(PrepareRequest { detached: Some(NAME.to_vec()), ..prepare }),
         other => other,
     };
     gateway.router().send_to_key(written, request).await.unwrap();
@@ -142,7 +144,7 @@ async fn a_later_attempt_waits_for_the_abort_of_its_own_detached_vote() {
     txn.become_attempt(gateway.next_attempt(txn.attempt().birth));
     txn.put(mutex, Vec::new());
     let detached = txn.detach(NAME, Vec::new()).await;
-    assert!(matches!(detached, Ok(Detach::Prepared(_))), "{detached:?}");
+    assert!(matches!(detached, Ok(DetachOutcome::Prepared(_))), "{detached:?}");
 }
 
 #[tokio::test(start_paused = true)]
@@ -156,7 +158,7 @@ async fn a_later_attempt_is_prepared_with_the_locks_that_it_reclaims() {
     world.hub.heal();
     world.runtime.sleep(ELECTION).await;
     assert_eq!(third.router().split(&key(1, "a"), false).await.unwrap().0, Reply::Ok);
-    assert!(matches!(txn.detach(NAME, Vec::new()).await, Ok(Detach::Prepared(_))));
+    assert!(matches!(txn.detach(NAME, Vec::new()).await, Ok(DetachOutcome::Prepared(_))));
     assert_ne!(txn.attempt(), first);
     world.runtime.sleep(ELECTION).await;
     assert!(is_locked(third, &mutex).await);
@@ -175,7 +177,8 @@ async fn votes_outlast_the_election() {
         txn.drawn = Some(gateway.oracle().fresh_commit_id().await.unwrap());
         txn.set_commit_protocol(protocol);
         world.cut_off(leader as u64 + 1);
-        let reason = if protocol == CommitProtocol::OneRound { Reason::Pushed } else { Reason::Requested };
+        let reason =
+            if protocol == CommitProtocol::OneRound { FallbackReason::Pushed } else { FallbackReason::Requested };
         assert_eq!(txn.commit().await.unwrap().path, CommitPath::ThreePhase { participants: 3, reason });
     }
 }
@@ -183,7 +186,7 @@ async fn votes_outlast_the_election() {
 #[tokio::test(start_paused = true)]
 async fn only_a_use_that_conflicts_is_a_rival() {
     let (world, leader, gateway) = cluster(85).await;
-    let (guard, part) = ([key(0, "guard")], |low, high| Extent { low, high });
+    let (guard, part) = ([key(0, "guard")], |low, high| LockExtent { low, high });
     let mut holders = Vec::new();
     for extent in [part(0, 9), part(10, 19), part(20, 29)] {
         let mut txn = holder(&gateway, &key(0, &format!("own {}", extent.low))).await;

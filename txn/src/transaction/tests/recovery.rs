@@ -2,7 +2,7 @@
 
 use super::world::{World, key, poll_some, vote};
 use crate::api::{Reply, Request};
-use crate::{CommitPath, CommitProtocol, Reason, TxnStatus};
+use crate::{CommitPath, CommitProtocol, FallbackReason, TxnStatus};
 use bytes::Bytes;
 use quorate_storage::Span;
 use std::pin::pin;
@@ -25,7 +25,7 @@ async fn dies_after(
     if let Some(result) = &finished {
         let participants = keys.len();
         let path = match protocol {
-            CommitProtocol::ThreePhase => CommitPath::ThreePhase { participants, reason: Reason::Requested },
+            CommitProtocol::ThreePhase => CommitPath::ThreePhase { participants, reason: FallbackReason::Requested },
             _ => CommitPath::Fast { participants },
         };
         assert_eq!(result.clone().unwrap().path, path);
@@ -76,7 +76,7 @@ async fn a_coordinator_that_is_busy_elsewhere_is_not_taken_for_dead() {
     let mut txn = world.writing_slowly("k").await;
     let began = world.runtime.now();
     let path = txn.commit().await.unwrap().path;
-    assert_eq!(path, CommitPath::ThreePhase { participants: 3, reason: Reason::Size });
+    assert_eq!(path, CommitPath::ThreePhase { participants: 3, reason: FallbackReason::Size });
     assert!(world.runtime.now() - began > Duration::from_secs(15), "the first range heard nothing for long");
 }
 
@@ -91,7 +91,7 @@ async fn votes_wait_for_a_coordinator_that_looks_at_what_was_read() {
     }
     world.away_for(2, Duration::from_secs(6));
     let path = txn.commit().await.unwrap().path;
-    assert_eq!(path, CommitPath::ThreePhase { participants: 2, reason: Reason::Requested });
+    assert_eq!(path, CommitPath::ThreePhase { participants: 2, reason: FallbackReason::Requested });
 }
 
 /// Recovery chooses the commit ID of an attempt that was prepared when its coordinator died.

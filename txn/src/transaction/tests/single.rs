@@ -1,10 +1,10 @@
 //! One gateway, few transactions: what each operation promises.
 
 use super::world::{World, key};
-use crate::trace::{Event, Phase, Said};
+use crate::trace::{ParticipantAnswer, RequestPhase, TraceEvent};
 use crate::{
-    CommitPath, CommitProtocol, Error, First, Isolation, LockMode, LockWait, Reason, RetryReason, Scan, Transaction,
-    TxnId, TxnOptions,
+    CommitPath, CommitProtocol, Error, FallbackReason, FirstOperation, Isolation, LockMode, LockWait, RetryReason,
+    Scan, Transaction, TxnId, TxnOptions,
 };
 use bytes::Bytes;
 use quorate_storage::{RangeId, Span};
@@ -43,18 +43,20 @@ async fn one_range_commits_by_one_proposal_and_several_in_one_round() {
     txn.put(a.clone(), b"2".to_vec());
     txn.put(b.clone(), b"2".to_vec());
     let three = txn.commit().await.unwrap();
-    assert_eq!(three.path, CommitPath::ThreePhase { participants: 2, reason: Reason::Requested });
+    assert_eq!(three.path, CommitPath::ThreePhase { participants: 2, reason: FallbackReason::Requested });
     assert_eq!(three.trace.rounds, 2);
-    let phases: Vec<Phase> = three
+    let phases: Vec<RequestPhase> = three
         .trace
         .steps
         .iter()
         .filter_map(|step| match &step.event {
-            Event::Answered { phase, index, said: Said::Register(_), .. } if *index > 0 => Some(*phase),
+            TraceEvent::Answered { phase, index, said: ParticipantAnswer::Register(_), .. } if *index > 0 => {
+                Some(*phase)
+            }
             _ => None,
         })
         .collect();
-    let (votes, accepted) = ([Phase::CanCommit; 2], [Phase::PreCommit; 2]);
+    let (votes, accepted) = ([RequestPhase::CanCommit; 2], [RequestPhase::PreCommit; 2]);
     assert_eq!(phases, [votes, accepted].concat(), "the arbiter hears nothing of it");
     assert!(one.commit_id < many.commit_id);
     let mut txn = world.begin().await;
@@ -323,7 +325,7 @@ async fn a_first_lock_moves_s_to_what_it_was_granted_on() {
 #[tokio::test(start_paused = true)]
 async fn a_commit_id_that_was_drawn_early_is_used_if_nothing_has_passed_it() {
     let world = World::new(12, 1).await;
-    let options = TxnOptions { first: First::OnlyWrite, ..TxnOptions::default() };
+    let options = TxnOptions { first: FirstOperation::OnlyWrite, ..TxnOptions::default() };
     let begin = async || world.clients[0].begin(options).await.unwrap();
     let lock = Some((LockMode::Update, LockWait::Wait));
     let (a, b) = (key(0, "a"), key(1, "b"));
@@ -360,12 +362,12 @@ async fn a_commit_id_that_was_drawn_early_is_used_if_nothing_has_passed_it() {
     overtaken.put(a.clone(), b"3".to_vec());
     assert!(overtaken.commit().await.unwrap().commit_id.unwrap() > newer);
 
-    let mut promised = begin().await;
+    let mut validated = begin().await;
     world.write(&[(&b, "2")]).await;
     let reader = world.begin().await.read_id();
     assert_eq!(world.value(&a).await, Some(Bytes::from_static(b"3")));
-    promised.put(a.clone(), b"4".to_vec());
-    assert!(promised.commit().await.unwrap().commit_id.unwrap() > reader, "readers were promised what they saw");
+    validated.put(a.clone(), b"4".to_vec());
+    assert!(validated.commit().await.unwrap().commit_id.unwrap() > reader, "what readers saw stays valid");
 
     let mut beaten = begin().await;
     assert_eq!(beaten.get(&a, None).await.unwrap(), Some(Bytes::from_static(b"4")));
@@ -379,7 +381,7 @@ async fn a_push_costs_another_round_and_nothing_else() {
     let world = World::new(8, 1).await;
     let (a, b) = (key(0, "a"), key(1, "b"));
     world.write(&[(&a, "1"), (&b, "1")]).await;
-    let options = TxnOptions { first: First::OnlyWrite, ..TxnOptions::default() };
+    let options = TxnOptions { first: FirstOperation::OnlyWrite, ..TxnOptions::default() };
     let mut pushed = world.clients[0].begin(options).await.unwrap();
     pushed.set_commit_protocol(crate::CommitProtocol::OneRound);
     world.write(&[(&key(2, "c"), "1")]).await;
@@ -535,7 +537,7 @@ async fn what_is_read_before_it_is_applied_is_made_sure_of_unless_it_is_overwrit
         let leader = world.clients.iter().position(|client| client.router().is_local(RangeId(4))).unwrap();
         let client = &world.clients[leader];
         let lock = Some((LockMode::Update, LockWait::Wait));
-        let options = TxnOptions { first: First::OnlyWrite, speculative: true, ..TxnOptions::default() };
+        let options = TxnOptions { first: FirstOperation::OnlyWrite, speculative: true, ..TxnOptions::default() };
         let mut writer = client.begin(options).await.unwrap();
         let mut others = Vec::new();
         assert_eq!(writer.get(&a, lock).await.unwrap(), Some(Bytes::from_static(b"1")));

@@ -2,9 +2,11 @@
 
 use super::single::names;
 use super::world::{World, key};
-use crate::trace::{Event, Phase};
+use crate::trace::{RequestPhase, TraceEvent};
 use crate::transaction::PART_BYTES;
-use crate::{CommitPath, CommitProtocol, Committed, Error, LockMode, LockWait, Reason, Scan, TxnOptions, WriteBatch};
+use crate::{
+    CommitPath, CommitProtocol, Committed, Error, FallbackReason, LockMode, LockWait, Scan, TxnOptions, WriteBatch,
+};
 use quorate_storage::Span;
 
 #[tokio::test(start_paused = true)]
@@ -14,7 +16,7 @@ async fn large_transactions_go_down_in_chunks() {
     for number in 0..60 {
         txn.put(key(number % 2, &format!("{number:03}")), vec![number as u8; 100_000]);
     }
-    let reason = Reason::Size;
+    let reason = FallbackReason::Size;
     assert_eq!(txn.commit().await.unwrap().path, CommitPath::ThreePhase { participants: 2, reason });
     let mut txn = world.begin().await;
     for number in 0..30 {
@@ -76,7 +78,7 @@ async fn what_replaces_much_is_moved_in_pieces() {
             txn.put(key(0, &format!("{number}")), vec![0; 30]);
         }
         let large = protocol == CommitProtocol::OneRound;
-        let path = CommitPath::ThreePhase { participants: 1, reason: Reason::Size };
+        let path = CommitPath::ThreePhase { participants: 1, reason: FallbackReason::Size };
         assert_eq!(txn.commit().await.unwrap().path, if large { path } else { CommitPath::One });
     }
     assert_eq!(world.value(&key(0, "5")).await.unwrap(), vec![0; 30]);
@@ -102,10 +104,10 @@ async fn every_intent_has_room_for_the_least_key() {
 }
 
 /// The phases that a commit went through, and where it drew its commit ID (`None`).
-fn phases(committed: &Committed) -> Vec<Option<Phase>> {
-    let phase = |event: &Event| match event {
-        Event::Answered { phase, .. } => Some(Some(*phase)),
-        Event::CommitId(_) => Some(None),
+fn phases(committed: &Committed) -> Vec<Option<RequestPhase>> {
+    let phase = |event: &TraceEvent| match event {
+        TraceEvent::Answered { phase, .. } => Some(Some(*phase)),
+        TraceEvent::CommitId(_) => Some(None),
         _ => None,
     };
     let mut phases: Vec<_> = committed.trace.steps.iter().filter_map(|step| phase(&step.event)).collect();
@@ -123,8 +125,8 @@ async fn a_change_of_the_catalog_writes_no_rows_after_its_commit_id() {
     for name in ["known", "new", "old"].iter().flat_map(|table| (0..4).map(move |row| format!("{table}{row}"))) {
         txn.put(key(0, &name), vec![0; 200_000]);
     }
-    let before = [Phase::Reserve, Phase::Spill, Phase::CanCommit, Phase::Fill].map(Some);
-    assert_eq!(phases(&txn.commit().await.unwrap()), [&before[..], &[None, Some(Phase::PreCommit)]].concat());
+    let before = [RequestPhase::Reserve, RequestPhase::Spill, RequestPhase::CanCommit, RequestPhase::Fill].map(Some);
+    assert_eq!(phases(&txn.commit().await.unwrap()), [&before[..], &[None, Some(RequestPhase::PreCommit)]].concat());
     assert_eq!(names(&mut world.begin().await, all).await.len(), 12);
     world.write(&[(&key(0, "new0"), "free"), (&key(0, "old3"), "free")]).await;
 }

@@ -1,7 +1,7 @@
 //! Statements inside each other, each with its snapshot.
 
 use super::world::{World, key};
-use crate::{Error, Isolation, LockMode, LockWait, Scan, Snapshot, Transaction, TxnOptions};
+use crate::{Error, Isolation, LockMode, LockWait, Scan, StatementSnapshot, Transaction, TxnOptions};
 use quorate_storage::Span;
 use quorate_storage::mutation::assert_noticed;
 use std::sync::Arc;
@@ -14,7 +14,7 @@ async fn read_committed(world: &World) -> Transaction {
 }
 
 /// The values of all rows, in the order of their keys.
-async fn values(txn: &mut Transaction, snapshot: Option<Snapshot>) -> String {
+async fn values(txn: &mut Transaction, snapshot: Option<StatementSnapshot>) -> String {
     let page = txn.reader(snapshot).scan(Scan::all(Span::new(key(0, "a"), key(0, "z")))).await.unwrap();
     page.pairs.iter().map(|(_, value)| String::from_utf8_lossy(value)).collect()
 }

@@ -4,8 +4,8 @@ use super::world::{World, key};
 use crate::api::Reply;
 use crate::error::Result;
 use crate::{
-    CommitPath, CommitProtocol, Detach, Error, Isolation, LockMode, LockWait, Reason, RetryReason, Transaction,
-    TxnOptions,
+    CommitPath, CommitProtocol, DetachOutcome, Error, FallbackReason, Isolation, LockMode, LockWait, RetryReason,
+    Transaction, TxnOptions,
 };
 use bytes::Bytes;
 use std::time::Duration;
@@ -98,7 +98,7 @@ async fn a_transaction_that_met_a_split_is_prepared_with_its_locks() {
     split_unnoticed(&world).await;
     world.delay_votes(3, DELAY);
     let holding = async {
-        assert!(matches!(txn.detach(name, Vec::new()).await, Ok(Detach::Prepared(_))));
+        assert!(matches!(txn.detach(name, Vec::new()).await, Ok(DetachOutcome::Prepared(_))));
         assert_ne!(txn.meta().attempt, first);
         world.runtime.sleep(Duration::from_secs(4)).await;
         let refused = next_holder(&world, &unwritten, LockWait::NoWait).await;
@@ -133,7 +133,7 @@ async fn beside_older_leaders_a_transaction_that_relies_on_locks_is_pushed_once_
     let mut txn = relying_on_a_lock(&world, &keys).await;
     world.delay_votes(3, DELAY);
     let (committed, ()) = tokio::join!(txn.commit(), push(&world, &keys[1]));
-    assert_eq!(committed.unwrap().path, CommitPath::ThreePhase { participants: 2, reason: Reason::Pushed });
+    assert_eq!(committed.unwrap().path, CommitPath::ThreePhase { participants: 2, reason: FallbackReason::Pushed });
 }
 
 #[tokio::test(start_paused = true)]

@@ -1,20 +1,20 @@
 //! The world that the tests run in: nodes on a hub, each with a store that is driven by a task.
 
-use crate::api::{Base, Prepare, RangeRequest, Reply, Request, Write};
+use crate::api::{BaseVersion, PrepareRequest, RangeRequest, Reply, Request, Write};
 use crate::commit::choose_acceptors;
 use crate::participant::Participants;
-use crate::router::Server;
-use crate::service::{MOST_BYTES, kind};
-use crate::{Client, Setup, Transaction, TxnId, TxnOptions};
+use crate::router::RpcServer;
+use crate::service::{MAX_BYTES, kind};
+use crate::{Client, ClientSetup, Transaction, TxnId, TxnOptions};
 use async_trait::async_trait;
 use bytes::Bytes;
 use parking_lot::Mutex;
 use quorate_net::runtime::JoinHandle;
-use quorate_net::{ChunkStream, Handler, Hub, Message, PeerId, Runtime, Transport};
+use quorate_net::{ChunkStream, Handler, LoopbackHub, Message, PeerId, Runtime, Transport};
 use quorate_storage::engine::MemoryEngine;
 use quorate_storage::log::MemoryLog;
-use quorate_storage::store::driver::{self, Inbox};
-use quorate_storage::store::{Applier, Event, Opened, RaftMessage, Store, StoreSettings};
+use quorate_storage::store::driver::{self, StoreInbox};
+use quorate_storage::store::{Applier, OpenedStore, RaftMessage, Store, StoreEvent, StoreSettings};
 use quorate_storage::version::{ClusterVersion, NEWEST};
 use quorate_storage::{
     NodeId, RangeDescriptor, RangeId, ReplicaDescriptor, ReplicaId, ReplicaRole, Span, StoreHandle, codec,
@@ -27,7 +27,7 @@ use std::time::Duration;
 const RAFT: u16 = 1;
 
 pub struct World {
-    pub hub: Hub,
+    pub hub: LoopbackHub,
     pub runtime: Runtime,
     pub clients: Vec<Client>,
     receivers: Vec<Arc<Receiver>>,
@@ -35,7 +35,7 @@ pub struct World {
 
 struct Receiver {
     store: StoreHandle,
-    server: OnceLock<Server>,
+    server: OnceLock<RpcServer>,
     participants: Arc<Participants>,
     /// How long a vote waits before it is served.
     vote_delay: Mutex<Duration>,
@@ -58,7 +58,7 @@ struct Pushing {
 
 impl Pushing {
     fn refuse(&mut self, payload: &Bytes) -> Option<Bytes> {
-        let asked: RangeRequest = quorate_net::codec::decode(payload, MOST_BYTES).unwrap();
+        let asked: RangeRequest = quorate_net::codec::decode(payload, MAX_BYTES).unwrap();
         let Request::CommitOne(prepare) = asked.request else { return None };
         self.refusals_left = self.refusals_left.checked_sub(1)?;
         self.copy = Some(payload.clone());
@@ -70,14 +70,14 @@ impl Pushing {
 impl Handler for Receiver {
     fn on_message(&self, from: PeerId, message: Message) {
         let messages: Vec<RaftMessage> = codec::decode(&message.payload).unwrap();
-        self.store.try_send(Event::Messages { from: NodeId(from.0), messages });
+        self.store.try_send(StoreEvent::Messages { from: NodeId(from.0), messages });
     }
 
     async fn on_call(&self, _from: PeerId, message: Message) -> Bytes {
         self.calls.lock().push(message.kind);
         let delay = *self.vote_delay.lock();
         if !delay.is_zero() && message.kind == kind::RANGE {
-            let asked: RangeRequest = quorate_net::codec::decode(&message.payload, MOST_BYTES).unwrap();
+            let asked: RangeRequest = quorate_net::codec::decode(&message.payload, MAX_BYTES).unwrap();
             if matches!(asked.request, Request::CanCommit(_) | Request::PrepareFast(_)) {
                 tokio::time::sleep(delay).await;
             }
@@ -91,7 +91,7 @@ impl Handler for Receiver {
             if let Some(copy) = copy {
                 server.serve(kind::RANGE, &copy).await.unwrap();
             }
-            let asked: RangeRequest = quorate_net::codec::decode(&message.payload, MOST_BYTES).unwrap();
+            let asked: RangeRequest = quorate_net::codec::decode(&message.payload, MAX_BYTES).unwrap();
             if matches!(asked.request, Request::Split { .. }) && std::mem::take(&mut *self.loses_split.lock()) {
                 server.serve(kind::RANGE, &message.payload).await.unwrap();
                 return std::future::pending().await;
@@ -216,17 +216,17 @@ impl World {
         let at = self.receivers.iter().position(|node| node.participants.get(range).is_some()).unwrap();
         assert!(self.receivers[at].participants.hand_over(range).await);
         let to = NodeId(((at + 1) % self.receivers.len() + 1) as u64);
-        self.receivers[at].store.send(Event::TransferLeader { range, to });
+        self.receivers[at].store.send(StoreEvent::TransferLeader { range, to });
     }
 
     /// Seals a range without its participant's knowledge, and lets the next node lead it.
     pub async fn seal(&self, range: RangeId) {
         let at = self.receivers.iter().position(|node| node.participants.get(range).is_some()).unwrap();
         let store = &self.receivers[at].store;
-        let (view, admin) = (store.view(range).unwrap(), Some(quorate_storage::range::Admin::Seal));
+        let (view, admin) = (store.view(range).unwrap(), Some(quorate_storage::range::AdminAction::Seal));
         let (generation, term) = (view.descriptor.generation, view.term);
         store.propose(range, quorate_storage::Command { generation, term, guards: vec![], ops: vec![], admin }).await;
-        store.send(Event::TransferLeader { range, to: NodeId(((at + 1) % self.receivers.len() + 1) as u64) });
+        store.send(StoreEvent::TransferLeader { range, to: NodeId(((at + 1) % self.receivers.len() + 1) as u64) });
         self.runtime.sleep(Duration::from_secs(1)).await;
     }
 
@@ -239,7 +239,7 @@ impl World {
 
     async fn form(seed: u64, nodes: u64, apart: u64, version: u16) -> World {
         let runtime = Runtime::seeded(seed);
-        let hub = Hub::new(runtime.clone());
+        let hub = LoopbackHub::new(runtime.clone());
         let all = 1..=nodes + apart;
         let ranges = ranges(nodes, apart);
         let settings = || {
@@ -293,7 +293,7 @@ impl World {
 }
 
 fn start(
-    hub: &Hub,
+    hub: &LoopbackHub,
     runtime: &Runtime,
     node: NodeId,
     ranges: &[RangeDescriptor],
@@ -301,7 +301,7 @@ fn start(
 ) -> (Client, Arc<Receiver>) {
     let engine = Arc::new(MemoryEngine::new());
     let opened = Store::open(node, engine.clone(), Arc::new(MemoryLog::new()), settings).unwrap();
-    let Opened { mut store, applier, inbox, handle } = opened;
+    let OpenedStore { mut store, applier, inbox, handle } = opened;
     let own = |range: &&RangeDescriptor| range.replicas.iter().any(|replica| replica.node == node);
     store.bootstrap(&ranges.iter().filter(own).cloned().collect::<Vec<_>>()).unwrap();
     let participants = Arc::new(Participants::new(node, engine.clone(), handle.clone(), runtime.clone()));
@@ -317,7 +317,7 @@ fn start(
         calls,
     });
     let transport = hub.join(PeerId(node.0), receiver.clone());
-    let client = Client::new(Setup {
+    let client = Client::new(ClientSetup {
         observer: None,
         scratch: None,
         node,
@@ -337,7 +337,7 @@ fn start(
     runtime.spawn(async move {
         loop {
             ticking.sleep(Duration::from_millis(50)).await;
-            handle.try_send(Event::Tick);
+            handle.try_send(StoreEvent::Tick);
         }
     });
     (client, receiver)
@@ -346,7 +346,7 @@ fn start(
 async fn drive(
     mut store: Store,
     mut applier: Applier,
-    mut inbox: Inbox,
+    mut inbox: StoreInbox,
     transport: Arc<dyn Transport>,
     participants: Arc<Participants>,
 ) {
@@ -387,11 +387,11 @@ pub async fn poll_some<F: Future>(future: &mut std::pin::Pin<&mut F>, mut polls:
 /// `fast`: the commit ID, if it is to commit in one round.
 pub fn vote(txn: &Transaction, participants: &[Vec<u8>], at: usize, fast: Option<TxnId>) -> Request {
     let part_key = participants[at].clone();
-    let prepare = Prepare {
+    let prepare = PrepareRequest {
         meta: txn.meta(),
         part_key: part_key.clone(),
         commit_id: fast.unwrap_or_default(),
-        writes: vec![Write { key: part_key, value: Some(b"new".to_vec()), base: Base::Any }],
+        writes: vec![Write { key: part_key, value: Some(b"new".to_vec()), base: BaseVersion::Any }],
         reads: Vec::new(),
         participants: participants.to_vec(),
         acceptors: if fast.is_some() { Vec::new() } else { choose_acceptors(participants, None) },

@@ -3,10 +3,10 @@
 //! An object keeps its id if this cluster has never allocated that id, so a restore into a new cluster keeps all OIDs.
 
 use super::object_ids::NewIds;
-use super::select::{Choice, differs};
-use super::{Restoration, sequences, withdrawn};
+use super::select::{RestoredObjects, differs};
+use super::{CatalogRestore, sequences, withdrawn};
 use crate::catalog::store;
-use crate::ddl::readmit::Comparison;
+use crate::ddl::readmit::CatalogComparison;
 use crate::ddl::user_type::{refreshed, refreshed_table};
 use crate::eval::Notice;
 use crate::history::with_dropped;
@@ -14,9 +14,9 @@ use quorate_planner::catalog::acl::{Acl, AclItem, ObjectClass, PUBLIC};
 use quorate_planner::catalog::definition::{for_all, retold_where_known};
 use quorate_planner::catalog::user_type::definer;
 use quorate_planner::catalog::{
-    CatalogView, ColumnId, DatabaseId, DefaultAcl, Descriptor, FIRST_USER_OID, ForeignKey, Group, Membership, Name,
-    NameKind, Ownership, POSTGRES_ROLE, Reference, Role, RoleId, RoleRecord, SchemaId, Sequence, SequenceId, Shared,
-    Stored, Table, View, id_within, renumbered_oid,
+    CatalogView, ColumnId, DatabaseId, DefaultAcl, Descriptor, FIRST_USER_OID, ForeignKey, IncomingForeignKey,
+    Membership, NameKind, ObjectName, Ownership, POSTGRES_ROLE, Role, RoleId, RoleRecord, SchemaId, Sequence,
+    SequenceId, SharedDescriptor, StoredSql, Table, TableGroup, View, id_within, renumbered_oid,
 };
 use quorate_storage::Feature;
 use quorate_txn::Client;
@@ -26,7 +26,7 @@ use std::sync::Arc;
 
 /// The state of the copying. Descriptors have the ids of the image until `copy_descriptors`.
 struct Copier<'a> {
-    choice: Choice<'a>,
+    choice: RestoredObjects<'a>,
     /// The role that gets the objects whose owner is missing.
     caller: RoleId,
     /// The newest catalog with the last state of dropped objects, if the image is of this cluster's past.
@@ -36,10 +36,10 @@ struct Copier<'a> {
     outward: Vec<(u32, u32, Arc<Table>)>,
     /// Maps each id of the image to its id in this cluster.
     ids: BTreeMap<u32, u32>,
-    restoration: Restoration,
+    restoration: CatalogRestore,
 }
 
-pub async fn plan(client: &Client, choice: Choice<'_>, caller: RoleId) -> Result<Restoration> {
+pub async fn plan(client: &Client, choice: RestoredObjects<'_>, caller: RoleId) -> Result<CatalogRestore> {
     let catalog = &choice.image.catalog;
     let descriptors = choice.copied.iter().filter_map(|id| Some((*id, catalog.descriptor(*id)?.to_descriptor())));
     let descriptors = descriptors.collect();
@@ -93,7 +93,9 @@ impl Copier<'_> {
     /// table or key.
     fn tie(&mut self, child: &Table, key: ForeignKey) -> Result<Option<ForeignKey>> {
         let image = self.choice.image;
-        let Some(described @ Shared::Table(old)) = image.catalog.descriptor(key.parent.0) else { return Ok(None) };
+        let Some(described @ SharedDescriptor::Table(old)) = image.catalog.descriptor(key.parent.0) else {
+            return Ok(None);
+        };
         let shown = self.choice.root.as_ref().filter(|root| root.0 == child.id.0).map_or(&child.name, |root| &root.1);
         let shown = shown.clone();
         let message = format!("foreign key \"{}\" of table \"{shown}\" was not restored", key.name);
@@ -102,7 +104,7 @@ impl Copier<'_> {
             self.restoration.notices.push(Notice { detail, ..Notice::new(message) });
             return Ok(None);
         }
-        if let Some(Shared::Table(new)) = self.choice.look_for(described)?
+        if let Some(SharedDescriptor::Table(new)) = self.choice.look_for(described)?
             && let Some(parent_columns) = self.columns_here(old, new, &key.parent_columns)
         {
             self.choice.found.insert(old.id.0, new.id.0);
@@ -133,12 +135,12 @@ impl Copier<'_> {
         let Some((root, new_name)) = self.choice.root.clone() else { return };
         let Some(named) = self.descriptors.get_mut(&root) else { return };
         let old = named.name();
-        named.set_name(Name { text: new_name.clone(), ..old.clone() });
+        named.set_name(ObjectName { text: new_name.clone(), ..old.clone() });
         if old.kind == NameKind::Database {
             return;
         }
         let (choice, mut given) = (&self.choice, BTreeSet::from([(old.kind, old.parent, new_name.clone())]));
-        let mut free = |name: Name| {
+        let mut free = |name: ObjectName| {
             let is_here = |text: &str| {
                 choice.found.get(&name.parent).is_some_and(|it| choice.target.id_named(name.kind, *it, text).is_some())
             };
@@ -155,11 +157,11 @@ impl Copier<'_> {
                 && matches!(name.kind, NameKind::Relation | NameKind::Statistics)
                 && !choice.needed.contains(id)
             {
-                descriptor.set_name(Name { text: free(name.clone()), ..name.clone() });
+                descriptor.set_name(ObjectName { text: free(name.clone()), ..name.clone() });
             }
             if let Descriptor::Table(table) = descriptor {
                 for index in table.indexes.iter_mut().chain([&mut table.primary]) {
-                    index.name = free(Name::new(NameKind::Relation, name.parent, &index.name));
+                    index.name = free(ObjectName::new(NameKind::Relation, name.parent, &index.name));
                 }
             }
         }
@@ -177,7 +179,7 @@ impl Copier<'_> {
             let defaults = table.columns.iter_mut().filter_map(|column| column.default.as_mut());
             let checks = table.checks.iter_mut().map(|check| &mut check.expression);
             for text in defaults.chain(checks).filter(|text| text.is_bare()) {
-                *text = Stored::bare(retold_where_known(text.written(), &from, &to));
+                *text = StoredSql::bare(retold_where_known(text.written(), &from, &to));
             }
         }
     }
@@ -211,11 +213,11 @@ impl Copier<'_> {
 
     /// The group of a table's copy. Its definition has the IDs of this cluster, so that the copy lies with the tables that
     /// exist here, and with those that are created later.
-    fn group(&self, old: &Table) -> Option<Group> {
+    fn group(&self, old: &Table) -> Option<TableGroup> {
         let catalog = &self.choice.image.catalog;
         let schema = |table: &Table| SchemaId(self.id(table.schema.0));
         let of_schema = |table: &Table| {
-            (table.group == Some(Group::of_schema(table.schema))).then(|| Group::of_schema(schema(table)))
+            (table.group == Some(TableGroup::of_schema(table.schema))).then(|| TableGroup::of_schema(schema(table)))
         };
         let before = catalog.schema(old.schema)?.database;
         let database = self.choice.target.schema(schema(old)).map_or(DatabaseId(self.id(before.0)), |it| it.database);
@@ -293,7 +295,7 @@ impl Copier<'_> {
                 (now, *descriptor, has_changed) = (now.with(fresh.clone()), fresh, true);
             }
         }
-        let comparison = Comparison { now: &now, ..self.choice.comparison() };
+        let comparison = CatalogComparison { now: &now, ..self.choice.comparison() };
         for old in self.choice.copied.iter().filter_map(|id| image.catalog.get::<Table>(*id)) {
             let Some(new) = self.ids.get(&old.id.0).and_then(|id| now.get::<Table>(*id)) else { continue };
             // Release 0.3.0 left some embedded copies of types out of date.
@@ -310,7 +312,7 @@ impl Copier<'_> {
         Ok(())
     }
 
-    fn finish(mut self) -> Restoration {
+    fn finish(mut self) -> CatalogRestore {
         let target = self.choice.target;
         self.link_parents();
         self.copy_comments();
@@ -319,10 +321,11 @@ impl Copier<'_> {
         if self.choice.image.catalog.databases().any(|it| self.choice.copied.contains(&it.id.0)) {
             self.restoration.new_ids = NewIds::of(&self.ids, &self.restoration.descriptors);
         }
-        let is_relied = |it: &&Shared| !matches!(it, Shared::Role(_)) || self.restoration.changes(it.id());
+        let is_relied =
+            |it: &&SharedDescriptor| !matches!(it, SharedDescriptor::Role(_)) || self.restoration.changes(it.id());
         let found = self.choice.found.values().filter_map(|id| target.descriptor(*id));
         let relied = found.filter(is_relied).cloned().collect();
-        Restoration { relied, ..self.restoration }
+        CatalogRestore { relied, ..self.restoration }
     }
 
     fn link_parents(&mut self) {
@@ -330,7 +333,7 @@ impl Copier<'_> {
         for (child, key, parent) in &self.outward {
             let child = quorate_planner::catalog::TableId(self.id(*child));
             let parent = parents.entry(parent.id.0).or_insert_with(|| parent.as_ref().clone());
-            parent.referenced_by.push(Reference { child, foreign_key: self.id(*key), suspended: false });
+            parent.referenced_by.push(IncomingForeignKey { child, foreign_key: self.id(*key), suspended: false });
         }
         self.restoration.descriptors.extend(parents.into_values().map(Descriptor::Table));
     }
@@ -437,7 +440,7 @@ impl Copier<'_> {
     }
 }
 
-impl Restoration {
+impl CatalogRestore {
     /// Records an object whose owner is missing, and keeps it from running with the rights of its new owner.
     fn disown(&mut self, object: &mut Descriptor) {
         self.orphans.insert(object.id());

@@ -1,17 +1,17 @@
 //! RESTORE TABLE from history, for a table that still exists. As with TRUNCATE, the table gets new index ids, which are
 //! then filled with the old rows. Its rights, indexes and dependent objects stay as they are now.
 
-use super::Restoration;
-use super::select::Choice;
+use super::CatalogRestore;
+use super::select::RestoredObjects;
 use crate::catalog::store;
-use crate::ddl::readmit::Comparison;
-use quorate_planner::catalog::{Descriptor, IndexId, Sequence, Shared, Table, TableId};
+use crate::ddl::readmit::CatalogComparison;
+use quorate_planner::catalog::{Descriptor, IndexId, Sequence, SharedDescriptor, Table, TableId};
 use quorate_txn::Client;
 use quorate_types::error::{Error, Result, SqlState};
 use std::collections::{BTreeMap, BTreeSet};
 
-pub async fn plan(client: &Client, choice: &Choice<'_>, root: TableId) -> Result<Restoration> {
-    let (image, target, mut restoration) = (choice.image, choice.target, Restoration::default());
+pub async fn plan(client: &Client, choice: &RestoredObjects<'_>, root: TableId) -> Result<CatalogRestore> {
+    let (image, target, mut restoration) = (choice.image, choice.target, CatalogRestore::default());
     let (name, comparison) = (target.table(root).map_or("", |table| table.name.as_str()), choice.comparison());
     let (mut tables, mut used) = (BTreeMap::<TableId, Table>::new(), choice.copied.clone());
     for id in &choice.copied {
@@ -34,7 +34,9 @@ pub async fn plan(client: &Client, choice: &Choice<'_>, root: TableId) -> Result
         tables.insert(table.id, table);
     }
     for id in used {
-        restoration.relied.extend(target.descriptor(id).filter(|known| matches!(known, Shared::Type(_))).cloned());
+        restoration
+            .relied
+            .extend(target.descriptor(id).filter(|known| matches!(known, SharedDescriptor::Type(_))).cloned());
         let Some(old) = image.catalog.get::<Sequence>(id) else { continue };
         // A column may have got a new sequence.
         if let Some(new) = old.owned_by.and_then(|column| target.sequence_of(column)).or(target.get(id)) {
@@ -67,7 +69,7 @@ pub async fn plan(client: &Client, choice: &Choice<'_>, root: TableId) -> Result
 }
 
 /// Whether rows written for `old` are valid rows of `new`.
-fn takes_rows(comparison: Comparison<'_>, new: &Table, old: &Table) -> bool {
+fn takes_rows(comparison: CatalogComparison<'_>, new: &Table, old: &Table) -> bool {
     let columns_agree = new.columns.iter().all(|column| {
         old.column(column.id).is_some_and(|old| {
             column.missing == old.missing && (!column.generated || old.generated && column.default == old.default)

@@ -2,12 +2,12 @@
 //! from the result. So memory does not depend on the number of layers in a backup.
 
 use super::object_ids::NewIds;
-use super::{IndexKey, Restoration, RowSource};
+use super::{CatalogRestore, IndexKey, RowSource};
 use crate::catalog::store;
-use crate::ddl::build::{self, Rows};
+use crate::ddl::build::{self, TablePager};
 use crate::ddl::bulk::{BulkWriter, ChunkCommitter, chunk_bytes};
-use crate::ddl::readmit::{Recheck, with_way_out};
-use crate::ddl::writer::Writer;
+use crate::ddl::readmit::{PendingConstraints, with_way_out};
+use crate::ddl::writer::CatalogWriter;
 use crate::dml::{TableLayout, detached};
 use crate::eval::{Context, as_table_owner};
 use quorate_planner::catalog::{Index, IndexId, Table};
@@ -20,11 +20,11 @@ use std::collections::BTreeMap;
 use std::sync::Arc;
 
 /// Returns the number of rows.
-pub async fn load(context: &mut Context<'_>, restoration: &Restoration, source: &mut dyn RowSource) -> Result<u64> {
+pub async fn load(context: &mut Context<'_>, restoration: &CatalogRestore, source: &mut dyn RowSource) -> Result<u64> {
     let staged = staging_tables(context.client, restoration).await?;
     let mut counts = replay(context.client, restoration, &staged, source).await?;
     let is_counted = source.has_only_rows();
-    let is_read = |(key, (table, recheck)): &(&IndexKey, &(Table, Recheck))| {
+    let is_read = |(key, (table, recheck)): &(&IndexKey, &(Table, PendingConstraints))| {
         !table.indexes.is_empty() || !recheck.is_empty() || !is_counted || staged.contains_key(*key)
     };
     let read: Vec<_> = restoration.tables.iter().filter(is_read).collect();
@@ -33,14 +33,16 @@ pub async fn load(context: &mut Context<'_>, restoration: &Restoration, source: 
         source.indexed(done, read.len());
         let context = &mut *as_table_owner(context, &planned, table)?;
         let staging = staged.get(*key).map(|staging| (staging, &restoration.new_ids));
-        counts
-            .insert(**key, complete(&mut Writer::new(context, planned.clone(), false), table, recheck, staging).await?);
+        counts.insert(
+            **key,
+            complete(&mut CatalogWriter::new(context, planned.clone(), false), table, recheck, staging).await?,
+        );
     }
     Ok(counts.values().sum())
 }
 
 /// The tables whose rows must be translated, each with a staging index as its only one.
-async fn staging_tables(client: &Client, restoration: &Restoration) -> Result<BTreeMap<IndexKey, Arc<Table>>> {
+async fn staging_tables(client: &Client, restoration: &CatalogRestore) -> Result<BTreeMap<IndexKey, Arc<Table>>> {
     let mut staged = BTreeMap::new();
     for (key, (table, _)) in restoration.tables.iter().filter(|(_, (table, _))| restoration.new_ids.concern(table)) {
         let primary = Index { id: IndexId(store::allocate_ids(client, 1).await?), ..table.primary.clone() };
@@ -52,7 +54,7 @@ async fn staging_tables(client: &Client, restoration: &Restoration) -> Result<BT
 /// Returns the number of writes into each table.
 async fn replay(
     client: &Client,
-    restoration: &Restoration,
+    restoration: &CatalogRestore,
     staged: &BTreeMap<IndexKey, Arc<Table>>,
     source: &mut dyn RowSource,
 ) -> Result<BTreeMap<IndexKey, u64>> {
@@ -83,9 +85,9 @@ async fn replay(
 /// Checks the loaded rows of a table against its newer constraints, builds its secondary indexes, and counts the rows. With
 /// `staging`, the rows are translated from there into the table first.
 async fn complete(
-    writer: &mut Writer<'_, '_>,
+    writer: &mut CatalogWriter<'_, '_>,
     table: &Table,
-    recheck: &Recheck,
+    recheck: &PendingConstraints,
     staging: Option<(&Arc<Table>, &NewIds)>,
 ) -> Result<u64> {
     let layout = TableLayout::new(Arc::new(table.clone()));
@@ -102,7 +104,8 @@ async fn complete(
         return Ok(count);
     }
     let staged = staging.map(|(staged, _)| TableLayout::new(staged.clone()));
-    let (mut loaded, mut bulk) = (Rows::unvalidated(staged.as_ref().unwrap_or(&layout)), BulkWriter::new(&layout));
+    let (mut loaded, mut bulk) =
+        (TablePager::unvalidated(staged.as_ref().unwrap_or(&layout)), BulkWriter::new(&layout));
     while let Some(mut rows) = loaded.next_in(&mut txn).await? {
         if let Some((_, new_ids)) = staging {
             new_ids.translate_rows(writer, table, &mut rows)?;

@@ -28,11 +28,11 @@ mod withdrawn;
 
 pub use template::copy_database;
 
-use super::image::Image;
+use super::image::CatalogImage;
 use crate::catalog::store;
-use crate::cells::Space;
-use crate::ddl::readmit::Recheck;
-use crate::ddl::writer::Writer;
+use crate::cells::VectorSpace;
+use crate::ddl::readmit::PendingConstraints;
+use crate::ddl::writer::CatalogWriter;
 use crate::ddl::{CatalogChange, object, user_type};
 use crate::eval::{Context, Notice};
 use crate::sequence::SequenceState;
@@ -41,10 +41,10 @@ use bytes::Bytes;
 use quorate_planner::catalog::acl::ObjectClass;
 use quorate_planner::catalog::rights::record_id;
 use quorate_planner::catalog::{
-    CatalogView, Descriptor, FIRST_USER_OID, Ownership, Record, Role, RoleId, RoleRecord, Sequence, SequenceId, Shared,
-    Table,
+    CatalogView, Descriptor, FIRST_USER_OID, Ownership, OwnershipRecord, Role, RoleId, RoleRecord, Sequence,
+    SequenceId, SharedDescriptor, Table,
 };
-use quorate_planner::parser::maintenance::Selection;
+use quorate_planner::parser::maintenance::RestoreSelection;
 use quorate_storage::Span;
 use quorate_types::error::{Result, SqlState};
 use std::collections::{BTreeMap, BTreeSet};
@@ -71,7 +71,7 @@ pub trait RowSource: Send {
 
 /// The changes of the catalog that complete a restore.
 #[derive(Debug, Default)]
-pub struct Restoration {
+pub struct CatalogRestore {
     /// New and changed descriptors, under the ids of this cluster.
     descriptors: Vec<Descriptor>,
     removed: Vec<u32>,
@@ -83,30 +83,30 @@ pub struct Restoration {
     /// Existing sequences that must advance to a later state.
     advanced: Vec<(Sequence, SequenceState)>,
     /// For each primary index of the image, the table that gets its rows, and the constraints that they have yet to pass.
-    tables: BTreeMap<IndexKey, (Table, Recheck)>,
+    tables: BTreeMap<IndexKey, (Table, PendingConstraints)>,
     /// The ids that values in the rows must follow.
     new_ids: object_ids::NewIds,
     /// The number of rows loaded.
     pub rows: u64,
     /// The existing descriptors that the restore was planned against.
-    relied: Vec<Shared>,
+    relied: Vec<SharedDescriptor>,
     /// Notices to send to the client once the restore is published.
     pub notices: Vec<Notice>,
 }
 
-impl Restoration {
+impl CatalogRestore {
     /// Plans a restore and loads its rows. The caller keeps a hold or an open transaction from before the call until it has
     /// published.
     #[crate::boxed]
     pub async fn load(
         context: &mut Context<'_>,
-        image: &Image,
-        selection: &Selection,
+        image: &CatalogImage,
+        selection: &RestoreSelection,
         schemas: &[String],
         rows: &mut dyn RowSource,
-    ) -> Result<Restoration> {
+    ) -> Result<CatalogRestore> {
         let facts = context.env.facts.clone();
-        let choice = select::Choice::of(image, &facts.catalog, facts.database_id, selection, schemas)?;
+        let choice = select::RestoredObjects::of(image, &facts.catalog, facts.database_id, selection, schemas)?;
         let mut restoration = match choice.replaced {
             Some(table) => in_place::plan(context.client, &choice, table).await?,
             None => copy::plan(context.client, choice, facts.actor.role).await?,
@@ -134,13 +134,15 @@ impl Restoration {
         context.txn.rely_on(&relied);
         // The worker of a vector index needs its descriptor, so the notes that were loaded count as those of this commit.
         for (table, _) in self.tables.values() {
-            for space in table.indexes.iter().filter_map(|index| Space::of(table, index)) {
+            for space in table.indexes.iter().filter_map(|index| VectorSpace::of(table, index)) {
                 context.env.facts.state.notes.wrote(&space, self.rows as usize);
             }
         }
-        let mut writer = Writer::new(context, before.clone(), false);
+        let mut writer = CatalogWriter::new(context, before.clone(), false);
         // A constraint or partition that is being added has not been checked against these rows.
-        for known in self.relied.iter().filter(|known| matches!(known, Shared::Type(_) | Shared::Table(_))) {
+        for known in
+            self.relied.iter().filter(|known| matches!(known, SharedDescriptor::Type(_) | SharedDescriptor::Table(_)))
+        {
             writer.rely_on(known.id()).await?;
         }
         for id in &self.removed {
@@ -179,7 +181,7 @@ impl Restoration {
                 let restorer = std::mem::replace(&mut ownership.owner, id);
                 ownership.acl.iter_mut().for_each(|acl| acl.change_owner(restorer, id));
             }
-            view.set_record(record_id(*class, *object), Record::Object(ownership));
+            view.set_record(record_id(*class, *object), OwnershipRecord::Object(ownership));
         }
         view
     }

@@ -4,7 +4,7 @@
 //! index, and are translated from there. No descriptor has that index, so its space is freed like that of a failed build.
 
 use crate::Row;
-use crate::ddl::writer::Writer;
+use crate::ddl::writer::CatalogWriter;
 use quorate_planner::binder::bind_row_rules;
 use quorate_planner::catalog::{CatalogView, Column, Descriptor, Table, renumbered_oid};
 use quorate_types::error::Result;
@@ -35,7 +35,7 @@ impl NewIds {
     }
 
     /// Translates the values of the rows, and computes their stored generated columns again.
-    pub(super) fn translate_rows(&self, writer: &Writer<'_, '_>, table: &Table, rows: &mut [Row]) -> Result<()> {
+    pub(super) fn translate_rows(&self, writer: &CatalogWriter<'_, '_>, table: &Table, rows: &mut [Row]) -> Result<()> {
         for (place, column) in table.columns.iter().enumerate().filter(|(_, column)| names_objects(&column.ty)) {
             for value in rows.iter_mut().filter_map(|row| row.get_mut(place)) {
                 *value = self.translate(value, &column.ty)?;

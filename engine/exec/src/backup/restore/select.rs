@@ -4,20 +4,20 @@
 //! (by id in the cluster's own history), and is copied too if it is missing. Roles are copied only with a whole
 //! cluster.
 
-use crate::backup::image::Image;
-use crate::ddl::readmit::{Comparison, Origin};
+use crate::backup::image::CatalogImage;
+use crate::ddl::readmit::{CatalogComparison, CatalogOrigin};
 use crate::ddl::writer::name_taken;
 use quorate_planner::catalog::{
-    CatalogView, DatabaseId, Descriptor, FIRST_USER_OID, NameKind, Object, POSTGRES_DATABASE, PUBLIC_SCHEMA, Part,
-    Relation, SearchPath, Shared, Table, TableId, Tie, id_within, quote_ident,
+    CatalogView, DatabaseId, DependencyKind, Descriptor, FIRST_USER_OID, NameKind, Object, ObjectPart,
+    POSTGRES_DATABASE, PUBLIC_SCHEMA, Relation, SearchPath, SharedDescriptor, Table, TableId, id_within, quote_ident,
 };
-use quorate_planner::parser::maintenance::{Selection, TableName};
+use quorate_planner::parser::maintenance::{RestoreSelection, TableName};
 use quorate_types::error::{Error, Result, SqlState};
 use std::collections::{BTreeMap, BTreeSet};
 
 /// The objects of a restore, by their ids in the image.
-pub struct Choice<'a> {
-    pub image: &'a Image,
+pub struct RestoredObjects<'a> {
+    pub image: &'a CatalogImage,
     pub target: &'a CatalogView,
     pub is_cluster: bool,
     /// The descriptors that are written.
@@ -39,20 +39,20 @@ pub struct Choice<'a> {
     extensions: BTreeSet<(u32, u32)>,
 }
 
-impl<'a> Choice<'a> {
+impl<'a> RestoredObjects<'a> {
     /// `database` and `schemas` are those of the session.
     pub fn of(
-        image: &'a Image,
+        image: &'a CatalogImage,
         target: &'a CatalogView,
         database: DatabaseId,
-        selection: &Selection,
+        selection: &RestoreSelection,
         schemas: &[String],
-    ) -> Result<Choice<'a>> {
+    ) -> Result<RestoredObjects<'a>> {
         let mut children: BTreeMap<u32, Vec<u32>> = BTreeMap::new();
         for descriptor in image.catalog.descriptors().filter(|it| !is_temporary(it)) {
             children.entry(descriptor.name().parent).or_default().push(descriptor.id());
         }
-        let extensions = image.catalog.descriptors().filter(|it| matches!(it, Shared::Extension(_)));
+        let extensions = image.catalog.descriptors().filter(|it| matches!(it, SharedDescriptor::Extension(_)));
         let edges = extensions.flat_map(|it| image.catalog.dependents(Object::whole(it.id()), |_| false));
         let extensions = edges.filter_map(|edge| Some((image.catalog.holder(edge.user.id)?.id(), edge.used.id)));
         let role_here = |name: &str| Some(target.role_named(name)?.id.0);
@@ -60,10 +60,10 @@ impl<'a> Choice<'a> {
             let same = (image.is_own() && target.role(role.id).is_some()).then_some(role.id.0);
             Some((role.id.0, same.or_else(|| role_here(&role.name))?))
         });
-        let mut choice = Choice {
+        let mut choice = RestoredObjects {
             image,
             target,
-            is_cluster: *selection == Selection::Cluster,
+            is_cluster: *selection == RestoreSelection::Cluster,
             copied: BTreeSet::new(),
             found: roles.collect(),
             root: None,
@@ -74,9 +74,9 @@ impl<'a> Choice<'a> {
             extensions: extensions.collect(),
         };
         match selection {
-            Selection::Cluster => choice.cluster()?,
-            Selection::Database { name, rename } => choice.database(name, rename.as_ref().unwrap_or(name))?,
-            Selection::Table { table, rename } => choice.table(database, table, rename.as_deref(), schemas)?,
+            RestoreSelection::Cluster => choice.cluster()?,
+            RestoreSelection::Database { name, rename } => choice.database(name, rename.as_ref().unwrap_or(name))?,
+            RestoreSelection::Table { table, rename } => choice.table(database, table, rename.as_deref(), schemas)?,
         }
         if choice.replaced.is_none() {
             choice.resolve_all(choice.copied.iter().copied().collect())?;
@@ -85,15 +85,15 @@ impl<'a> Choice<'a> {
     }
 
     /// Compares the catalog of the image with that of this cluster.
-    pub fn comparison(&self) -> Comparison<'a> {
-        let origin = if self.image.is_own() { Origin::Past } else { Origin::Foreign };
-        Comparison { then: &self.image.catalog, now: self.target, origin }
+    pub fn comparison(&self) -> CatalogComparison<'a> {
+        let origin = if self.image.is_own() { CatalogOrigin::Past } else { CatalogOrigin::Foreign };
+        CatalogComparison { then: &self.image.catalog, now: self.target, origin }
     }
 
     fn cluster(&mut self) -> Result<()> {
         let blank = self.target.databases().find(|it| self.target.is_blank_template(it)).map(|it| it.id.0);
-        let is_first = |it: &Shared| {
-            matches!(it, Shared::Role(_))
+        let is_first = |it: &SharedDescriptor| {
+            matches!(it, SharedDescriptor::Role(_))
                 || [POSTGRES_DATABASE.0, PUBLIC_SCHEMA.0].contains(&it.id())
                 || blank.is_some_and(|id| id == it.id() || id == it.name().parent)
                 || is_temporary(it)
@@ -195,7 +195,7 @@ impl<'a> Choice<'a> {
 
     /// The error for the former name of a table that still exists. Its rows can be replaced only under its current
     /// name.
-    fn renamed(&self, name: &str, here: &Shared) -> Error {
+    fn renamed(&self, name: &str, here: &SharedDescriptor) -> Error {
         let schema = here.schema().and_then(|schema| self.target.schema_name(schema)).unwrap_or_default();
         let today = format!("{}.{}", quote_ident(schema), quote_ident(&here.name().text));
         let message = format!("the table that was called \"{name}\" at that time is {today} now");
@@ -215,7 +215,7 @@ impl<'a> Choice<'a> {
             let Some(descriptor) = descriptor else { continue };
             taken.push(id);
             for part in descriptor.members().into_iter().chain([id]) {
-                let ties = catalog.users_of(Object::whole(part)).filter(|edge| edge.tie != Tie::Normal);
+                let ties = catalog.users_of(Object::whole(part)).filter(|edge| edge.tie != DependencyKind::Normal);
                 // A publication comes with its database, and not with one of its tables.
                 let ties = ties.filter(|edge| catalog.publication_of_entry(edge.user.id).is_none());
                 waiting.extend(ties.filter_map(|edge| Some(catalog.holder(edge.user.id)?.id())));
@@ -239,7 +239,7 @@ impl<'a> Choice<'a> {
 
     /// The descriptors that `user` requires. A table does not require the parents of its foreign keys, nor a partition
     /// its partitioned table.
-    fn named_by(&self, user: &Shared) -> Result<Vec<&'a Shared>> {
+    fn named_by(&self, user: &SharedDescriptor) -> Result<Vec<&'a SharedDescriptor>> {
         let mut descriptor = user.to_descriptor();
         if let Descriptor::Table(table) = &mut descriptor {
             table.foreign_keys.clear();
@@ -254,24 +254,28 @@ impl<'a> Choice<'a> {
     }
 
     /// Finds an object in this cluster, or else copies it. Returns the descriptors added.
-    fn resolve(&mut self, used: &'a Shared, seen: &mut BTreeSet<u32>) -> Result<Vec<u32>> {
+    fn resolve(&mut self, used: &'a SharedDescriptor, seen: &mut BTreeSet<u32>) -> Result<Vec<u32>> {
         let (id, mut added) = (used.id(), Vec::new());
         if self.copied.contains(&id) || self.found.contains_key(&id) || !seen.insert(id) {
             return Ok(added);
         }
-        if let Shared::Role(role) = used {
+        if let SharedDescriptor::Role(role) = used {
             return Err(Error::new(SqlState::UNDEFINED_OBJECT, format!("role \"{}\" does not exist", role.name))
                 .with_hint("An object that is restored names it. Create the role first."));
         }
         // An object's name is made of ids too: of its parent, and of the types of a routine's arguments.
-        for inner in self.named_by(used)?.into_iter().filter(|it| !matches!(it, Shared::Table(_) | Shared::Role(_))) {
-            if inner.id() == used.name().parent || !matches!(used, Shared::Table(_)) {
+        for inner in self
+            .named_by(used)?
+            .into_iter()
+            .filter(|it| !matches!(it, SharedDescriptor::Table(_) | SharedDescriptor::Role(_)))
+        {
+            if inner.id() == used.name().parent || !matches!(used, SharedDescriptor::Table(_)) {
                 added.extend(self.resolve(inner, seen)?);
             }
         }
         match self.look_for(used)? {
             Some(here) => self.adopt(used, here)?,
-            None if matches!(used, Shared::Schema(_)) => {
+            None if matches!(used, SharedDescriptor::Schema(_)) => {
                 self.copied.insert(id);
                 self.needed.push(id);
             }
@@ -284,15 +288,15 @@ impl<'a> Choice<'a> {
     }
 
     /// The object with this id, if the image is the cluster's own past and the object is still in the database that is restored into.
-    fn same_here(&self, id: u32) -> Option<&'a Shared> {
+    fn same_here(&self, id: u32) -> Option<&'a SharedDescriptor> {
         let here = self.target.descriptor(id).filter(|_| self.image.is_own())?;
         let mut ancestors = std::iter::successors(Some(here), |it| self.target.descriptor(it.name().parent));
-        let database = ancestors.find(|it| matches!(it, Shared::Database(_)))?.id();
+        let database = ancestors.find(|it| matches!(it, SharedDescriptor::Database(_)))?.id();
         (self.found.get(&database) == Some(&database)).then_some(here)
     }
 
     /// The object of this cluster that corresponds to one of the image.
-    pub fn look_for(&self, used: &Shared) -> Result<Option<&'a Shared>> {
+    pub fn look_for(&self, used: &SharedDescriptor) -> Result<Option<&'a SharedDescriptor>> {
         if let Some(same) = self.same_here(used.id()) {
             return Ok(Some(same));
         }
@@ -312,13 +316,14 @@ impl<'a> Choice<'a> {
         }
     }
 
-    fn adopt(&mut self, used: &Shared, here: &Shared) -> Result<()> {
-        if let (Shared::Type(old), Shared::Type(new)) = (used, here)
+    fn adopt(&mut self, used: &SharedDescriptor, here: &SharedDescriptor) -> Result<()> {
+        if let (SharedDescriptor::Type(old), SharedDescriptor::Type(new)) = (used, here)
             && !self.comparison().holds_values(&new.ty, &old.ty, true)
         {
             return Err(differs(used));
         }
-        if matches!((used, here), (Shared::Collation(old), Shared::Collation(new)) if old.rules != new.rules) {
+        if matches!((used, here), (SharedDescriptor::Collation(old), SharedDescriptor::Collation(new)) if old.rules != new.rules)
+        {
             return Err(differs(used));
         }
         self.found.insert(used.id(), here.id());
@@ -329,12 +334,14 @@ impl<'a> Choice<'a> {
     }
 
     /// Stored SQL refers to the columns of other tables by number, so the numbers must mean the same in this cluster.
-    fn check_columns(&self, user: &Shared) -> Result<()> {
+    fn check_columns(&self, user: &SharedDescriptor) -> Result<()> {
         let catalog = &self.image.catalog;
-        let is_key = |id| matches!(user, Shared::Table(table) if table.foreign_keys.iter().any(|key| key.id == id));
+        let is_key =
+            |id| matches!(user, SharedDescriptor::Table(table) if table.foreign_keys.iter().any(|key| key.id == id));
         for edge in catalog.uses_of(user.id()).iter().filter(|edge| !is_key(edge.user.id)) {
             let id = id_within(edge.used.id);
-            let (Part::Column(column), Some(used @ Shared::Table(old))) = (edge.used.part, catalog.descriptor(id))
+            let (ObjectPart::Column(column), Some(used @ SharedDescriptor::Table(old))) =
+                (edge.used.part, catalog.descriptor(id))
             else {
                 continue;
             };
@@ -351,11 +358,11 @@ impl<'a> Choice<'a> {
     }
 }
 
-fn is_temporary(descriptor: &Shared) -> bool {
-    matches!(descriptor, Shared::Schema(schema) if schema.node.is_some())
+fn is_temporary(descriptor: &SharedDescriptor) -> bool {
+    matches!(descriptor, SharedDescriptor::Schema(schema) if schema.node.is_some())
 }
 
-pub fn differs(used: &Shared) -> Error {
+pub fn differs(used: &SharedDescriptor) -> Error {
     let message = format!("{} \"{}\" is defined differently here", used.noun(), used.name().shown());
     Error::new(SqlState::DATATYPE_MISMATCH, message)
         .with_detail("An object that is restored uses it.")

@@ -3,20 +3,25 @@
 //! A row can commit at a lower ID than the allocation of the block of values that it used, and applications may have
 //! seen later values. So a sequence resumes at its furthest known state, not at its state in the image.
 
-use super::Restoration;
-use crate::backup::image::{Image, progress};
+use super::CatalogRestore;
+use crate::backup::image::{CatalogImage, progress};
 use crate::backup::records::reading;
 use crate::catalog::store::sequence_key;
 use crate::sequence::{self, SequenceState};
-use quorate_planner::catalog::{CatalogView, Sequence, Shared};
+use quorate_planner::catalog::{CatalogView, Sequence, SharedDescriptor};
 use quorate_storage::Span;
 use quorate_txn::Client;
-use quorate_txn::history::{ChangeScan, Interval};
+use quorate_txn::history::{ChangeInterval, ChangeScan};
 use quorate_types::error::Result;
 use std::sync::Arc;
 
 /// The furthest state of a sequence of the image. `last` has the latest definitions of this cluster's objects.
-pub async fn furthest(client: &Client, image: &Image, last: &CatalogView, old: &Sequence) -> Result<SequenceState> {
+pub async fn furthest(
+    client: &Client,
+    image: &CatalogImage,
+    last: &CatalogView,
+    old: &Sequence,
+) -> Result<SequenceState> {
     let mut states = vec![image.state_of(old)];
     if let Some(after) = image.past {
         let mut txn = reading(client).await?;
@@ -26,7 +31,7 @@ pub async fn furthest(client: &Client, image: &Image, last: &CatalogView, old: &
             let mut stored = txn.get(&key, None).await?;
             if stored.is_none() {
                 let interval =
-                    Interval { spans: vec![Span::point(&key)], after, upto: txn.read_id(), old_values: true };
+                    ChangeInterval { spans: vec![Span::point(&key)], after, upto: txn.read_id(), old_values: true };
                 let newest_first = ChangeScan::new(interval).next(client).await?.unwrap_or_default();
                 stored = newest_first.into_iter().find_map(|change| change.old);
             }
@@ -37,12 +42,12 @@ pub async fn furthest(client: &Client, image: &Image, last: &CatalogView, old: &
     Ok(states.into_iter().filter(is_possible).max_by_key(|state| progress(old, *state)).unwrap_or(image.state_of(old)))
 }
 
-impl Restoration {
+impl CatalogRestore {
     /// Advances an existing sequence past the values that the restored rows took from `old`.
     pub(super) async fn advance(
         &mut self,
         client: &Client,
-        (image, target): (&Image, &CatalogView),
+        (image, target): (&CatalogImage, &CatalogView),
         old: &Sequence,
         new: &Arc<Sequence>,
     ) -> Result<()> {
@@ -50,7 +55,7 @@ impl Restoration {
         let now = sequence::state(&mut reading(client).await?, new).await?;
         if progress(new, then) > progress(new, now) && (new.options.min..=new.options.max).contains(&then.last) {
             self.advanced.push((Sequence::clone(new), then));
-            self.relied.push(Shared::Sequence(new.clone()));
+            self.relied.push(SharedDescriptor::Sequence(new.clone()));
         }
         Ok(())
     }

@@ -4,18 +4,18 @@
 //! not freed. If the node falls silent and the horizon passes, the transaction cannot commit, like that of an index build.
 //! The rows of a copy that failed are freed like those of a dropped table.
 
-use super::{IndexKey, Restoration, RowSource};
-use crate::backup::image::Image;
+use super::{CatalogRestore, IndexKey, RowSource};
+use crate::backup::image::CatalogImage;
 use crate::catalog::store::NameKind;
-use crate::ddl::writer::{Writer, name_taken};
+use crate::ddl::writer::{CatalogWriter, name_taken};
 use crate::ddl::{CatalogChange, DdlContext, object};
-use crate::eval::Facts;
+use crate::eval::SessionFacts;
 use crate::sequence::{self, SequenceState};
 use async_trait::async_trait;
 use bytes::Bytes;
 use quorate_planner::catalog::acl::ObjectClass;
 use quorate_planner::catalog::{CatalogView, Database, Descriptor, Locale, Ownership, RoleId};
-use quorate_planner::parser::maintenance::Selection;
+use quorate_planner::parser::maintenance::RestoreSelection;
 use quorate_planner::plan::ddl::NewDatabase;
 use quorate_storage::Span;
 use quorate_txn::{Client, Scan, Transaction};
@@ -34,7 +34,7 @@ pub async fn copy_database(ddl: &mut DdlContext<'_>, new: &NewDatabase, template
     let catalog = &facts.catalog;
     let template =
         catalog.database(template.id).ok_or_else(|| Error::internal("a plan names a database that is gone"))?;
-    let owner = object::owner_of(&Writer::new(context, catalog.clone(), false), new.owner.as_ref())?;
+    let owner = object::owner_of(&CatalogWriter::new(context, catalog.clone(), false), new.owner.as_ref())?;
     let owner = owner.unwrap_or(facts.actor.role);
     if !template.is_template && !facts.actor.owns(catalog, ObjectClass::Database, template.id.0) {
         let message = format!("permission denied to copy database \"{}\"", template.name);
@@ -45,11 +45,12 @@ pub async fn copy_database(ddl: &mut DdlContext<'_>, new: &NewDatabase, template
     }
     must_keep_locale(&new.locale, &template.locale)?;
     let mut rows = Rows { txn: context.client.begin_as_of(context.txn.read_id()).await?, spans: Vec::new() };
-    let image = Image::of_catalog(catalog.clone(), counters(context.client, &facts, &mut rows.txn, template).await?);
-    let selection = Selection::Database { name: template.name.clone(), rename: Some(new.name.clone()) };
+    let image =
+        CatalogImage::of_catalog(catalog.clone(), counters(context.client, &facts, &mut rows.txn, template).await?);
+    let selection = RestoreSelection::Database { name: template.name.clone(), rename: Some(new.name.clone()) };
     // The build of indexes leaves the environment with the catalog and the search path of their tables.
     let (settings, types) = (context.env.settings.clone(), context.env.types.clone());
-    let loaded = Restoration::load(context, &image, &selection, &[], &mut rows).await;
+    let loaded = CatalogRestore::load(context, &image, &selection, &[], &mut rows).await;
     (context.env.facts, context.env.settings, context.env.types) = (facts.clone(), settings, types);
     let mut restoration = loaded.inspect_err(|_| crate::eval::abandon(context.env))?;
     restoration.start_afresh(catalog, owner, new.is_template);
@@ -71,7 +72,7 @@ fn must_keep_locale(wanted: &Locale, kept: &Locale) -> Result<()> {
 /// than the allocation of the block of values that it used.
 async fn counters(
     client: &Client,
-    facts: &Facts,
+    facts: &SessionFacts,
     snapshot: &mut Transaction,
     template: &Database,
 ) -> Result<BTreeMap<u32, Vec<SequenceState>>> {
@@ -89,7 +90,7 @@ async fn counters(
     Ok(counters)
 }
 
-impl Restoration {
+impl CatalogRestore {
     /// Leaves out the owner, rights, comment and settings of the database itself, which a copy does not inherit.
     fn start_afresh(&mut self, catalog: &CatalogView, owner: RoleId, is_template: bool) {
         let mut databases = self.descriptors.iter_mut().filter_map(|descriptor| match descriptor {

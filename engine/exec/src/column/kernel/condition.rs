@@ -1,7 +1,7 @@
 //! The truth of a kernel in the selected rows of a batch: true, false, or `None` for NULL.
 
-use super::super::batch::{Columns, all_rows};
-use super::super::vector::{Kind, Vector};
+use super::super::batch::{ColumnSource, all_rows};
+use super::super::vector::{ColumnVector, WordKind};
 use super::{Kernel, words};
 use quorate_planner::plan::CompareOp;
 use quorate_types::interrupt;
@@ -11,11 +11,11 @@ use std::borrow::Cow;
 type Truths = Vec<Option<bool>>;
 
 /// Up to this length, a linear scan of a list is faster than a binary search.
-const FEW: usize = 8;
+const MAX_LINEAR_SEARCH: usize = 8;
 
 impl Kernel {
     /// Filters `rows` by this kernel.
-    pub fn select(&self, columns: &dyn Columns, rows: &[u32]) -> Option<Vec<u32>> {
+    pub fn select(&self, columns: &dyn ColumnSource, rows: &[u32]) -> Option<Vec<u32>> {
         if let Kernel::Connect(false, parts) = self {
             return parts.iter().try_fold(rows.to_vec(), |rows, part| part.select(columns, &rows));
         }
@@ -29,7 +29,7 @@ impl Kernel {
         Some(selected)
     }
 
-    pub(super) fn truths(&self, columns: &dyn Columns, rows: &[u32]) -> Option<Truths> {
+    pub(super) fn truths(&self, columns: &dyn ColumnSource, rows: &[u32]) -> Option<Truths> {
         let count = rows.len();
         Some(match self {
             _ if rows.is_empty() => Vec::new(),
@@ -85,19 +85,19 @@ fn connect(
     Some(result)
 }
 
-fn compare(op: CompareOp, left: &Vector, right: &Vector, count: usize) -> Truths {
+fn compare(op: CompareOp, left: &ColumnVector, right: &ColumnVector, count: usize) -> Truths {
     if let Some(truths) = words::compare(op, left, right) {
         return truths;
     }
     // The vector and its stride. A constant is converted once to a typed vector, and all rows read its first element.
-    fn with_step(side: &Vector) -> (Cow<'_, Vector>, usize) {
+    fn with_step(side: &ColumnVector) -> (Cow<'_, ColumnVector>, usize) {
         match side {
-            Vector::Repeated(value, _) => (Cow::Owned(Vector::from_iter([value.clone()])), 0),
+            ColumnVector::Repeated(value, _) => (Cow::Owned(ColumnVector::from_iter([value.clone()])), 0),
             other => (Cow::Borrowed(other), 1),
         }
     }
     let ((left, left_step), (right, right_step)) = (with_step(left), with_step(right));
-    let (left, right): (&Vector, &Vector) = (&left, &right);
+    let (left, right): (&ColumnVector, &ColumnVector) = (&left, &right);
     let truth = |row: usize| {
         let (one, other) = (row * left_step, row * right_step);
         (!left.is_null(one) && !right.is_null(other)).then(|| match op {
@@ -108,12 +108,14 @@ fn compare(op: CompareOp, left: &Vector, right: &Vector, count: usize) -> Truths
     (0..count).map(truth).collect()
 }
 
-fn member(input: &Vector, members: &Vector, has_null: bool) -> Truths {
+fn member(input: &ColumnVector, members: &ColumnVector, has_null: bool) -> Truths {
     let contains = |row: usize| match (input, members) {
-        (Vector::Words(input), Vector::Words(members)) if input.kind == members.kind && input.kind != Kind::Float8 => {
+        (ColumnVector::Words(input), ColumnVector::Words(members))
+            if input.kind == members.kind && input.kind != WordKind::Float8 =>
+        {
             members.words.binary_search(&input.words[row]).is_ok()
         }
-        (Vector::Texts(input), Vector::Texts(members)) if members.count() <= FEW => {
+        (ColumnVector::Texts(input), ColumnVector::Texts(members)) if members.count() <= MAX_LINEAR_SEARCH => {
             (0..members.count()).any(|member| members.equals(member, input.bytes(row)))
         }
         _ => {
@@ -129,9 +131,9 @@ fn member(input: &Vector, members: &Vector, has_null: bool) -> Truths {
     (0..input.count()).map(truth).collect()
 }
 
-fn like(input: &Vector, pattern: &LikePattern) -> Option<Truths> {
+fn like(input: &ColumnVector, pattern: &LikePattern) -> Option<Truths> {
     let truth = |row: usize| match input {
-        Vector::Texts(texts) => (!texts.nulls.contains(row)).then(|| pattern.matches(&texts.string(row))),
+        ColumnVector::Texts(texts) => (!texts.nulls.contains(row)).then(|| pattern.matches(&texts.string(row))),
         _ => input.value(row).as_str().map(|text| pattern.matches(text)),
     };
     interrupt::guarded(|| (0..input.count()).map(truth).collect()).ok()

@@ -16,15 +16,15 @@ mod words;
 
 pub use read::{KernelReader, member, type_of};
 
-use super::vector::Vector;
+use super::vector::ColumnVector;
 use quorate_function::Function;
-use quorate_function::extension::vector::Query;
+use quorate_function::extension::vector::QueryVector;
 use quorate_planner::plan::CompareOp;
 use quorate_types::arith::ArithOp;
 use quorate_types::like::LikePattern;
 use quorate_types::{Type, Value};
 
-/// An expression; see [`quorate_planner::plan::fragment::Op`].
+/// An expression; see [`quorate_planner::plan::fragment::FragmentOp`].
 pub enum Kernel {
     Column(usize),
     Constant(Value),
@@ -38,7 +38,7 @@ pub enum Kernel {
     Cast(Box<Kernel>, Type, Type),
     In(Box<Kernel>, Vec<Kernel>),
     /// IN with constants: the input, the sorted non-NULL constants, and whether one is NULL.
-    Member(Box<Kernel>, Vector, bool),
+    Member(Box<Kernel>, ColumnVector, bool),
     Like(Box<Kernel>, LikePattern),
     /// Alternating conditions and results, and ELSE.
     Case(Vec<Kernel>, Box<Kernel>),
@@ -46,7 +46,7 @@ pub enum Kernel {
     /// A function, its arguments, and the type of its result.
     Call(Function, Vec<Kernel>, Type),
     /// The distance of a vector from a constant one.
-    Distance(Box<Kernel>, Query),
+    Distance(Box<Kernel>, QueryVector),
     /// `->>`
     JsonText(Box<Kernel>, Box<Kernel>),
 }

@@ -4,7 +4,7 @@ use super::Kernel;
 use quorate_function::Function;
 use quorate_function::extension::vector;
 use quorate_planner::plan::CompareOp;
-use quorate_planner::plan::fragment::{MOST_DEPTH, MOST_OPS, Op, TypeCode, function_at};
+use quorate_planner::plan::fragment::{FragmentOp, MAX_DEPTH, MAX_OPS, TypeCode, function_at};
 use quorate_types::arith::ArithOp;
 use quorate_types::like::LikePattern;
 use quorate_types::{Type, Value};
@@ -12,7 +12,7 @@ use std::collections::BTreeSet;
 use std::slice::Iter;
 
 /// Matching takes time up to pattern length times text length, and a leaseholder yields only between batches.
-const MOST_PATTERN_BYTES: usize = 128;
+const MAX_PATTERN_BYTES: usize = 128;
 
 /// Makes the kernels of one program.
 pub struct KernelReader {
@@ -31,49 +31,51 @@ impl KernelReader {
         KernelReader { constants, ops: 0, slots: BTreeSet::new() }
     }
 
-    pub fn read(&mut self, code: &[Op]) -> Option<Kernel> {
+    pub fn read(&mut self, code: &[FragmentOp]) -> Option<Kernel> {
         let mut ops = code.iter();
         self.kernel(&mut ops, 0).filter(|_| ops.len() == 0)
     }
 
-    pub fn optional(&mut self, code: Option<&[Op]>) -> Option<Option<Kernel>> {
+    pub fn optional(&mut self, code: Option<&[FragmentOp]>) -> Option<Option<Kernel>> {
         code.map_or(Some(None), |code| self.read(code).map(Some))
     }
 
-    fn kernel(&mut self, ops: &mut Iter<'_, Op>, depth: usize) -> Option<Kernel> {
+    fn kernel(&mut self, ops: &mut Iter<'_, FragmentOp>, depth: usize) -> Option<Kernel> {
         self.ops += 1;
-        let op = *ops.next().filter(|_| self.ops <= MOST_OPS && depth <= MOST_DEPTH)?;
+        let op = *ops.next().filter(|_| self.ops <= MAX_OPS && depth <= MAX_DEPTH)?;
         let mut next = || self.kernel(ops, depth + 1).map(Box::new);
         Some(match op {
-            Op::Column(slot) => {
+            FragmentOp::Column(slot) => {
                 self.slots.insert(slot.into());
                 Kernel::Column(slot.into())
             }
-            Op::Constant(place) => Kernel::Constant(self.constants.get(usize::from(place))?.clone()),
-            Op::Not => match *next()? {
+            FragmentOp::Constant(place) => Kernel::Constant(self.constants.get(usize::from(place))?.clone()),
+            FragmentOp::Not => match *next()? {
                 Kernel::Compare(op, left, right) => Kernel::Compare(op.negate(), left, right),
                 other => Kernel::Not(Box::new(other)),
             },
-            Op::And(count) => Kernel::Connect(false, list(count, next)?),
-            Op::Or(count) => Kernel::Connect(true, list(count, next)?),
-            Op::IsNull => Kernel::IsNull(next()?),
-            Op::Equal => Kernel::Compare(CompareOp::Eq, next()?, next()?),
-            Op::Less => Kernel::Compare(CompareOp::Lt, next()?, next()?),
-            Op::Greater => Kernel::Compare(CompareOp::Gt, next()?, next()?),
-            Op::Add => Kernel::Arithmetic(ArithOp::Add, next()?, next()?),
-            Op::Subtract => Kernel::Arithmetic(ArithOp::Sub, next()?, next()?),
-            Op::Multiply => Kernel::Arithmetic(ArithOp::Mul, next()?, next()?),
-            Op::Divide => Kernel::Arithmetic(ArithOp::Div, next()?, next()?),
-            Op::Remainder => Kernel::Arithmetic(ArithOp::Rem, next()?, next()?),
-            Op::Negate => Kernel::Negate(next()?),
-            Op::Cast(from, to) => Kernel::Cast(next()?, type_of(from)?, type_of(to).filter(is_cast_target)?),
-            Op::In(count) => in_list(next()?, list(count, next)?),
-            Op::Like(ignore_case) => Kernel::Like(next()?, pattern(&*next()?, ignore_case)?),
-            Op::Case(count) => Kernel::Case(list(count.checked_mul(2)?, &mut next)?, next()?),
-            Op::Coalesce(count) => Kernel::Coalesce(list(count, next)?),
-            Op::Call { function, args, result } => call(function_at(function)?, list(args, next)?, type_of(result)?),
-            Op::InArray => in_array(next()?, *next()?)?,
-            Op::JsonText => Kernel::JsonText(next()?, next()?),
+            FragmentOp::And(count) => Kernel::Connect(false, list(count, next)?),
+            FragmentOp::Or(count) => Kernel::Connect(true, list(count, next)?),
+            FragmentOp::IsNull => Kernel::IsNull(next()?),
+            FragmentOp::Equal => Kernel::Compare(CompareOp::Eq, next()?, next()?),
+            FragmentOp::Less => Kernel::Compare(CompareOp::Lt, next()?, next()?),
+            FragmentOp::Greater => Kernel::Compare(CompareOp::Gt, next()?, next()?),
+            FragmentOp::Add => Kernel::Arithmetic(ArithOp::Add, next()?, next()?),
+            FragmentOp::Subtract => Kernel::Arithmetic(ArithOp::Sub, next()?, next()?),
+            FragmentOp::Multiply => Kernel::Arithmetic(ArithOp::Mul, next()?, next()?),
+            FragmentOp::Divide => Kernel::Arithmetic(ArithOp::Div, next()?, next()?),
+            FragmentOp::Remainder => Kernel::Arithmetic(ArithOp::Rem, next()?, next()?),
+            FragmentOp::Negate => Kernel::Negate(next()?),
+            FragmentOp::Cast(from, to) => Kernel::Cast(next()?, type_of(from)?, type_of(to).filter(is_cast_target)?),
+            FragmentOp::In(count) => in_list(next()?, list(count, next)?),
+            FragmentOp::Like(ignore_case) => Kernel::Like(next()?, pattern(&*next()?, ignore_case)?),
+            FragmentOp::Case(count) => Kernel::Case(list(count.checked_mul(2)?, &mut next)?, next()?),
+            FragmentOp::Coalesce(count) => Kernel::Coalesce(list(count, next)?),
+            FragmentOp::Call { function, args, result } => {
+                call(function_at(function)?, list(args, next)?, type_of(result)?)
+            }
+            FragmentOp::InArray => in_array(next()?, *next()?)?,
+            FragmentOp::JsonText => Kernel::JsonText(next()?, next()?),
         })
     }
 }
@@ -102,7 +104,7 @@ fn call(function: Function, mut args: Vec<Kernel>, result: Type) -> Kernel {
 }
 
 fn pattern(kernel: &Kernel, ignore_case: bool) -> Option<LikePattern> {
-    let text = constant(kernel)?.as_str().filter(|text| text.len() <= MOST_PATTERN_BYTES)?;
+    let text = constant(kernel)?.as_str().filter(|text| text.len() <= MAX_PATTERN_BYTES)?;
     LikePattern::new(text, Some('\\'), ignore_case).ok()
 }
 

@@ -1,11 +1,11 @@
 //! The values of a kernel in the selected rows of a batch.
 
-use super::super::batch::Columns;
-use super::super::vector::{Kind, Vector, Words};
+use super::super::batch::ColumnSource;
+use super::super::vector::{ColumnVector, WordColumn, WordKind};
 use super::{Kernel, words};
 use crate::eval::truth;
-use quorate_function::extension::vector::Query;
-use quorate_function::regexes::Regexes;
+use quorate_function::extension::vector::QueryVector;
+use quorate_function::regexes::RegexCache;
 use quorate_function::{Body, Call, Function, json};
 use quorate_types::error::Result;
 use quorate_types::{CastKind, Type, TypeContext, Value, arith, cast};
@@ -13,11 +13,11 @@ use std::borrow::Cow;
 
 impl Kernel {
     /// One value for each of `rows`.
-    pub fn values<'c>(&self, columns: &'c dyn Columns, rows: &[u32]) -> Option<Cow<'c, Vector>> {
+    pub fn values<'c>(&self, columns: &'c dyn ColumnSource, rows: &[u32]) -> Option<Cow<'c, ColumnVector>> {
         Some(Cow::Owned(match self {
-            _ if rows.is_empty() => Vector::default(),
+            _ if rows.is_empty() => ColumnVector::default(),
             Kernel::Column(slot) => return columns.column(*slot, rows),
-            Kernel::Constant(value) => Vector::Repeated(value.clone(), rows.len()),
+            Kernel::Constant(value) => ColumnVector::Repeated(value.clone(), rows.len()),
             Kernel::Arithmetic(op, left, right) => {
                 let sides = [left.values(columns, rows)?, right.values(columns, rows)?];
                 match words::arithmetic(*op, &sides[0], &sides[1]) {
@@ -56,12 +56,13 @@ impl Kernel {
 /// Applies a function that does not depend on the session to the values of each row. Gives up on numerics beyond 128 bits,
 /// whose arithmetic may take long.
 fn by_value(
-    inputs: &[Cow<'_, Vector>],
+    inputs: &[Cow<'_, ColumnVector>],
     rows: &[u32],
     is_strict: bool,
     function: impl Fn(&[Value], &TypeContext) -> Result<Value>,
-) -> Option<Vector> {
-    let (types, mut args, mut results) = (TypeContext::default(), Vec::with_capacity(inputs.len()), Vector::default());
+) -> Option<ColumnVector> {
+    let (types, mut args, mut results) =
+        (TypeContext::default(), Vec::with_capacity(inputs.len()), ColumnVector::default());
     for row in 0..rows.len() {
         args.clear();
         args.extend(inputs.iter().map(|input| input.value(row).into_owned()));
@@ -74,28 +75,34 @@ fn by_value(
     Some(results)
 }
 
-fn cast_values(input: Cow<'_, Vector>, from: &Type, to: &Type, rows: &[u32]) -> Option<Vector> {
-    if let (Vector::Texts(texts), Type::Text) = (&*input, to) {
-        return Some(Vector::Texts(texts.clone().unpadded()));
+fn cast_values(input: Cow<'_, ColumnVector>, from: &Type, to: &Type, rows: &[u32]) -> Option<ColumnVector> {
+    if let (ColumnVector::Texts(texts), Type::Text) = (&*input, to) {
+        return Some(ColumnVector::Texts(texts.clone().unpadded()));
     }
     words::cast(&input, to)
         .or_else(|| by_value(&[input], rows, true, |input, types| cast(&input[0], from, to, CastKind::Explicit, types)))
 }
 
-fn call(function: Function, args: &[Kernel], ty: &Type, columns: &dyn Columns, rows: &[u32]) -> Option<Vector> {
+fn call(
+    function: Function,
+    args: &[Kernel],
+    ty: &Type,
+    columns: &dyn ColumnSource,
+    rows: &[u32],
+) -> Option<ColumnVector> {
     let Body::Pure(body) = function.body() else { return None };
     let inputs: Vec<_> = args.iter().map(|arg| arg.values(columns, rows)).collect::<Option<_>>()?;
-    let regexes = Regexes::default();
+    let regexes = RegexCache::default();
     by_value(&inputs, rows, function.is_strict(), |args, types| {
         body(&Call { args, arg_types: &|_| None, ty, types, regexes: &regexes })
     })
 }
 
 /// Reads stored vectors where they lie, without making values of them.
-fn distances(input: &Kernel, query: &Query, columns: &dyn Columns, rows: &[u32]) -> Option<Vector> {
+fn distances(input: &Kernel, query: &QueryVector, columns: &dyn ColumnSource, rows: &[u32]) -> Option<ColumnVector> {
     let stored = if let Kernel::Column(slot) = input { columns.byte_strings(*slot, rows) } else { None };
     let Some(stored) = stored else {
-        let (values, mut distances) = (input.values(columns, rows)?, Vector::default());
+        let (values, mut distances) = (input.values(columns, rows)?, ColumnVector::default());
         for row in 0..rows.len() {
             distances.push(match &*values.value(row) {
                 Value::Null => Value::Null,
@@ -104,41 +111,41 @@ fn distances(input: &Kernel, query: &Query, columns: &dyn Columns, rows: &[u32])
         }
         return Some(distances);
     };
-    let mut words = Words::new(Kind::Float8, vec![0; rows.len()]);
+    let mut words = WordColumn::new(WordKind::Float8, vec![0; rows.len()]);
     for (row, vector) in stored.into_iter().enumerate() {
         match vector {
             Some(vector) => words.words[row] = query.distance(vector)?.to_bits().cast_signed(),
             None => words.nulls.insert(row),
         }
     }
-    Some(Vector::Words(words))
+    Some(ColumnVector::Words(words))
 }
 
 /// A result whose rows are computed in several sets.
 struct Assembly {
-    values: Vector,
+    values: ColumnVector,
     /// For each row of the batch, its position in `values`.
     places: Vec<u32>,
 }
 
 impl Assembly {
-    fn new(columns: &dyn Columns) -> Assembly {
-        Assembly { values: Vector::default(), places: vec![0; columns.count()] }
+    fn new(columns: &dyn ColumnSource) -> Assembly {
+        Assembly { values: ColumnVector::default(), places: vec![0; columns.count()] }
     }
 
     /// Sets `rows` to `values`, whatever they were set to before.
-    fn set(&mut self, rows: &[u32], values: &Vector) {
+    fn set(&mut self, rows: &[u32], values: &ColumnVector) {
         let start = self.values.count() as u32;
         rows.iter().zip(start..).for_each(|(row, place)| self.places[*row as usize] = place);
         self.values.extend_from(values, &super::super::all_rows(rows.len()));
     }
 
-    fn finish(self, rows: &[u32]) -> Vector {
+    fn finish(self, rows: &[u32]) -> ColumnVector {
         self.values.gather(&rows.iter().map(|row| self.places[*row as usize]).collect::<Vec<_>>())
     }
 }
 
-fn case(branches: &[Kernel], otherwise: &Kernel, columns: &dyn Columns, rows: &[u32]) -> Option<Vector> {
+fn case(branches: &[Kernel], otherwise: &Kernel, columns: &dyn ColumnSource, rows: &[u32]) -> Option<ColumnVector> {
     let (mut result, mut open) = (Assembly::new(columns), rows.to_vec());
     for [condition, value] in branches.as_chunks::<2>().0 {
         let truths = condition.truths(columns, &open)?;
@@ -154,9 +161,9 @@ fn case(branches: &[Kernel], otherwise: &Kernel, columns: &dyn Columns, rows: &[
     Some(result.finish(rows))
 }
 
-fn coalesce(args: &[Kernel], columns: &dyn Columns, rows: &[u32]) -> Option<Vector> {
+fn coalesce(args: &[Kernel], columns: &dyn ColumnSource, rows: &[u32]) -> Option<ColumnVector> {
     match args {
-        [] => return Some(Vector::nulls(rows.len())),
+        [] => return Some(ColumnVector::nulls(rows.len())),
         [only] => return only.values(columns, rows).map(Cow::into_owned),
         _ => {}
     }

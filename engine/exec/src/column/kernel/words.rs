@@ -1,7 +1,7 @@
 //! Arithmetic, casts and comparisons of 64-bit words. Each returns `None` if some row does not fit in 64 bits; that is
 //! not an error.
 
-use super::super::vector::{Kind, Vector, Words};
+use super::super::vector::{ColumnVector, WordColumn, WordKind};
 use quorate_planner::plan::CompareOp;
 use quorate_types::Type;
 use quorate_types::arith::ArithOp;
@@ -10,9 +10,9 @@ use std::borrow::Cow;
 use std::cmp::Ordering;
 
 /// Products of a greater scale are left to `Numeric`, which rounds them at its limit.
-const MOST_SCALE: u16 = 1_000;
+const MAX_SCALE: u16 = 1_000;
 /// Days from 2000 up to which every date is a timestamp.
-const MOST_DAYS: u64 = 100_000_000;
+const MAX_DAYS: u64 = 100_000_000;
 
 /// The words times `factor`.
 fn scaled(words: &[i64], factor: i64) -> Option<Cow<'_, [i64]>> {
@@ -35,12 +35,12 @@ fn combine(left: &[i64], right: &[i64], operate: impl Fn(i64, i64) -> (i64, bool
 }
 
 /// Brings both sides to the same unit.
-fn aligned<'w>(left: &'w Words, right: &'w Words) -> Option<[Cow<'w, [i64]>; 2]> {
+fn aligned<'w>(left: &'w WordColumn, right: &'w WordColumn) -> Option<[Cow<'w, [i64]>; 2]> {
     let factors = match (left.kind, right.kind) {
-        (Kind::Float8, _) => return None,
+        (WordKind::Float8, _) => return None,
         (one, other) if one == other => (1, 1),
-        (Kind::Date, Kind::Timestamp) => (DAY, 1),
-        (Kind::Timestamp, Kind::Date) => (1, DAY),
+        (WordKind::Date, WordKind::Timestamp) => (DAY, 1),
+        (WordKind::Timestamp, WordKind::Date) => (1, DAY),
         (one, other) => {
             let (one, other) = (one.scale()?, other.scale()?);
             let factor = |scale: u16| 10_i64.checked_pow(u32::from(one.max(other) - scale));
@@ -50,7 +50,7 @@ fn aligned<'w>(left: &'w Words, right: &'w Words) -> Option<[Cow<'w, [i64]>; 2]>
     Some([scaled(&left.words, factors.0)?, scaled(&right.words, factors.1)?])
 }
 
-pub(super) fn compare(op: CompareOp, left: &Vector, right: &Vector) -> Option<Vec<Option<bool>>> {
+pub(super) fn compare(op: CompareOp, left: &ColumnVector, right: &ColumnVector) -> Option<Vec<Option<bool>>> {
     let (left, right) = (left.words()?, right.words()?);
     let [ones, others] = aligned(&left, &right)?;
     let [less, equal, greater] = [Ordering::Less, Ordering::Equal, Ordering::Greater].map(|order| op.holds(order));
@@ -62,7 +62,7 @@ pub(super) fn compare(op: CompareOp, left: &Vector, right: &Vector) -> Option<Ve
     Some(truths)
 }
 
-pub(super) fn arithmetic(op: ArithOp, left: &Vector, right: &Vector) -> Option<Vector> {
+pub(super) fn arithmetic(op: ArithOp, left: &ColumnVector, right: &ColumnVector) -> Option<ColumnVector> {
     let (left, right) = (left.words()?, right.words()?);
     let kind = result_kind(op, left.kind, right.kind)?;
     let words = if op == ArithOp::Mul {
@@ -79,33 +79,35 @@ pub(super) fn arithmetic(op: ArithOp, left: &Vector, right: &Vector) -> Option<V
     };
     let mut nulls = left.nulls.clone();
     right.nulls.rows().for_each(|row| nulls.insert(row));
-    kind.admits(&words).then_some(Vector::Words(Words { kind, words, nulls }))
+    kind.admits(&words).then_some(ColumnVector::Words(WordColumn { kind, words, nulls }))
 }
 
-fn result_kind(op: ArithOp, left: Kind, right: Kind) -> Option<Kind> {
+fn result_kind(op: ArithOp, left: WordKind, right: WordKind) -> Option<WordKind> {
     if left.is_integer() && right.is_integer() {
-        return [Kind::Int8, Kind::Int4, Kind::Int2].into_iter().find(|kind| *kind == left || *kind == right);
+        return [WordKind::Int8, WordKind::Int4, WordKind::Int2]
+            .into_iter()
+            .find(|kind| *kind == left || *kind == right);
     }
     let (left, right) = (left.scale()?, right.scale()?);
     match op {
-        ArithOp::Add | ArithOp::Sub => Some(Kind::Decimal(left.max(right))),
-        ArithOp::Mul => left.checked_add(right).filter(|scale| *scale <= MOST_SCALE).map(Kind::Decimal),
+        ArithOp::Add | ArithOp::Sub => Some(WordKind::Decimal(left.max(right))),
+        ArithOp::Mul => left.checked_add(right).filter(|scale| *scale <= MAX_SCALE).map(WordKind::Decimal),
         ArithOp::Div | ArithOp::Rem => None,
     }
 }
 
-pub(super) fn cast(input: &Vector, to: &Type) -> Option<Vector> {
+pub(super) fn cast(input: &ColumnVector, to: &Type) -> Option<ColumnVector> {
     let input = input.words()?;
     let (kind, factor) = match (input.kind, to) {
-        (from, Type::Int2) if from.is_integer() => (Kind::Int2, 1),
-        (from, Type::Int4) if from.is_integer() => (Kind::Int4, 1),
-        (from, Type::Int8) if from.is_integer() => (Kind::Int8, 1),
-        (from, Type::Numeric(None)) if from.is_integer() => (Kind::Decimal(0), 1),
-        (Kind::Date, Type::Timestamp(_)) if input.words.iter().all(|days| days.unsigned_abs() <= MOST_DAYS) => {
-            (Kind::Timestamp, DAY)
+        (from, Type::Int2) if from.is_integer() => (WordKind::Int2, 1),
+        (from, Type::Int4) if from.is_integer() => (WordKind::Int4, 1),
+        (from, Type::Int8) if from.is_integer() => (WordKind::Int8, 1),
+        (from, Type::Numeric(None)) if from.is_integer() => (WordKind::Decimal(0), 1),
+        (WordKind::Date, Type::Timestamp(_)) if input.words.iter().all(|days| days.unsigned_abs() <= MAX_DAYS) => {
+            (WordKind::Timestamp, DAY)
         }
         _ => return None,
     };
     let words = scaled(&input.words, factor)?.into_owned();
-    kind.admits(&words).then(|| Vector::Words(Words { kind, words, nulls: input.nulls.clone() }))
+    kind.admits(&words).then(|| ColumnVector::Words(WordColumn { kind, words, nulls: input.nulls.clone() }))
 }

@@ -1,7 +1,7 @@
 //! ATTACH PARTITION and DETACH PARTITION.
 
-use super::super::build::Rows;
-use super::super::writer::Writer;
+use super::super::build::TablePager;
+use super::super::writer::CatalogWriter;
 use super::inherit;
 use crate::ddl::row_stamp;
 use crate::dml::{TableLayout, belongs, check_parents_stay};
@@ -11,7 +11,7 @@ use crate::function::shown_stored;
 use quorate_planner::binder::splits_above;
 use quorate_planner::catalog::acl::ObjectClass;
 use quorate_planner::catalog::{
-    Column, Datum, IndexId, MAX_PARTITIONS, Object, Partition, PartitionBound, Partitioning, Table, TableId,
+    BoundDatum, Column, IndexId, MAX_PARTITIONS, Object, Partition, PartitionBound, Partitioning, Table, TableId,
 };
 use quorate_planner::plan::ForeignKeyLink;
 use quorate_planner::plan::partition::{NewBound, NewDatum};
@@ -28,7 +28,7 @@ fn fail(state: SqlState, message: String) -> Result<()> {
 
 /// ATTACH PARTITION, or the end of CREATE TABLE ... PARTITION OF (`is_new`).
 pub async fn attach(
-    writer: &mut Writer<'_, '_>,
+    writer: &mut CatalogWriter<'_, '_>,
     parent: TableId,
     child: TableId,
     bound: &NewBound,
@@ -65,7 +65,12 @@ pub async fn attach(
 }
 
 /// Gives a table and its partitions the option `xmin` of their new parent.
-async fn follow_stamps(writer: &mut Writer<'_, '_>, parent: TableId, child: TableId, is_new: bool) -> Result<()> {
+async fn follow_stamps(
+    writer: &mut CatalogWriter<'_, '_>,
+    parent: TableId,
+    child: TableId,
+    is_new: bool,
+) -> Result<()> {
     let (parent, child) = (writer.table(parent)?, writer.table(child)?);
     if child.has_stamps() == parent.has_stamps() {
         return Ok(());
@@ -81,7 +86,7 @@ async fn follow_stamps(writer: &mut Writer<'_, '_>, parent: TableId, child: Tabl
 }
 
 /// Puts a table into the list of its new parent.
-async fn enter(writer: &mut Writer<'_, '_>, parent: &Table, child: &Table, bound: PartitionBound) -> Result<()> {
+async fn enter(writer: &mut CatalogWriter<'_, '_>, parent: &Table, child: &Table, bound: PartitionBound) -> Result<()> {
     let (mut above, mut below) = (parent.clone(), Table { partition_of: Some(parent.id), ..child.clone() });
     if let Some(partitioning) = &mut above.partitioning {
         // A table whose bounds an earlier release has stored keeps them.
@@ -95,7 +100,7 @@ async fn enter(writer: &mut Writer<'_, '_>, parent: &Table, child: &Table, bound
     writer.put_table(below).await
 }
 
-fn refuse_place(writer: &Writer<'_, '_>, parent: &Arc<Table>, child: &Arc<Table>) -> Result<()> {
+fn refuse_place(writer: &CatalogWriter<'_, '_>, parent: &Arc<Table>, child: &Arc<Table>) -> Result<()> {
     let view = &writer.view;
     if child.partition_of.is_some() {
         return fail(SqlState::WRONG_OBJECT_TYPE, format!("\"{}\" is already a partition", child.name));
@@ -150,16 +155,16 @@ fn refuse_columns(env: &Env, parent: &Table, child: &Table, is_new: bool) -> Res
     }
 }
 
-async fn range_end(context: &mut Context<'_>, parent: &Partitioning, datums: &[NewDatum]) -> Result<Vec<Datum>> {
+async fn range_end(context: &mut Context<'_>, parent: &Partitioning, datums: &[NewDatum]) -> Result<Vec<BoundDatum>> {
     let mut end = Vec::with_capacity(datums.len());
     for (place, datum) in datums.iter().enumerate() {
         end.push(match datum {
-            NewDatum::Extreme { greatest } => Datum::extreme(*greatest),
+            NewDatum::Extreme { greatest } => BoundDatum::extreme(*greatest),
             NewDatum::Value(expr) => match context.value(expr, &[]).await? {
                 value if value.is_null() => {
                     return Err(Error::new(SqlState::INVALID_OBJECT_DEFINITION, "cannot specify NULL in range bound"));
                 }
-                value => Datum::new(&value, parent, place),
+                value => BoundDatum::new(&value, parent, place),
             },
         });
     }
@@ -178,7 +183,7 @@ async fn computed(context: &mut Context<'_>, parent: &Partitioning, bound: &NewB
             PartitionBound::List(
                 values
                     .iter()
-                    .map(|value| Datum::new(value, parent, 0))
+                    .map(|value| BoundDatum::new(value, parent, 0))
                     .filter(|value| seen.insert(value.clone()))
                     .collect(),
             )
@@ -186,7 +191,12 @@ async fn computed(context: &mut Context<'_>, parent: &Partitioning, bound: &NewB
     })
 }
 
-fn refuse_bound(writer: &Writer<'_, '_>, parent: &Partitioning, child: &Table, bound: &PartitionBound) -> Result<()> {
+fn refuse_bound(
+    writer: &CatalogWriter<'_, '_>,
+    parent: &Partitioning,
+    child: &Table,
+    bound: &PartitionBound,
+) -> Result<()> {
     let (name, invalid) = (&child.name, |message| fail(SqlState::INVALID_OBJECT_DEFINITION, message));
     if parent.partitions().len() >= MAX_PARTITIONS {
         return fail(SqlState::PROGRAM_LIMIT_EXCEEDED, format!("a table is limited to {MAX_PARTITIONS} partitions"));
@@ -212,13 +222,13 @@ fn refuse_bound(writer: &Writer<'_, '_>, parent: &Partitioning, child: &Table, b
 }
 
 /// The name of the first table at or below this one that has a row which belongs elsewhere.
-async fn first_misplaced(writer: &mut Writer<'_, '_>, id: TableId) -> Result<Option<String>> {
+async fn first_misplaced(writer: &mut CatalogWriter<'_, '_>, id: TableId) -> Result<Option<String>> {
     let table = writer.table(id)?;
     // The key is code of the parent's owner.
     let writer = &mut *writer.as_owner(ObjectClass::Table, table.partition_of.unwrap_or(id).0)?;
     for leaf in writer.view.leaves_of(&table) {
         let (above, layout) = (splits_above(&writer.view, &leaf)?, TableLayout::new(leaf.clone()));
-        let mut rows = Rows::new(writer, &layout);
+        let mut rows = TablePager::new(writer, &layout);
         while let Some(page) = rows.next(writer).await? {
             for row in &page {
                 if !belongs(writer.context.env, leaf.id, &above, row)? {
@@ -231,7 +241,7 @@ async fn first_misplaced(writer: &mut Writer<'_, '_>, id: TableId) -> Result<Opt
 }
 
 /// DETACH PARTITION. The table keeps its indexes and constraints, as its own.
-pub async fn detach(writer: &mut Writer<'_, '_>, child: &Table) -> Result<()> {
+pub async fn detach(writer: &mut CatalogWriter<'_, '_>, child: &Table) -> Result<()> {
     let (references, before) = (writer.view.references_above(child), writer.view.clone());
     leave_parent(writer, child).await?;
     let mut table = child.clone();
@@ -245,7 +255,7 @@ pub async fn detach(writer: &mut Writer<'_, '_>, child: &Table) -> Result<()> {
         let (old, new) =
             (ForeignKeyLink::of_child(&before, &referring, key)?, ForeignKeyLink::of_child(&after, &referring, key)?);
         let layout = TableLayout::new(referring.clone());
-        let mut rows = Rows::new(writer, &layout);
+        let mut rows = TablePager::new(writer, &layout);
         while let Some(page) = rows.next(writer).await? {
             Box::pin(check_parents_stay(writer.context, [(&before, &old), (&after, &new)], &page)).await?;
         }
@@ -254,14 +264,14 @@ pub async fn detach(writer: &mut Writer<'_, '_>, child: &Table) -> Result<()> {
 }
 
 /// Removes a partition from the list of its parent.
-pub async fn leave_parent(writer: &mut Writer<'_, '_>, child: &Table) -> Result<()> {
+pub async fn leave_parent(writer: &mut CatalogWriter<'_, '_>, child: &Table) -> Result<()> {
     let Some(parent) = writer.view.parent_of(child) else { return Ok(()) };
     let partitioning = parent.partitioning.as_ref().map(|all| Arc::new(all.retained(|table| table != child.id)));
     writer.put_table(Table { partitioning, ..Table::clone(parent) }).await
 }
 
 /// The index of a partition can be dropped only with the partitioned index that it belongs to.
-pub fn refuse_inherited(writer: &Writer<'_, '_>, object: Object, goes: impl Fn(u32) -> bool) -> Result<()> {
+pub fn refuse_inherited(writer: &CatalogWriter<'_, '_>, object: Object, goes: impl Fn(u32) -> bool) -> Result<()> {
     let index = writer.view.table_of_constraint(object.id).and_then(|table| table.index(IndexId(object.id)));
     // See `attach_index` for parents that do not exist.
     let stays = |parent: &IndexId| !goes(parent.0) && writer.view.holder(parent.0).is_some();

@@ -1,19 +1,19 @@
 //! A partition gets the indexes, checks and foreign keys of its parent: it adopts an equal one of its own, or builds one.
 
-use super::super::writer::Writer;
+use super::super::writer::CatalogWriter;
 use super::super::{constraint, create, key_change};
 use super::indexes_mut;
 use crate::function::{shown_check, shown_stored};
 use crate::system::named_indexes;
 use quorate_planner::binder::{bind_condition, index_name};
-use quorate_planner::catalog::{Check, ColumnId, ForeignKey, Index, IndexId, Table, TableId};
+use quorate_planner::catalog::{CheckConstraint, ColumnId, ForeignKey, Index, IndexId, Table, TableId};
 use quorate_planner::plan::ddl::{NewCheck, NewForeignKey};
 use quorate_types::error::{Error, Result, SqlState};
 use std::sync::Arc;
 
 /// Propagates the indexes and constraints that a partitioned table has gained since `before`. With `only`, its new
 /// indexes are invalid instead, until each partition has attached one.
-pub async fn after_change(writer: &mut Writer<'_, '_>, before: &Table, only: bool) -> Result<()> {
+pub async fn after_change(writer: &mut CatalogWriter<'_, '_>, before: &Table, only: bool) -> Result<()> {
     let table = writer.table(before.id)?;
     refuse_keys(&table)?;
     let partitions = writer.view.partitions_of(&table);
@@ -49,7 +49,7 @@ pub fn refuse_keys(table: &Table) -> Result<()> {
 
 /// A row trigger fires in all tables below its own, so they cannot have another of its name. Earlier releases allowed
 /// that, so only the names for which `is_new` holds are tested.
-pub fn refuse_equal_triggers(writer: &Writer<'_, '_>, id: TableId, is_new: impl Fn(&str) -> bool) -> Result<()> {
+pub fn refuse_equal_triggers(writer: &CatalogWriter<'_, '_>, id: TableId, is_new: impl Fn(&str) -> bool) -> Result<()> {
     for table in writer.view.partition_tree(&writer.table(id)?) {
         let mut names = table.triggers.iter().map(|trigger| trigger.name.as_str());
         let inherited = writer.view.inherited_triggers(&table);
@@ -63,7 +63,7 @@ pub fn refuse_equal_triggers(writer: &Writer<'_, '_>, id: TableId, is_new: impl 
 
 /// Gives a partition and all tables below it the indexes and constraints of their parents. Only a new partition
 /// inherits invalid indexes.
-pub async fn into_tree(writer: &mut Writer<'_, '_>, id: TableId, is_new: bool) -> Result<()> {
+pub async fn into_tree(writer: &mut CatalogWriter<'_, '_>, id: TableId, is_new: bool) -> Result<()> {
     let tree = writer.view.partition_tree(&writer.table(id)?);
     for table in &tree {
         let Some(parent) = writer.view.parent_of(table).cloned() else { continue };
@@ -88,7 +88,7 @@ pub async fn into_tree(writer: &mut Writer<'_, '_>, id: TableId, is_new: bool) -
 
 /// Whether an index of a partition has the definition of one of its parent's. As in PostgreSQL, the directions of the keys may
 /// differ: a partition is read and written by its own indexes alone.
-fn fits(writer: &Writer<'_, '_>, (parent, above): (&Table, &Index), (table, own): (&Table, &Index)) -> bool {
+fn fits(writer: &CatalogWriter<'_, '_>, (parent, above): (&Table, &Index), (table, own): (&Table, &Index)) -> bool {
     let mut wanted = table.same_index(parent, above);
     for (key, known) in wanted.columns.iter_mut().zip(&own.columns) {
         (key.descending, key.nulls_flipped) = (known.descending, known.nulls_flipped);
@@ -103,13 +103,13 @@ fn fits(writer: &Writer<'_, '_>, (parent, above): (&Table, &Index), (table, own)
         && texts(own) == texts(&wanted)
 }
 
-async fn set_parent(writer: &mut Writer<'_, '_>, table: &Table, own: IndexId, parent: IndexId) -> Result<()> {
+async fn set_parent(writer: &mut CatalogWriter<'_, '_>, table: &Table, own: IndexId, parent: IndexId) -> Result<()> {
     let mut table = table.clone();
     indexes_mut(&mut table).filter(|index| index.id == own).for_each(|index| index.parent = Some(parent));
     writer.put_table(table).await
 }
 
-async fn inherit_index(writer: &mut Writer<'_, '_>, parent: &Table, above: &Index, id: TableId) -> Result<()> {
+async fn inherit_index(writer: &mut CatalogWriter<'_, '_>, parent: &Table, above: &Index, id: TableId) -> Result<()> {
     let table = writer.table(id)?;
     if table.all_indexes().any(|index| index.parent == Some(above.id)) {
         return Ok(());
@@ -139,7 +139,12 @@ fn has_name(table: &Table, name: &str) -> bool {
     table.checks.iter().any(|it| it.name == name) || table.foreign_keys.iter().any(|it| it.name == name)
 }
 
-async fn inherit_check(writer: &mut Writer<'_, '_>, parent: &Table, above: &Check, id: TableId) -> Result<()> {
+async fn inherit_check(
+    writer: &mut CatalogWriter<'_, '_>,
+    parent: &Table,
+    above: &CheckConstraint,
+    id: TableId,
+) -> Result<()> {
     let table = writer.table(id)?;
     let not_null = above.not_null_column().and_then(|column| parent.column(column));
     if not_null.is_some_and(|column| table.refuses_nulls_in(&column.name)) {
@@ -151,15 +156,15 @@ async fn inherit_check(writer: &mut Writer<'_, '_>, parent: &Table, above: &Chec
         let check = NewCheck { name, expression, condition, is_not_null: above.is_not_null };
         return constraint::add_check(writer, id, &check, !above.validated).await;
     }
-    let shown = |table: &Table, check: &Check| shown_check(writer.context.env, table, check, false);
-    let is_same = |own: &Check| {
+    let shown = |table: &Table, check: &CheckConstraint| shown_check(writer.context.env, table, check, false);
+    let is_same = |own: &CheckConstraint| {
         own.name == name && own.validated >= above.validated && shown(&table, own) == shown(parent, above)
     };
     if table.checks.iter().any(is_same) { Ok(()) } else { Err(differs(&table, &name)) }
 }
 
 async fn inherit_foreign_key(
-    writer: &mut Writer<'_, '_>,
+    writer: &mut CatalogWriter<'_, '_>,
     parent: &Table,
     above: &ForeignKey,
     id: TableId,
@@ -203,7 +208,7 @@ fn free_name(parent: &Table, above: &ForeignKey, table: &Table) -> String {
 
 /// ALTER INDEX ... ATTACH PARTITION. The partitioned index is valid once each partition has a valid part of it.
 pub async fn attach_index(
-    writer: &mut Writer<'_, '_>,
+    writer: &mut CatalogWriter<'_, '_>,
     (parent, above): &(Arc<Table>, IndexId),
     (table, own): &(Arc<Table>, IndexId),
 ) -> Result<()> {

@@ -10,11 +10,11 @@
 mod attach;
 mod inherit;
 
-use super::writer::Writer;
+use super::writer::CatalogWriter;
 use super::{alter, create, key_change, trigger_switch};
 use quorate_planner::binder::BindContext;
 use quorate_planner::catalog::{CatalogView, Index, SearchPath, TEMPORARY_SCHEMA, Table, TableId, quote_ident};
-use quorate_planner::optimizer::Options;
+use quorate_planner::optimizer::OptimizerOptions;
 use quorate_planner::plan::ddl::{AlterAction, KeyChange};
 use quorate_planner::plan::partition::PartitionDdl;
 use quorate_planner::plan::{Ddl, PlanBody};
@@ -28,7 +28,7 @@ pub use attach::{leave_parent, refuse_inherited};
 pub use inherit::{after_change, refuse_equal_triggers};
 
 /// Carries out a statement.
-pub async fn run(writer: &mut Writer<'_, '_>, ddl: &PartitionDdl) -> Result<()> {
+pub async fn run(writer: &mut CatalogWriter<'_, '_>, ddl: &PartitionDdl) -> Result<()> {
     let scanned = scanned(ddl, &writer.view, writer.context.client);
     // Later steps read the rows that earlier ones wrote.
     writer.in_block |= !matches!(ddl, PartitionDdl::Index { .. });
@@ -80,7 +80,7 @@ pub async fn run(writer: &mut Writer<'_, '_>, ddl: &PartitionDdl) -> Result<()> 
 
 /// Binds the creation of one partition of PARTITIONS, as if it were a statement of its own. It needs no other rights than its parent.
 fn hash_partition(
-    writer: &Writer<'_, '_>,
+    writer: &CatalogWriter<'_, '_>,
     parent: TableId,
     name: &str,
     (modulus, remainder): (usize, usize),
@@ -96,7 +96,7 @@ fn hash_partition(
     );
     let unbound = || Error::internal("a partition of PARTITIONS cannot be bound");
     let context = BindContext { catalog, path: &path, sql, parameters: &[], literals: false, actor: None };
-    let plan = compile::plan(parser::parse(sql)?.first().ok_or_else(unbound)?, context, Options::default())?;
+    let plan = compile::plan(parser::parse(sql)?.first().ok_or_else(unbound)?, context, OptimizerOptions::default())?;
     let PlanBody::Ddl(ddl) = &plan.body else { return Err(unbound()) };
     let Ddl::Partition(partition) = &**ddl else { return Err(unbound()) };
     Ok(PartitionDdl::clone(partition))
@@ -104,7 +104,7 @@ fn hash_partition(
 
 /// Invalidates concurrent writes to a default partition that has lost keys to a new one. The change of the parent alone
 /// does not.
-async fn narrow_default(writer: &mut Writer<'_, '_>, parent: &Table) -> Result<()> {
+async fn narrow_default(writer: &mut CatalogWriter<'_, '_>, parent: &Table) -> Result<()> {
     let default = parent.partitioning.as_ref().and_then(|partitioning| partitioning.default_partition());
     let Some(default) = default.filter(|_| !planted("default-partition-untold")) else { return Ok(()) };
     if writer.table(parent.id)?.links.partition_changes == parent.links.partition_changes {
@@ -147,7 +147,7 @@ fn indexes_mut(table: &mut Table) -> impl Iterator<Item = &mut Index> {
 
 /// Passes ENABLE or DISABLE TRIGGER on to the partitions. After ONLY, they keep the states that they had in the given catalog.
 async fn switch_below(
-    writer: &mut Writer<'_, '_>,
+    writer: &mut CatalogWriter<'_, '_>,
     id: TableId,
     change: &KeyChange,
     only: Option<&CatalogView>,

@@ -6,22 +6,22 @@
 //! their last definitions.
 
 use super::Dropped;
-use quorate_planner::catalog::{Descriptor, Shared, Table, TableId, Tie};
+use quorate_planner::catalog::{DependencyKind, Descriptor, SharedDescriptor, Table, TableId};
 use quorate_sort::IndirectSort;
 use std::collections::{BTreeMap, BTreeSet};
 use std::sync::Arc;
 
 /// A table with its partitions, a view, or a routine.
-pub(super) struct Member {
+pub(super) struct UndroppedObject {
     pub head: Descriptor,
     /// The partitions, each before its own partitions.
     pub partitions: Vec<Table>,
 }
 
-impl Member {
-    fn of(dropped: &Dropped, id: u32) -> Option<Member> {
+impl UndroppedObject {
+    fn of(dropped: &Dropped, id: u32) -> Option<UndroppedObject> {
         let mut head = dropped.then.descriptor(id)?.to_descriptor();
-        let Descriptor::Table(root) = &mut head else { return Some(Member { head, partitions: Vec::new() }) };
+        let Descriptor::Table(root) = &mut head else { return Some(UndroppedObject { head, partitions: Vec::new() }) };
         root.leave_parent();
         let below = |table: &mut Table| -> Vec<Table> {
             let retained = table.partitioning.as_ref().map(|it| it.retained(|id| dropped.went.contains(&id.0)));
@@ -33,7 +33,7 @@ impl Member {
             partitions.extend(more);
             next += 1;
         }
-        Some(Member { head, partitions })
+        Some(UndroppedObject { head, partitions })
     }
 
     pub fn tables(&self) -> impl Iterator<Item = &Table> {
@@ -54,16 +54,16 @@ impl Member {
     fn needs(&self, dropped: &Dropped) -> BTreeSet<u32> {
         let keys: BTreeSet<u32> = self.tables().flat_map(|table| &table.foreign_keys).map(|key| key.id).collect();
         let edges = self.ids().flat_map(|id| dropped.then.uses_of(id));
-        let needed = edges.filter(|edge| edge.tie == Tie::Normal && !keys.contains(&edge.user.id));
+        let needed = edges.filter(|edge| edge.tie == DependencyKind::Normal && !keys.contains(&edge.user.id));
         needed.filter_map(|edge| head_of(dropped, edge.used.id)).collect()
     }
 }
 
 /// The id of the table, view or routine whose return brings an object back.
-pub(super) fn carrier(object: &Shared) -> Option<u32> {
+pub(super) fn carrier(object: &SharedDescriptor) -> Option<u32> {
     match object {
-        Shared::Table(_) | Shared::Routine(_) => Some(object.id()),
-        Shared::Sequence(sequence) => sequence.owned_by.map(|(table, _)| table.0),
+        SharedDescriptor::Table(_) | SharedDescriptor::Routine(_) => Some(object.id()),
+        SharedDescriptor::Sequence(sequence) => sequence.owned_by.map(|(table, _)| table.0),
         _ => None,
     }
 }
@@ -89,10 +89,14 @@ pub(super) fn left_out(dropped: &Dropped, returning: &BTreeSet<u32>) -> Vec<Arc<
 
 /// Marks foreign keys NOT VALID if their rows may refer to a partition that is `left_out`. Returns their tables and
 /// names.
-pub(super) fn doubt_keys(dropped: &Dropped, members: &mut [Member], left_out: &[Arc<Table>]) -> Vec<(TableId, String)> {
+pub(super) fn doubt_keys(
+    dropped: &Dropped,
+    members: &mut [UndroppedObject],
+    left_out: &[Arc<Table>],
+) -> Vec<(TableId, String)> {
     let above: BTreeSet<TableId> = left_out.iter().flat_map(|it| dropped.then.ancestors(it)).map(|it| it.id).collect();
     let mut doubted = Vec::new();
-    for table in members.iter_mut().flat_map(Member::tables_mut) {
+    for table in members.iter_mut().flat_map(UndroppedObject::tables_mut) {
         for key in table.foreign_keys.iter_mut().filter(|key| above.contains(&key.parent)) {
             key.validated = false;
             doubted.push((table.id, key.name.clone()));
@@ -102,12 +106,12 @@ pub(super) fn doubt_keys(dropped: &Dropped, members: &mut [Member], left_out: &[
 }
 
 /// The named table first, and then the others of its circle. They keep only the foreign keys among themselves.
-pub(super) fn members(dropped: &Dropped) -> Vec<Member> {
+pub(super) fn members(dropped: &Dropped) -> Vec<UndroppedObject> {
     let named = dropped.table.id.0;
     let (mut needed, mut users) = (BTreeMap::new(), BTreeMap::<u32, Vec<u32>>::new());
     let (mut waiting, mut seen) = (vec![named], BTreeSet::from([named]));
     while let Some(id) = waiting.pop() {
-        let Some(member) = Member::of(dropped, id) else { continue };
+        let Some(member) = UndroppedObject::of(dropped, id) else { continue };
         for used in member.needs(dropped) {
             users.entry(used).or_default().push(id);
             waiting.extend(seen.insert(used).then_some(used));
@@ -121,8 +125,8 @@ pub(super) fn members(dropped: &Dropped) -> Vec<Member> {
         waiting.extend(users.remove(&id).unwrap_or_default());
     }
     members.indirect_sort_by_key(|member| (member.head.id() != named, member.head.id()));
-    let ids: BTreeSet<u32> = members.iter().flat_map(Member::ids).collect();
-    for table in members.iter_mut().flat_map(Member::tables_mut) {
+    let ids: BTreeSet<u32> = members.iter().flat_map(UndroppedObject::ids).collect();
+    for table in members.iter_mut().flat_map(UndroppedObject::tables_mut) {
         table.foreign_keys.retain(|key| ids.contains(&key.parent.0));
         table.referenced_by.retain(|reference| ids.contains(&reference.child.0));
     }

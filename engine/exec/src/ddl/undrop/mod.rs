@@ -10,27 +10,27 @@ mod names;
 mod needs;
 mod users;
 
-use super::build::Rows;
-use super::readmit::{Comparison, Origin, with_way_out};
+use super::build::TablePager;
+use super::readmit::{CatalogComparison, CatalogOrigin, with_way_out};
 use super::resolve::resolve_bodies;
 use super::user_type::refreshed_table;
-use super::writer::Writer;
+use super::writer::CatalogWriter;
 use crate::catalog::CatalogCache;
 use crate::dml::TableLayout;
 use crate::eval::Notice;
 use crate::history::{descriptors, need_changes};
 use crate::sequence;
-use circle::Member;
-use names::Names;
+use circle::UndroppedObject;
+use names::NameAssigner;
 use quorate_planner::catalog::acl::{ObjectClass, PUBLIC, Rights};
 use quorate_planner::catalog::definition::{for_all, retold_where_known};
 use quorate_planner::catalog::{
-    CatalogView, Descriptor, Name, Object, Ownership, RoleId, SchemaId, Sequence, SequenceId, Shared, Stored, Table,
-    TableId,
+    CatalogView, Descriptor, Object, ObjectName, Ownership, RoleId, SchemaId, Sequence, SequenceId, SharedDescriptor,
+    StoredSql, Table, TableId,
 };
 use quorate_planner::plan::needs::{denied_object, denied_owner};
 use quorate_sort::IndirectSort;
-use quorate_txn::history::{ChangeScan, Interval, holds};
+use quorate_txn::history::{ChangeInterval, ChangeScan, holds};
 use quorate_txn::{Error as TxnError, Transaction, TxnId};
 use quorate_types::error::{Error, Result, SqlState};
 use std::collections::BTreeSet;
@@ -51,8 +51,8 @@ struct Dropped {
 }
 
 impl Dropped {
-    fn comparison<'c>(&'c self, now: &'c CatalogView) -> Comparison<'c> {
-        Comparison { then: &self.then, now, origin: Origin::Past }
+    fn comparison<'c>(&'c self, now: &'c CatalogView) -> CatalogComparison<'c> {
+        CatalogComparison { then: &self.then, now, origin: CatalogOrigin::Past }
     }
 
     fn way_to_rows(&self) -> String {
@@ -72,24 +72,29 @@ struct Drops {
 }
 
 /// Brings back the table of this name that was dropped last from one of `schemas`, with its partitions and its circle.
-pub async fn undrop(writer: &mut Writer<'_, '_>, schemas: &[SchemaId], name: &str, new_name: &str) -> Result<()> {
+pub async fn undrop(
+    writer: &mut CatalogWriter<'_, '_>,
+    schemas: &[SchemaId],
+    name: &str,
+    new_name: &str,
+) -> Result<()> {
     need_changes(writer.context.client, "UNDROP TABLE")?;
     let mut dropped = find(writer, schemas, name).await?;
     let mut members = circle::members(&dropped);
-    let ids: BTreeSet<u32> = members.iter().flat_map(Member::ids).collect();
+    let ids: BTreeSet<u32> = members.iter().flat_map(UndroppedObject::ids).collect();
     for member in &mut members {
         admit(writer, &dropped, member, &ids).await?;
     }
     let left_out = circle::left_out(&dropped, &ids);
     let doubted = circle::doubt_keys(&dropped, &mut members, &left_out);
-    let mut names = Names::default();
+    let mut names = NameAssigner::default();
     names.name_members(&writer.view, &mut members, new_name)?;
     holds::require(writer.context.txn, dropped.txn.read_id()).await?;
     if members.iter().any(|member| matches!(member.head, Descriptor::Routine(_))) {
         resolve_bodies(writer).await?;
     }
     let (then, mut notices) = (dropped.then.clone(), Vec::new());
-    for Member { head, partitions } in members {
+    for UndroppedObject { head, partitions } in members {
         let (id, new) = (head.id(), head.name().shown().to_owned());
         let old = then.descriptor(id).map(|old| old.name().shown().to_owned()).unwrap_or_default();
         if id != dropped.table.id.0 {
@@ -133,9 +138,9 @@ pub async fn undrop(writer: &mut Writer<'_, '_>, schemas: &[SchemaId], name: &st
 /// Updates a member to the current schemas and types. Fails unless the role may restore it, and its dependencies exist
 /// or are `returning`.
 async fn admit(
-    writer: &mut Writer<'_, '_>,
+    writer: &mut CatalogWriter<'_, '_>,
     dropped: &Dropped,
-    member: &mut Member,
+    member: &mut UndroppedObject,
     returning: &BTreeSet<u32>,
 ) -> Result<()> {
     let (actor, then, now) = (writer.actor(), &dropped.then, writer.view.clone());
@@ -169,7 +174,7 @@ async fn admit(
         let schema = then.schema_name(SchemaId(name.parent)).unwrap_or_default();
         return Err(refused(named, format!("It needs schema {schema}, which is gone.")));
     };
-    member.head.set_name(Name { parent: schema.0, ..name });
+    member.head.set_name(ObjectName { parent: schema.0, ..name });
     for partition in member.partitions.iter_mut().filter(|partition| now.schema(partition.schema).is_none()) {
         partition.schema = schema;
     }
@@ -177,7 +182,7 @@ async fn admit(
     if let Some(closed) = schemas.find(|it| !actor.rights_on(&now, ObjectClass::Schema, it.0).has(Rights::CREATE)) {
         return denied_object(&now, ObjectClass::Schema, closed.0).map_err(explained);
     }
-    let comes_back = |used: &Shared| circle::carrier(used).is_some_and(|id| returning.contains(&id));
+    let comes_back = |used: &SharedDescriptor| circle::carrier(used).is_some_and(|id| returning.contains(&id));
     if class == ObjectClass::Function
         && let Some(reason) = needs::missed(writer, dropped, then.uses_of(id), true, &comes_back)
     {
@@ -197,10 +202,10 @@ async fn admit(
 
 /// Puts one table or view into the catalog, with the sequences of its columns, its rights and its comments.
 async fn restore(
-    writer: &mut Writer<'_, '_>,
+    writer: &mut CatalogWriter<'_, '_>,
     dropped: &mut Dropped,
     mut table: Table,
-    names: &mut Names,
+    names: &mut NameAssigner,
 ) -> Result<()> {
     let (then, schema) = (dropped.then.clone(), table.schema);
     for index in std::iter::once(&mut table.primary).chain(&mut table.indexes) {
@@ -227,7 +232,7 @@ async fn restore(
 }
 
 /// Removes dropped roles from the policies. A policy that is left without roles would apply to no role.
-fn forget_roles(writer: &mut Writer<'_, '_>, table: &mut Table) {
+fn forget_roles(writer: &mut CatalogWriter<'_, '_>, table: &mut Table) {
     for policy in &mut table.security.policies {
         policy.roles.retain(|role| *role == PUBLIC || writer.view.role(*role).is_some());
         if policy.roles.is_empty() {
@@ -239,7 +244,7 @@ fn forget_roles(writer: &mut Writer<'_, '_>, table: &mut Table) {
 }
 
 /// Checks the rows of a restored table. They are read only if its domains have gained constraints meanwhile.
-async fn recheck(writer: &mut Writer<'_, '_>, dropped: &Dropped, old: &Table) -> Result<()> {
+async fn recheck(writer: &mut CatalogWriter<'_, '_>, dropped: &Dropped, old: &Table) -> Result<()> {
     let table = writer.table(old.id)?;
     // A constraint that is being added to one of the domains has not been checked against these rows.
     for domain in table.columns.iter().flat_map(|column| column.ty.domains()).collect::<BTreeSet<u32>>() {
@@ -250,7 +255,7 @@ async fn recheck(writer: &mut Writer<'_, '_>, dropped: &Dropped, old: &Table) ->
         return Ok(());
     }
     let layout = TableLayout::new(table.clone());
-    let mut rows = Rows::new(writer, &layout);
+    let mut rows = TablePager::new(writer, &layout);
     while let Some(page) = rows.next(writer).await? {
         recheck.run(writer, &table, &page).await.map_err(|error| with_way_out(error, old, dropped.way_to_rows()))?;
     }
@@ -259,12 +264,12 @@ async fn recheck(writer: &mut Writer<'_, '_>, dropped: &Dropped, old: &Table) ->
 
 /// The current schema for a non-temporary schema of `then` in the session's database: itself, or one that has taken its
 /// name.
-fn schema_now(writer: &Writer<'_, '_>, then: &CatalogView, id: SchemaId) -> Option<SchemaId> {
+fn schema_now(writer: &CatalogWriter<'_, '_>, then: &CatalogView, id: SchemaId) -> Option<SchemaId> {
     let own = then.schema(id).filter(|own| own.node.is_none() && own.database == writer.database())?;
     writer.view.schema(own.id).map(|same| same.id).or_else(|| writer.view.schema_named(own.database, &own.name))
 }
 
-async fn find(writer: &mut Writer<'_, '_>, schemas: &[SchemaId], name: &str) -> Result<Dropped> {
+async fn find(writer: &mut CatalogWriter<'_, '_>, schemas: &[SchemaId], name: &str) -> Result<Dropped> {
     let (client, upto) = (writer.context.client, writer.context.txn.read_id());
     let mut after = holds::horizon(writer.context.txn).await?;
     let Drops { named: mut candidates, mut undone, last } = loop {
@@ -293,8 +298,8 @@ async fn find(writer: &mut Writer<'_, '_>, schemas: &[SchemaId], name: &str) -> 
 }
 
 /// The drops in `(after, upto]`; those of one table follow each other, the newest first.
-async fn drops(writer: &mut Writer<'_, '_>, name: &str, after: TxnId, upto: TxnId) -> Result<Drops, TxnError> {
-    let mut scan = ChangeScan::new(Interval { spans: vec![descriptors()], after, upto, old_values: true });
+async fn drops(writer: &mut CatalogWriter<'_, '_>, name: &str, after: TxnId, upto: TxnId) -> Result<Drops, TxnError> {
+    let mut scan = ChangeScan::new(ChangeInterval { spans: vec![descriptors()], after, upto, old_values: true });
     let (mut found, mut last_key) = (Drops::default(), None);
     while let Some(page) = scan.next(writer.context.client).await? {
         for change in page {
@@ -316,17 +321,17 @@ async fn drops(writer: &mut Writer<'_, '_>, name: &str, after: TxnId, upto: TxnI
 }
 
 /// Texts of releases before 0.3.0 name sequences instead of pointing to them.
-fn retell_bare_texts(writer: &Writer<'_, '_>, then: &Arc<CatalogView>, table: &mut Table) {
+fn retell_bare_texts(writer: &CatalogWriter<'_, '_>, then: &Arc<CatalogView>, table: &mut Table) {
     let (from, to) = (for_all(then, writer.database()), for_all(&writer.view, writer.database()));
     let defaults = table.columns.iter_mut().filter_map(|column| column.default.as_mut());
     for text in defaults.chain(table.checks.iter_mut().map(|check| &mut check.expression)).filter(|it| it.is_bare()) {
-        *text = Stored::bare(retold_where_known(text.written(), &from, &to));
+        *text = StoredSql::bare(retold_where_known(text.written(), &from, &to));
     }
 }
 
 /// Gives an object its former owner, rights and comments, without the roles that are gone.
 async fn restore_records(
-    writer: &mut Writer<'_, '_>,
+    writer: &mut CatalogWriter<'_, '_>,
     then: &CatalogView,
     class: ObjectClass,
     id: u32,
@@ -353,7 +358,7 @@ async fn restore_records(
 }
 
 /// The kind and name of a member of a circle, with its schema unless the named table had the same.
-fn describe_member(writer: &mut Writer<'_, '_>, dropped: &Dropped, id: u32) -> String {
+fn describe_member(writer: &mut CatalogWriter<'_, '_>, dropped: &Dropped, id: u32) -> String {
     let described = describe_then(writer, &dropped.then, Object::whole(id));
     let schema = dropped.then.descriptor(id).and_then(|it| it.schema()).filter(|it| *it != dropped.table.schema);
     match schema.and_then(|schema| dropped.then.schema_name(schema)) {
@@ -363,7 +368,7 @@ fn describe_member(writer: &mut Writer<'_, '_>, dropped: &Dropped, id: u32) -> S
 }
 
 /// The kind and name of an object that exists in `then` only.
-fn describe_then(writer: &mut Writer<'_, '_>, then: &Arc<CatalogView>, object: Object) -> String {
+fn describe_then(writer: &mut CatalogWriter<'_, '_>, then: &Arc<CatalogView>, object: Object) -> String {
     let now = std::mem::replace(&mut writer.view, then.clone());
     let description = writer.describe_object(object);
     writer.view = now;

@@ -1,36 +1,36 @@
 //! The names of the objects that return, which later objects may have taken.
 
 use super::super::writer::name_taken;
-use super::circle::Member;
-use quorate_planner::catalog::{CatalogView, Name, NameKind, SchemaId, quote_ident};
+use super::circle::UndroppedObject;
+use quorate_planner::catalog::{CatalogView, NameKind, ObjectName, SchemaId, quote_ident};
 use quorate_types::error::Result;
 use std::collections::BTreeSet;
 
 /// Maximum length of an identifier, in bytes.
-const MOST_NAME_BYTES: usize = 63;
+const MAX_NAME_BYTES: usize = 63;
 
 /// Assigns the names of the objects that one UNDROP restores.
 #[derive(Default)]
-pub(super) struct Names {
+pub(super) struct NameAssigner {
     given: BTreeSet<(NameKind, u32, String)>,
     /// The former name of the table that is being restored, and its name now.
     pub table: (String, String),
 }
 
-impl Names {
+impl NameAssigner {
     /// Names the first member `new_name`. The others keep their names. Where one is taken, it gets a number if the
     /// first member is renamed, and is an error otherwise.
-    pub fn name_members(&mut self, view: &CatalogView, members: &mut [Member], new_name: &str) -> Result<()> {
+    pub fn name_members(&mut self, view: &CatalogView, members: &mut [UndroppedObject], new_name: &str) -> Result<()> {
         let Some((named, others)) = members.split_first_mut() else { return Ok(()) };
         let old = named.head.name();
         let (statement, is_aside) = (format!("UNDROP TABLE {} AS name", quote_ident(&old.text)), old.text != new_name);
-        let new = Name { text: new_name.to_owned(), ..old };
+        let new = ObjectName { text: new_name.to_owned(), ..old };
         if let Some(kind) = self.clash(view, &new) {
             return Err(name_taken(kind, new_name).with_hint(format!("Give the table another name: {statement}.")));
         }
         named.head.set_name(new.clone());
         self.given.insert((new.kind, new.parent, new.text));
-        for Member { head, .. } in others {
+        for UndroppedObject { head, .. } in others {
             let old = head.name();
             if let Some(kind) = self.clash(view, &old).filter(|_| !is_aside) {
                 let (noun, name) = (head.noun(), old.shown());
@@ -39,7 +39,7 @@ impl Names {
                     .with_hint(format!("Rename the existing one, or let {statement} choose another name for it.")));
             }
             for text in numbered(old.shown()) {
-                head.set_name(Name { text, ..old.clone() });
+                head.set_name(ObjectName { text, ..old.clone() });
                 if self.clash(view, &head.name()).is_none() {
                     break;
                 }
@@ -63,7 +63,7 @@ impl Names {
     }
 
     /// The kind of object that has the name of a member. The name of a table is that of its row type too.
-    fn clash(&self, view: &CatalogView, name: &Name) -> Option<NameKind> {
+    fn clash(&self, view: &CatalogView, name: &ObjectName) -> Option<NameKind> {
         let mut kinds = std::iter::once(name.kind).chain((name.kind == NameKind::Relation).then_some(NameKind::Type));
         kinds.find(|kind| self.is_taken(view, *kind, name.parent, &name.text))
     }
@@ -77,6 +77,6 @@ impl Names {
 fn numbered(stem: &str) -> impl Iterator<Item = String> {
     (0..u32::MAX).map(move |number| {
         let suffix = if number == 0 { String::new() } else { number.to_string() };
-        format!("{}{suffix}", &stem[..stem.floor_char_boundary(MOST_NAME_BYTES - suffix.len())])
+        format!("{}{suffix}", &stem[..stem.floor_char_boundary(MAX_NAME_BYTES - suffix.len())])
     })
 }

@@ -2,10 +2,12 @@
 //! the drop.
 
 use super::super::user_type::refreshed_table;
-use super::super::writer::Writer;
+use super::super::writer::CatalogWriter;
 use super::{Dropped, describe_then};
-use quorate_planner::catalog::{CatalogView, Dependency, Described, Extension, Object, Part, Shared, Table};
-use quorate_txn::history::{ChangeScan, Interval};
+use quorate_planner::catalog::{
+    CatalogObject, CatalogView, Dependency, Extension, Object, ObjectPart, SharedDescriptor, Table,
+};
+use quorate_txn::history::{ChangeInterval, ChangeScan};
 use quorate_types::error::Result;
 use quorate_types::{Category, Type};
 use std::sync::Arc;
@@ -13,10 +15,10 @@ use std::sync::Arc;
 /// The reason why a definition cannot be restored, as a sentence. `comes_back` is true for the objects restored with
 /// it.
 pub(super) async fn unmet(
-    writer: &mut Writer<'_, '_>,
+    writer: &mut CatalogWriter<'_, '_>,
     dropped: &Dropped,
     table: &Table,
-    comes_back: &(dyn Fn(&Shared) -> bool + Sync),
+    comes_back: &(dyn Fn(&SharedDescriptor) -> bool + Sync),
 ) -> Result<Option<String>> {
     let (then, now) = (&dropped.then, writer.view.clone());
     let comparison = dropped.comparison(&now);
@@ -32,7 +34,7 @@ pub(super) async fn unmet(
     }
     // The dropping transaction may have written rows under a definition that was never committed.
     let (spans, after) = (crate::catalog::table_spans(table), dropped.txn.read_id());
-    let mut written = ChangeScan::new(Interval { spans, after, upto: dropped.by, old_values: false });
+    let mut written = ChangeScan::new(ChangeInterval { spans, after, upto: dropped.by, old_values: false });
     if table.plain_view().is_none() && written.next(writer.context.client).await?.is_some() {
         return Ok(Some(format!("Transaction {} changed its rows before it dropped it.", dropped.by)));
     }
@@ -46,11 +48,11 @@ pub(super) async fn unmet(
 /// Describes the first dependency of a definition that is gone or has changed. With `is_exact`, the columns that it
 /// reads must have exactly their former types.
 pub(super) fn missed(
-    writer: &mut Writer<'_, '_>,
+    writer: &mut CatalogWriter<'_, '_>,
     dropped: &Dropped,
     edges: &[Dependency],
     is_exact: bool,
-    comes_back: &(dyn Fn(&Shared) -> bool + Sync),
+    comes_back: &(dyn Fn(&SharedDescriptor) -> bool + Sync),
 ) -> Option<String> {
     let (then, now) = (&dropped.then, writer.view.clone());
     let comparison = dropped.comparison(&now);
@@ -58,10 +60,12 @@ pub(super) fn missed(
         let Some(before) = then.holder(used.id).filter(|before| !comes_back(before)) else { continue };
         let (object, fate) = match (before, now.holder(used.id), used.part) {
             (_, None, _) => (Object::whole(used.id), "is gone"),
-            (Shared::Type(old), Some(Shared::Type(new)), _) if !comparison.holds_values(&new.ty, &old.ty, true) => {
+            (SharedDescriptor::Type(old), Some(SharedDescriptor::Type(new)), _)
+                if !comparison.holds_values(&new.ty, &old.ty, true) =>
+            {
                 (Object::whole(used.id), "has other attributes now")
             }
-            (Shared::Table(old), Some(Shared::Table(new)), Part::Column(id)) => {
+            (SharedDescriptor::Table(old), Some(SharedDescriptor::Table(new)), ObjectPart::Column(id)) => {
                 match old.column(id).zip(new.column(id)) {
                     None => (used, "is gone"),
                     Some((old, new)) if !still_fits(&now.current_type(&old.ty), &new.ty, is_exact) => {

@@ -6,13 +6,13 @@
 
 use super::super::partition;
 use super::super::user_type::refreshed_table;
-use super::super::writer::Writer;
-use super::{Dropped, Names, describe_then, needs, schema_now};
+use super::super::writer::CatalogWriter;
+use super::{Dropped, NameAssigner, describe_then, needs, schema_now};
 use crate::eval::Notice;
 use quorate_planner::catalog::acl::{ObjectClass, Rights};
 use quorate_planner::catalog::{
-    CatalogView, Dependency, Described, ForeignKey, NameKind, Object, Part, Reference, Shared, Table, TableId, Tie,
-    quote_ident,
+    CatalogObject, CatalogView, Dependency, DependencyKind, ForeignKey, IncomingForeignKey, NameKind, Object,
+    ObjectPart, SharedDescriptor, Table, TableId, quote_ident,
 };
 use quorate_planner::plan::ForeignKeyLink;
 use quorate_planner::plan::rules::may_refer;
@@ -25,7 +25,7 @@ use std::sync::Arc;
 /// name (`is_aside`), a table and its circle are not the objects that the dependents referred to, and no cascade may
 /// delete their rows.
 pub(super) async fn restore(
-    writer: &mut Writer<'_, '_>,
+    writer: &mut CatalogWriter<'_, '_>,
     dropped: &mut Dropped,
     restored: &BTreeSet<u32>,
     is_aside: bool,
@@ -64,9 +64,9 @@ pub(super) async fn restore(
 fn is_lost(now: &CatalogView, object: Object) -> bool {
     let column = |id| now.get::<Table>(object.id).map(|table| table.column(id));
     match object.part {
-        Part::Whole => now.holder(object.id).is_none(),
-        Part::Column(id) => column(id).is_some_and(|column| column.is_none()),
-        Part::Default(id) => column(id).flatten().is_some_and(|column| column.default.is_none()),
+        ObjectPart::Whole => now.holder(object.id).is_none(),
+        ObjectPart::Column(id) => column(id).is_some_and(|column| column.is_none()),
+        ObjectPart::Default(id) => column(id).flatten().is_some_and(|column| column.default.is_none()),
     }
 }
 
@@ -92,9 +92,9 @@ fn lost_users(then: &CatalogView, now: &CatalogView, restored: &BTreeSet<u32>) -
     while let Some(used) = waiting.pop() {
         // Subscribers have kept the rows, so a table does not return to its publications.
         let stays_lost = |edge: &Dependency| {
-            edge.tie == Tie::Normal
+            edge.tie == DependencyKind::Normal
                 || then.publication_of_entry(edge.user.id).is_some()
-                || matches!(then.descriptor(edge.user.id), Some(Shared::Statistics(_)))
+                || matches!(then.descriptor(edge.user.id), Some(SharedDescriptor::Statistics(_)))
         };
         for user in then.users_of(used).filter(stays_lost).map(|edge| edge.user) {
             let is_own = then.holder(user.id).is_some_and(|holder| restored.contains(&holder.id()));
@@ -107,7 +107,7 @@ fn lost_users(then: &CatalogView, now: &CatalogView, restored: &BTreeSet<u32>) -
 }
 
 /// Adds a foreign key as NOT VALID, since rows may have changed on either side. Returns whether it could.
-async fn restore_key(writer: &mut Writer<'_, '_>, child: TableId, key: &ForeignKey) -> Result<bool> {
+async fn restore_key(writer: &mut CatalogWriter<'_, '_>, child: TableId, key: &ForeignKey) -> Result<bool> {
     let child = writer.table(child)?;
     let is_allowed = writer.actor().rights_on(&writer.view, ObjectClass::Table, key.parent.0).has(Rights::REFERENCES);
     let is_whole = |link: &ForeignKeyLink| {
@@ -117,7 +117,7 @@ async fn restore_key(writer: &mut Writer<'_, '_>, child: TableId, key: &ForeignK
     let Some(link) = link.filter(|link| is_allowed && is_whole(link)) else { return Ok(false) };
     let (mut table, mut parent) = (Table::clone(&child), Table::clone(&link.parent));
     table.foreign_keys.push(ForeignKey { validated: false, ..key.clone() });
-    parent.referenced_by.push(Reference { child: child.id, foreign_key: key.id, suspended: false });
+    parent.referenced_by.push(IncomingForeignKey { child: child.id, foreign_key: key.id, suspended: false });
     writer.put_table(table).await?;
     writer.put_table(parent).await?;
     writer.context.env.notice(not_valid(&child.name, &key.name));
@@ -131,7 +131,11 @@ pub(super) fn not_valid(table: &str, key: &str) -> Notice {
 }
 
 /// Restores the foreign keys from other tables to the restored ones.
-async fn restore_references(writer: &mut Writer<'_, '_>, dropped: &Dropped, parents: &BTreeSet<u32>) -> Result<()> {
+async fn restore_references(
+    writer: &mut CatalogWriter<'_, '_>,
+    dropped: &Dropped,
+    parents: &BTreeSet<u32>,
+) -> Result<()> {
     let references =
         parents.iter().filter_map(|id| dropped.then.get::<Table>(*id)).flat_map(|parent| &parent.referenced_by);
     let children: BTreeSet<TableId> = references.map(|it| it.child).filter(|id| !parents.contains(&id.0)).collect();
@@ -156,7 +160,7 @@ async fn restore_references(writer: &mut Writer<'_, '_>, dropped: &Dropped, pare
 
 /// Brings views back, each after those that it reads. Returns the reason for each that stays lost.
 async fn restore_views(
-    writer: &mut Writer<'_, '_>,
+    writer: &mut CatalogWriter<'_, '_>,
     dropped: &mut Dropped,
     lost: &BTreeSet<Object>,
 ) -> Result<BTreeMap<u32, String>> {
@@ -167,7 +171,7 @@ async fn restore_views(
         let Some(view) = then.get::<Table>(id).filter(is_gone) else { continue };
         match admit_view(writer, dropped, view).await? {
             Ok(placed) => {
-                super::restore(writer, dropped, placed, &mut Names::default()).await?;
+                super::restore(writer, dropped, placed, &mut NameAssigner::default()).await?;
                 let message = format!("{} is restored too", writer.describe(id));
                 writer.context.env.notice(Notice::new(message));
                 waiting.extend(
@@ -181,7 +185,11 @@ async fn restore_views(
 }
 
 /// The view with today's schema and types, or the reason why it cannot come back.
-async fn admit_view(writer: &mut Writer<'_, '_>, dropped: &Dropped, view: &Table) -> Result<Result<Table, String>> {
+async fn admit_view(
+    writer: &mut CatalogWriter<'_, '_>,
+    dropped: &Dropped,
+    view: &Table,
+) -> Result<Result<Table, String>> {
     let (actor, then, now) = (writer.actor(), &dropped.then, writer.view.clone());
     let Some(schema) = schema_now(writer, then, view.schema) else { return Ok(Err("Its schema is gone.".to_owned())) };
     let is_taken = |kind| now.id_named(kind, schema.0, &view.name).is_some();
@@ -197,7 +205,7 @@ async fn admit_view(writer: &mut Writer<'_, '_>, dropped: &Dropped, view: &Table
     } else if !dropped.comparison(&now).recheck(stored.as_ref().unwrap_or(view), view, |_| false).is_empty() {
         "A domain of its rows has got a constraint."
     } else {
-        let is_own = |used: &Shared| used.id() == view.id.0;
+        let is_own = |used: &SharedDescriptor| used.id() == view.id.0;
         return Ok(needs::unmet(writer, dropped, view, &is_own)
             .await?
             .map_or_else(|| Ok(Table { schema, ..stored.unwrap_or_else(|| view.clone()) }), Err));

@@ -3,10 +3,10 @@
 //! A value has changed if its text has. The consumer's table is assumed to have the new types, so an old row is compared and
 //! named as a plain cast leaves it.
 
-use super::format::{self, Place};
+use super::format::{self, BatchPosition};
 use super::{Recorder, order};
 use crate::Row;
-use crate::change::Change;
+use crate::change::RowChange;
 use crate::dml::TableLayout;
 use crate::eval::Env;
 use quorate_planner::catalog::{ColumnId, Table};
@@ -19,7 +19,7 @@ use quorate_types::{CastKind, TypeContext, Value, cast, interrupt};
 const MAX_MOVING_BYTES: usize = 64 << 20;
 
 /// A running conversion of a table.
-pub struct Conversion<'l> {
+pub struct TableConversion<'l> {
     old: &'l TableLayout,
     new: &'l TableLayout,
     recorder: Recorder,
@@ -29,7 +29,7 @@ pub struct Conversion<'l> {
     /// The number of updates so far.
     count: u64,
     /// The updates that may wait for each other, with only the `guarded` values.
-    moving: Vec<Change>,
+    moving: Vec<RowChange>,
     /// The old key and the number of each of them.
     origins: Vec<(Vec<u8>, u64)>,
     moving_bytes: usize,
@@ -58,11 +58,11 @@ pub fn recast((from, row): (&Table, &[Value]), to: &Table, fallback: &[Value], t
     to.columns.iter().enumerate().map(value).collect()
 }
 
-impl<'l> Conversion<'l> {
-    pub fn new(txn: &Transaction, [old, new]: [&'l TableLayout; 2], columns: Vec<ColumnId>) -> Conversion<'l> {
+impl<'l> TableConversion<'l> {
+    pub fn new(txn: &Transaction, [old, new]: [&'l TableLayout; 2], columns: Vec<ColumnId>) -> TableConversion<'l> {
         let recorder = Recorder::new(new, format::now(txn), Some(old.table.primary.id.0));
         let (guarded, moving, origins) = (order::guarded_places(new), Vec::new(), Vec::new());
-        Conversion { old, new, recorder, columns, guarded, count: 0, moving, origins, moving_bytes: 0 }
+        TableConversion { old, new, recorder, columns, guarded, count: 0, moving, origins, moving_bytes: 0 }
     }
 
     /// Records the update of a row, if it has changed. If the row keeps its index, this must precede the write.
@@ -82,14 +82,17 @@ impl<'l> Conversion<'l> {
         self.count += 1;
         let old = recast(rows[0], &self.new.table, new, types);
         if self.guarded.iter().all(|place| old[*place] == new[*place]) {
-            return self.recorder.add(txn, Some(old_key), Some(self.new.primary.row_key(new)), Place::of(number)).await;
+            return self
+                .recorder
+                .add(txn, Some(old_key), Some(self.new.primary.row_key(new)), BatchPosition::of(number))
+                .await;
         }
         let [old, new] = [&old, new].map(|row| self.guarded_values(row));
         self.moving_bytes += old_key.len() + old.iter().chain(&new).map(Value::size).sum::<usize>();
-        self.moving.push(Change::Update { old, new });
+        self.moving.push(RowChange::Update { old, new });
         self.origins.push((old_key, number));
         if self.moving_bytes > MAX_MOVING_BYTES {
-            let split = |(_, number): &(Vec<u8>, u64)| Place { is_split: true, ..Place::of(*number) };
+            let split = |(_, number): &(Vec<u8>, u64)| BatchPosition { is_split: true, ..BatchPosition::of(*number) };
             let places = self.origins.iter().map(split).collect();
             self.record_moving(txn, places).await?;
         }
@@ -99,12 +102,12 @@ impl<'l> Conversion<'l> {
     /// Records the remaining updates. The caller acts as the owner of the table, whose indexes are `bound`.
     pub async fn finish(mut self, txn: &mut Transaction, env: &mut Env, bound: &[BoundIndex]) -> Result<()> {
         for change in &mut self.moving {
-            let Change::Update { old, new } = change else { continue };
+            let RowChange::Update { old, new } = change else { continue };
             interrupt::turn(8).await?;
             self.new.compute(env, bound, new)?;
             // An expression may fail for a value that has never been in the index. The consumer cannot have that value either.
             if self.new.compute(env, bound, old).is_err() {
-                *change = Change::Insert(std::mem::take(new));
+                *change = RowChange::Insert(std::mem::take(new));
             }
         }
         let numbers = Vec::from_iter(self.origins.iter().map(|(_, number)| *number));
@@ -119,7 +122,7 @@ impl<'l> Conversion<'l> {
         kept
     }
 
-    async fn record_moving(&mut self, txn: &mut Transaction, places: Vec<Place>) -> Result<()> {
+    async fn record_moving(&mut self, txn: &mut Transaction, places: Vec<BatchPosition>) -> Result<()> {
         let moving = std::mem::take(&mut self.moving).into_iter().zip(std::mem::take(&mut self.origins));
         for ((change, (old_key, _)), place) in moving.zip(places) {
             interrupt::turn(8).await?;

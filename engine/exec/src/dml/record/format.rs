@@ -12,7 +12,7 @@ const MAX_DECODED_BYTES: usize = 1 << 28;
 
 /// One step of a transaction.
 #[derive(Debug, Encode, Decode)]
-pub enum Entry {
+pub enum RecordedEntry {
     Rows(RowEntry),
     /// A descriptor is written or removed.
     Edit {
@@ -22,7 +22,7 @@ pub enum Entry {
         before: Option<Vec<u8>>,
     },
     /// The end of a statement that has such edits.
-    Statement(Statement),
+    Statement(RecordedStatement),
 }
 
 /// Operations on one table. Those of one batch have one time, and may fill several entries.
@@ -34,14 +34,14 @@ pub struct RowEntry {
     pub index: u32,
     /// Set if a schema change converts the rows: the primary index that has the old ones.
     pub converted_from: Option<u32>,
-    pub touches: Vec<Touch>,
+    pub touches: Vec<KeyEffect>,
 }
 
 /// The effect of an operation on one key. An update of the primary key has two.
 #[derive(Debug, Encode, Decode)]
-pub struct Touch {
-    pub side: Side,
-    pub place: Place,
+pub struct KeyEffect {
+    pub side: RowSide,
+    pub place: BatchPosition,
     /// Without the prefix of its index.
     pub key: Vec<u8>,
     /// The old row, if the transaction itself has written it. No version has that row.
@@ -50,7 +50,7 @@ pub struct Touch {
 
 /// The rows of an operation that have a key.
 #[derive(Clone, Copy, Debug, PartialEq, Eq, Encode, Decode)]
-pub enum Side {
+pub enum RowSide {
     Old,
     New,
     Both,
@@ -58,7 +58,7 @@ pub enum Side {
 
 /// The position of an operation in its batch. They are sent in the order of these fields.
 #[derive(Clone, Copy, Debug, PartialEq, Eq, Encode, Decode)]
-pub struct Place {
+pub struct BatchPosition {
     /// One more than the greatest number among this operation and those that it waits for; 0 precedes all others.
     pub slot: u64,
     /// The length of the chain of operations that it waits for in that slot.
@@ -71,16 +71,16 @@ pub struct Place {
 
 /// A statement that has changed the catalog.
 #[derive(Clone, Debug, Default, Encode, Decode)]
-pub struct Statement {
+pub struct RecordedStatement {
     pub time: u64,
-    pub truncation: Option<Truncation>,
+    pub truncation: Option<TruncateOptions>,
     /// The tables to which it has given a new primary index, and of which all changes of rows are in the record.
     pub accounted: Vec<u32>,
 }
 
 /// The options of TRUNCATE.
 #[derive(Clone, Copy, Debug, Default, Encode, Decode)]
-pub struct Truncation {
+pub struct TruncateOptions {
     pub cascades: bool,
     pub restarts_identity: bool,
 }
@@ -90,24 +90,24 @@ pub fn now(txn: &Transaction) -> u64 {
     txn.snapshot().position() + 1
 }
 
-impl Place {
+impl BatchPosition {
     /// The place of an operation that waits for no other.
-    pub fn of(number: u64) -> Place {
-        Place { slot: number + 1, depth: 0, number, is_split: false }
+    pub fn of(number: u64) -> BatchPosition {
+        BatchPosition { slot: number + 1, depth: 0, number, is_split: false }
     }
 
     /// The place of the same operation before all that may wait for it.
-    pub fn early(self) -> Place {
-        Place { slot: 0, depth: 0, ..self }
+    pub fn early(self) -> BatchPosition {
+        BatchPosition { slot: 0, depth: 0, ..self }
     }
 }
 
-impl Entry {
+impl RecordedEntry {
     pub fn time(&self) -> u64 {
         match self {
-            Entry::Rows(RowEntry { time, .. })
-            | Entry::Edit { time, .. }
-            | Entry::Statement(Statement { time, .. }) => *time,
+            RecordedEntry::Rows(RowEntry { time, .. })
+            | RecordedEntry::Edit { time, .. }
+            | RecordedEntry::Statement(RecordedStatement { time, .. }) => *time,
         }
     }
 
@@ -116,7 +116,7 @@ impl Entry {
     }
 
     /// The entries of a piece.
-    pub fn all(mut bytes: &[u8]) -> Result<Vec<Entry>> {
+    pub fn all(mut bytes: &[u8]) -> Result<Vec<RecordedEntry>> {
         let mut entries = Vec::new();
         while !bytes.is_empty() {
             let decoded = bincode::decode_from_slice(bytes, standard().with_limit::<MAX_DECODED_BYTES>());

@@ -24,13 +24,13 @@ mod conversion;
 pub mod format;
 mod order;
 
-pub use conversion::{Conversion, is_converted, recast};
+pub use conversion::{TableConversion, is_converted, recast};
 
 use super::TableLayout;
-use super::store::Store;
-use crate::change::Change;
+use super::store::TableStore;
+use crate::change::RowChange;
 use crate::eval::Context;
-use format::{Entry, Place, RowEntry, Side, Touch};
+use format::{BatchPosition, KeyEffect, RecordedEntry, RowEntry, RowSide};
 use quorate_storage::Feature;
 use quorate_txn::Transaction;
 use quorate_txn::transaction::RecordEntry;
@@ -71,23 +71,23 @@ pub(super) fn is_recorded(context: &Context<'_>, layout: &TableLayout) -> bool {
 /// Records a table's part of the batch that began at `time`. `numbers` orders its changes among those of other partitions.
 pub(super) async fn batch(
     context: &mut Context<'_>,
-    store: Store<'_>,
+    store: TableStore<'_>,
     time: u64,
-    changes: &[Change],
+    changes: &[RowChange],
     numbers: &[u64],
 ) -> Result<()> {
     let (layout, indexes) = (store.layout, &store.rules.indexes);
     let places = if order::may_wait(layout, changes) {
         let mut computed = Vec::from(if indexes.is_empty() { &[] } else { changes });
         for change in &mut computed {
-            if let Change::Update { old, .. } | Change::Delete(old) = change {
+            if let RowChange::Update { old, .. } | RowChange::Delete(old) = change {
                 interrupt::turn(8).await?;
                 layout.compute(context.env, indexes, old)?;
             }
         }
         order::places(layout, indexes, if indexes.is_empty() { changes } else { &computed }, numbers).await?
     } else {
-        numbers.iter().copied().map(Place::of).collect()
+        numbers.iter().copied().map(BatchPosition::of).collect()
     };
     let mut recorder = Recorder::new(layout, time, None);
     for (change, place) in changes.iter().zip(places) {
@@ -119,13 +119,16 @@ impl Recorder {
         txn: &mut Transaction,
         old: Option<Vec<u8>>,
         new: Option<Vec<u8>>,
-        place: Place,
+        place: BatchPosition,
     ) -> Result<()> {
-        let sides =
-            if old == new { [(Side::Both, &old), (Side::New, &None)] } else { [(Side::Old, &old), (Side::New, &new)] };
+        let sides = if old == new {
+            [(RowSide::Both, &old), (RowSide::New, &None)]
+        } else {
+            [(RowSide::Old, &old), (RowSide::New, &new)]
+        };
         for (side, key) in sides {
             let Some(key) = key else { continue };
-            let overwritten = if side == Side::New { None } else { txn.own_value(key)?.map(Vec::from) };
+            let overwritten = if side == RowSide::New { None } else { txn.own_value(key)?.map(Vec::from) };
             let bytes = TOUCH_BYTES + key.len() + overwritten.as_ref().map_or(0, Vec::len);
             if self.bytes + bytes > ENTRY_BYTES {
                 self.flush(txn).await?;
@@ -133,7 +136,7 @@ impl Recorder {
             // A rewrite writes no old key.
             self.neighbour.clone_from(new.as_ref().unwrap_or(key));
             let key = TableKey::parse(key).map(|(.., columns)| columns.to_vec()).unwrap_or_default();
-            self.entry.touches.push(Touch { side, place, key, overwritten });
+            self.entry.touches.push(KeyEffect { side, place, key, overwritten });
             self.bytes += bytes;
         }
         Ok(())
@@ -145,8 +148,8 @@ impl Recorder {
         }
         let entry = RowEntry { touches: std::mem::take(&mut self.entry.touches), ..self.entry };
         let (subject, is_whole) = (entry.table, entry.converted_from.is_none());
-        let is_evident = is_whole && matches!(entry.touches[..], [Touch { overwritten: None, .. }]);
-        let bytes = Entry::Rows(entry).to_bytes()?;
+        let is_evident = is_whole && matches!(entry.touches[..], [KeyEffect { overwritten: None, .. }]);
+        let bytes = RecordedEntry::Rows(entry).to_bytes()?;
         txn.record(RecordEntry { subject, neighbour: &self.neighbour, bytes: &bytes, is_evident });
         self.bytes = 0;
         Ok(txn.make_room().await?)

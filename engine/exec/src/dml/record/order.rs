@@ -8,13 +8,13 @@
 //! ```
 //! Deferrable constraints do not count, since a consumer checks them late too.
 
-use super::format::Place;
-use crate::change::Change;
-use crate::dml::{Exclusion, TableLayout};
+use super::format::BatchPosition;
+use crate::change::RowChange;
+use crate::dml::{ExclusionConstraint, TableLayout};
 use ahash::AHashMap;
 use quorate_planner::plan::BoundIndex;
 use quorate_sort::IndirectSort;
-use quorate_txn::Extent;
+use quorate_txn::LockExtent;
 use quorate_types::error::Result;
 use quorate_types::{Value, interrupt};
 
@@ -32,7 +32,7 @@ struct Graph {
 
 /// An old row under an exclusion constraint.
 struct Rival {
-    extent: Extent,
+    extent: LockExtent,
     /// The greatest end among this extent and the earlier ones of its group.
     reach: u64,
     values: Vec<Value>,
@@ -50,9 +50,9 @@ pub(super) fn guarded_places(layout: &TableLayout) -> Vec<usize> {
 }
 
 /// Whether any change may have to wait for another.
-pub(super) fn may_wait(layout: &TableLayout, changes: &[Change]) -> bool {
-    let any = |side: fn(&Change) -> Option<&Vec<Value>>| changes.iter().any(|change| side(change).is_some());
-    if changes.len() < 2 || !any(Change::before) || !any(Change::after) {
+pub(super) fn may_wait(layout: &TableLayout, changes: &[RowChange]) -> bool {
+    let any = |side: fn(&RowChange) -> Option<&Vec<Value>>| changes.iter().any(|change| side(change).is_some());
+    if changes.len() < 2 || !any(RowChange::before) || !any(RowChange::after) {
         return false;
     }
     let places = guarded_places(layout);
@@ -63,22 +63,22 @@ pub(super) fn may_wait(layout: &TableLayout, changes: &[Change]) -> bool {
 pub(super) async fn places(
     layout: &TableLayout,
     bound: &[BoundIndex],
-    changes: &[Change],
+    changes: &[RowChange],
     numbers: &[u64],
-) -> Result<Vec<Place>> {
+) -> Result<Vec<BatchPosition>> {
     let mut graph = Graph { waits_for: vec![Vec::new(); changes.len()], goes_first: vec![false; changes.len()] };
     for index in layout.indexes().filter(|index| !layout.index(*index).deferrable) {
         if layout.checks_keys(index) {
             graph.add_unique(layout, index, changes).await?;
-        } else if let Some(exclusion) = index.and_then(|place| Exclusion::of(layout, place, bound)) {
+        } else if let Some(exclusion) = index.and_then(|place| ExclusionConstraint::of(layout, place, bound)) {
             graph.add_exclusion(&exclusion, changes).await?;
         }
     }
-    let mut places = Vec::from_iter(numbers.iter().copied().map(Place::of));
+    let mut places = Vec::from_iter(numbers.iter().copied().map(BatchPosition::of));
     graph.delay(&mut places).await?;
     for ((place, change), goes_first) in places.iter_mut().zip(changes).zip(graph.goes_first) {
         match change {
-            Change::Delete(_) if goes_first => *place = place.early(),
+            RowChange::Delete(_) if goes_first => *place = place.early(),
             _ => place.is_split = goes_first,
         }
     }
@@ -86,7 +86,7 @@ pub(super) async fn places(
 }
 
 impl Graph {
-    async fn add_unique(&mut self, layout: &TableLayout, index: Option<usize>, changes: &[Change]) -> Result<()> {
+    async fn add_unique(&mut self, layout: &TableLayout, index: Option<usize>, changes: &[RowChange]) -> Result<()> {
         let key_of = |row: Option<&Vec<Value>>| Some(layout.index(index).unique_key(row?)?.key);
         let mut holders = AHashMap::new();
         for (at, change) in changes.iter().enumerate() {
@@ -101,9 +101,9 @@ impl Graph {
         Ok(())
     }
 
-    async fn add_exclusion(&mut self, exclusion: &Exclusion<'_>, changes: &[Change]) -> Result<()> {
+    async fn add_exclusion(&mut self, exclusion: &ExclusionConstraint<'_>, changes: &[RowChange]) -> Result<()> {
         let mut rivals = Vec::new();
-        for (change, old) in changes.iter().map(Change::before).enumerate() {
+        for (change, old) in changes.iter().map(RowChange::before).enumerate() {
             interrupt::turn(8).await?;
             if let Some((group, extent, values)) = old.and_then(|old| exclusion.locate(old)) {
                 rivals.push((group, Rival { extent, reach: extent.high, values, change }));
@@ -115,7 +115,7 @@ impl Graph {
             let earlier = groups.entry(group).or_default();
             earlier.push(Rival { reach: earlier.last().map_or(0, |last| last.reach).max(rival.reach), ..rival });
         }
-        for (at, new) in changes.iter().map(Change::after).enumerate() {
+        for (at, new) in changes.iter().map(RowChange::after).enumerate() {
             interrupt::turn(MAX_RIVALS).await?;
             let Some((group, extent, values)) = new.and_then(|new| exclusion.locate(new)) else { continue };
             let Some(rivals) = groups.get_mut(&group) else { continue };
@@ -135,7 +135,7 @@ impl Graph {
     }
 
     /// Moves each change behind those that it waits for, in a depth-first search. An edge back into the path closes a cycle.
-    async fn delay(&mut self, places: &mut [Place]) -> Result<()> {
+    async fn delay(&mut self, places: &mut [BatchPosition]) -> Result<()> {
         let (mut is_on_path, mut is_placed) = (vec![false; places.len()], vec![false; places.len()]);
         for root in 0..places.len() {
             let mut path = vec![root];

@@ -2,14 +2,14 @@
 //!
 //! Keys that the index cannot tell apart share one scan, so a table without such an index is read once for a slice.
 
-use super::rows::Rows;
+use super::rows::ReplicatedRows;
 use super::{Row, Target};
 use crate::dml::partition;
-use crate::dml::store::Store;
+use crate::dml::store::TableStore;
 use crate::dml::stored_rows::StoredRows;
 use crate::eval::{Context, Env};
 use quorate_planner::plan::Expr;
-use quorate_planner::plan::partition::Route;
+use quorate_planner::plan::partition::RouteStep;
 use quorate_storage::Span;
 use quorate_txn::{Scan, Transaction};
 use quorate_types::error::Result;
@@ -17,10 +17,14 @@ use quorate_types::{Value, interrupt};
 use std::collections::{BTreeMap, BTreeSet};
 
 /// The spans that are scanned together, and the entries in a page of each.
-const PAGE: usize = 1_024;
+const PAGE_SIZE: usize = 1_024;
 
 /// Offers `rows` all stored rows that have a wanted key, and perhaps others.
-pub(super) async fn stored_rows(context: &mut Context<'_>, target: &Target<'_>, rows: &mut Rows<'_>) -> Result<()> {
+pub(super) async fn stored_rows(
+    context: &mut Context<'_>,
+    target: &Target<'_>,
+    rows: &mut ReplicatedRows<'_>,
+) -> Result<()> {
     let (rules, mut leaves) = (&target.plan.insert.rules, BTreeMap::<usize, Vec<Row>>::new());
     for key in rows.wanted() {
         let mut add = |leaf| leaves.entry(leaf).or_default().push(key.clone());
@@ -39,7 +43,7 @@ pub(super) async fn stored_rows(context: &mut Context<'_>, target: &Target<'_>, 
 fn possible_leaves(
     env: &Env,
     target: &Target<'_>,
-    root: &Route,
+    root: &RouteStep,
     key: &[Value],
     visit: &mut dyn FnMut(usize),
 ) -> Result<()> {
@@ -50,11 +54,11 @@ fn possible_leaves(
     while let Some(route) = open.pop() {
         interrupt::spend(8)?;
         match route {
-            Route::Leaf(leaf) => visit(*leaf),
-            Route::Split(split, ways) if split.keys.iter().any(|key| key.any(&mut |part| is_unknown(part))) => {
+            RouteStep::Leaf(leaf) => visit(*leaf),
+            RouteStep::Split(split, ways) if split.keys.iter().any(|key| key.any(&mut |part| is_unknown(part))) => {
                 open.extend(ways);
             }
-            Route::Split(split, ways) => {
+            RouteStep::Split(split, ways) => {
                 let way = split.partitioning.route(&env.eval_all(&split.keys, &row)?);
                 open.extend(way.and_then(|way| ways.get(way)));
             }
@@ -66,9 +70,9 @@ fn possible_leaves(
 async fn read(
     txn: &mut Transaction,
     target: &Target<'_>,
-    store: Store<'_>,
+    store: TableStore<'_>,
     keys: &[Row],
-    rows: &mut Rows<'_>,
+    rows: &mut ReplicatedRows<'_>,
 ) -> Result<()> {
     let own = |place: &usize| match store.leaf {
         Some(leaf) => leaf.places.iter().position(|above| *above == Some(*place)),
@@ -83,8 +87,8 @@ async fn read(
     }
     let mut open: Vec<Span> = prefixes.iter().rev().map(|prefix| Span::prefix(prefix)).collect();
     while !open.is_empty() && !rows.is_complete() {
-        let scan = |span| Scan { limit: Some(PAGE as u64), ..Scan::all(span) };
-        let scans: Vec<Scan> = open.drain(open.len().saturating_sub(PAGE)..).rev().map(scan).collect();
+        let scan = |span| Scan { limit: Some(PAGE_SIZE as u64), ..Scan::all(span) };
+        let scans: Vec<Scan> = open.drain(open.len().saturating_sub(PAGE_SIZE)..).rev().map(scan).collect();
         let mut values = Vec::new();
         for page in txn.scan_many(&scans, &None).await? {
             values.extend(page.pairs.into_iter().map(|(_, value)| value));
@@ -97,7 +101,7 @@ async fn read(
 
 /// The index that begins with most of the columns at these positions, a unique one that has only these before all others,
 /// and whether it is such a one. `None` is the primary index.
-fn best_index(store: Store<'_>, places: &[usize]) -> (Option<usize>, bool) {
+fn best_index(store: TableStore<'_>, places: &[usize]) -> (Option<usize>, bool) {
     let layout = store.layout;
     let is_usable = |index: &Option<usize>| {
         let descriptor = layout.descriptor(*index);
@@ -116,9 +120,9 @@ fn best_index(store: Store<'_>, places: &[usize]) -> (Option<usize>, bool) {
 async fn offer(
     txn: &mut Transaction,
     target: &Target<'_>,
-    store: Store<'_>,
+    store: TableStore<'_>,
     mut values: StoredRows,
-    rows: &mut Rows<'_>,
+    rows: &mut ReplicatedRows<'_>,
 ) -> Result<()> {
     while let Some(value) = values.next(txn).await? {
         interrupt::turn(8).await?;

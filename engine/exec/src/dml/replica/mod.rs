@@ -13,29 +13,29 @@ mod find;
 mod rows;
 
 use super::{Row, TableLayout, TableWriter, finish_statement, layout};
-use crate::change::Change;
+use crate::change::RowChange;
 use crate::eval::{Context, Env};
-use crate::program::Step;
-use quorate_pgclient::replication::{self as stream, Datum, Identity, Lsn, Relation, Tuple};
+use crate::program::ProgramOp;
+use quorate_pgclient::replication::{self as stream, Datum, Lsn, Relation, ReplicaIdentity, Tuple};
 use quorate_planner::catalog::Table;
 use quorate_planner::plan::{CopyFrom, Expr, PlanBody};
-use quorate_txn::transaction::MOST_WRITE_BYTES;
+use quorate_txn::transaction::MAX_WRITE_BYTES;
 use quorate_types::error::{Error, Result, SqlState};
 use quorate_types::identifier::quote_ident;
 use quorate_types::{Encoding, Type, Value, interrupt};
-use rows::Rows;
+use rows::ReplicatedRows;
 
 /// The changes in a table's first slice, and the most in any. A change says nothing about the size of its stored row, so
 /// slices grow only while the rows are small.
-const SLICE: (usize, usize) = (16, 4_096);
+const SLICE_CHANGES: (usize, usize) = (16, 4_096);
 /// The bytes of stored rows that a slice aims at.
 const SLICE_BYTES: usize = 8 << 20;
 /// Characters of a value that an error shows.
-const MOST_SHOWN: usize = 64;
+const MAX_SHOWN: usize = 64;
 
 /// A change with the position of its commit at the source.
 #[derive(Clone, Debug)]
-pub struct Streamed {
+pub struct StreamedChange {
     /// The position, for errors.
     pub commit: Lsn,
     /// The change.
@@ -44,7 +44,7 @@ pub struct Streamed {
 
 /// A table of the source, and the size of its next slice.
 #[derive(Debug)]
-pub struct Replica {
+pub struct ReplicatedTable {
     /// The source's description.
     pub relation: Relation,
     /// The columns of the source's key that its changes lack.
@@ -69,17 +69,17 @@ struct Target<'t> {
     has_twins: bool,
 }
 
-impl Replica {
+impl ReplicatedTable {
     /// A table of which nothing has been applied yet.
-    pub fn new(relation: Relation, unsent_key: Vec<String>) -> Replica {
-        Replica { relation, unsent_key, slice: SLICE.0 }
+    pub fn new(relation: Relation, unsent_key: Vec<String>) -> ReplicatedTable {
+        ReplicatedTable { relation, unsent_key, slice: SLICE_CHANGES.0 }
     }
 
     /// Applies inserts, updates and deletes as one statement, whose plan is the context's.
     #[crate::boxed]
-    pub async fn apply(&mut self, context: &mut Context<'_>, mut changes: &[&Streamed]) -> Result<()> {
+    pub async fn apply(&mut self, context: &mut Context<'_>, mut changes: &[&StreamedChange]) -> Result<()> {
         let (program, layout) = (context.program, layout(context)?);
-        let (PlanBody::CopyFrom(plan), Some(Step::Values(values))) =
+        let (PlanBody::CopyFrom(plan), Some(ProgramOp::Values(values))) =
             (&program.plan.body, program.source.as_ref().map(|source| &source.step))
         else {
             return Err(Error::internal("changes are applied without their plan"));
@@ -96,7 +96,7 @@ impl Replica {
             };
             let bytes = written.await.map_err(|error| target.located(error, blamed.map(|at| slice[at])))?;
             let fitting = SLICE_BYTES.saturating_mul(slice.len()) / bytes.max(1);
-            self.slice = fitting.clamp(1, self.slice.max(4 * slice.len()).min(SLICE.1));
+            self.slice = fitting.clamp(1, self.slice.max(4 * slice.len()).min(SLICE_CHANGES.1));
         }
         finish_statement(context).await.map_err(|error| target.located(error, None))
     }
@@ -124,7 +124,7 @@ impl<'t> Target<'t> {
 
     /// Whether several rows may have a key that names one row at the source.
     fn may_confuse(&self) -> bool {
-        self.has_twins && self.relation.identity != Identity::Full
+        self.has_twins && self.relation.identity != ReplicaIdentity::Full
     }
 
     /// The error for a key that does not name one row.
@@ -156,10 +156,11 @@ impl<'t> Target<'t> {
     async fn net_effect(
         &self,
         context: &mut Context<'_>,
-        slice: &[&Streamed],
+        slice: &[&StreamedChange],
         blamed: &mut Option<usize>,
-    ) -> Result<(Vec<Change>, Vec<usize>, usize)> {
-        let (mut rows, mut keys) = (Rows::new(self, context.reserve("the rows of a subscription")), Vec::new());
+    ) -> Result<(Vec<RowChange>, Vec<usize>, usize)> {
+        let (mut rows, mut keys) =
+            (ReplicatedRows::new(self, context.reserve("the rows of a subscription")), Vec::new());
         for (at, streamed) in slice.iter().enumerate() {
             *blamed = Some(at);
             interrupt::turn(8).await?;
@@ -187,7 +188,7 @@ impl<'t> Target<'t> {
         Ok((changes, origins, bytes))
     }
 
-    fn take(&self, rows: &mut Rows<'_>, key: &Row) -> Result<(usize, Row)> {
+    fn take(&self, rows: &mut ReplicatedRows<'_>, key: &Row) -> Result<(usize, Row)> {
         let taken = rows.take(key).ok_or_else(missing_row)?;
         if self.may_confuse() && rows.has(key) { Err(self.partial_key()) } else { Ok(taken) }
     }
@@ -219,7 +220,7 @@ impl<'t> Target<'t> {
 
     /// The commit would refuse the row too, but could not say which one it is.
     fn check_size(&self, row: &[Value]) -> Result<()> {
-        let limit = MOST_WRITE_BYTES;
+        let limit = MAX_WRITE_BYTES;
         if row.iter().map(Value::size).sum::<usize>() < limit / 4 {
             return Ok(());
         }
@@ -251,13 +252,13 @@ impl<'t> Target<'t> {
     }
 
     /// Adds the table, the key and the position to an error that another attempt would meet again.
-    fn located(&self, error: Error, streamed: Option<&Streamed>) -> Error {
+    fn located(&self, error: Error, streamed: Option<&StreamedChange>) -> Error {
         if error.is_retryable() {
             return error;
         }
         let table = format!("{}.{}", quote_ident(&self.relation.schema), quote_ident(&self.relation.name));
         let place = match streamed {
-            Some(Streamed { commit, change }) => {
+            Some(StreamedChange { commit, change }) => {
                 let (kind, tuple) = match change {
                     stream::Change::Insert { new, .. } => ("INSERT into", Some(new)),
                     stream::Change::Update { .. } => ("UPDATE of", old_tuple(change)),
@@ -277,7 +278,7 @@ impl<'t> Target<'t> {
         let is_shown = |field: &usize| self.key_fields.is_empty() || self.key_fields.contains(field);
         let shown = |datum: &Datum| match datum {
             Datum::Null => "null".to_owned(),
-            Datum::Text(text) => String::from_utf8_lossy(text).chars().take(MOST_SHOWN).collect(),
+            Datum::Text(text) => String::from_utf8_lossy(text).chars().take(MAX_SHOWN).collect(),
             Datum::Unchanged | Datum::Binary(_) => "?".to_owned(),
         };
         let fields = self.plan.names.iter().zip(tuple).enumerate().filter(|(field, _)| is_shown(field));

@@ -1,13 +1,13 @@
 //! The rows that a slice of changes concerns, in memory: as they are stored, and as the changes so far have left them.
 
 use super::{Row, Target};
-use crate::change::Change;
-use crate::memory::{LISTED, MemoryCharge};
+use crate::change::RowChange;
+use crate::memory::{LIST_ROW_OVERHEAD, MemoryCharge};
 use quorate_types::error::Result;
 use quorate_types::{TypeContext, Value};
 use std::collections::BTreeMap;
 
-pub(super) struct Rows<'t> {
+pub(super) struct ReplicatedRows<'t> {
     target: &'t Target<'t>,
     slots: Vec<Slot>,
     /// The rows that exist, by their key and by its spelling. Of rows that are equal, such as those with 1.0 and with
@@ -38,9 +38,9 @@ struct Spelled {
     slots: Vec<usize>,
 }
 
-impl<'t> Rows<'t> {
-    pub(super) fn new(target: &'t Target<'t>, memory: MemoryCharge) -> Rows<'t> {
-        Rows { target, slots: Vec::new(), present: BTreeMap::new(), lacking: 0, memory }
+impl<'t> ReplicatedRows<'t> {
+    pub(super) fn new(target: &'t Target<'t>, memory: MemoryCharge) -> ReplicatedRows<'t> {
+        ReplicatedRows { target, slots: Vec::new(), present: BTreeMap::new(), lacking: 0, memory }
     }
 
     /// Notes that a change names this key.
@@ -72,7 +72,7 @@ impl<'t> Rows<'t> {
         let group = self.present.entry(key).or_default();
         let spelled = group.spellings.entry(spelling).or_default();
         if spelled.slots.len() < group.wanted + usize::from(self.target.may_confuse()) {
-            self.memory.charge(&row, LISTED)?;
+            self.memory.charge(&row, LIST_ROW_OVERHEAD)?;
             self.lacking -= usize::from(spelled.slots.len() < spelled.wanted);
             spelled.slots.push(self.slots.len());
             self.slots.push(Slot { now: Some(row.clone()), stored: Some(row), changed_by: None });
@@ -116,13 +116,13 @@ impl<'t> Rows<'t> {
     }
 
     /// The net effect in the order of the last changes, and the positions of these.
-    pub(super) fn into_changes(mut self) -> (Vec<Change>, Vec<usize>) {
+    pub(super) fn into_changes(mut self) -> (Vec<RowChange>, Vec<usize>) {
         #[expect(clippy::disallowed_methods, reason = "a hot sort")]
         self.slots.sort_by_key(|slot| slot.changed_by);
         let change = |slot: Slot| match (slot.stored, slot.now, slot.changed_by?) {
-            (Some(old), Some(new), at) => Some((Change::Update { old, new }, at)),
-            (Some(old), None, at) => Some((Change::Delete(old), at)),
-            (None, new, at) => Some((Change::Insert(new?), at)),
+            (Some(old), Some(new), at) => Some((RowChange::Update { old, new }, at)),
+            (Some(old), None, at) => Some((RowChange::Delete(old), at)),
+            (None, new, at) => Some((RowChange::Insert(new?), at)),
         };
         self.slots.into_iter().filter_map(change).unzip()
     }

@@ -7,31 +7,36 @@
 //! ```
 
 use crate::eval::{Context, Env};
-use crate::memory::{HASHED, MemoryCharge};
-use crate::operator::{SORTED, sorted};
+use crate::memory::{HASH_ROW_OVERHEAD, MemoryCharge};
+use crate::operator::{SORT_ROW_OVERHEAD, sorted};
 use ahash::RandomState;
-use quorate_function::aggregate::{Shape, State};
-use quorate_planner::plan::{AggregateCall, Expr, Transition};
+use quorate_function::aggregate::{AggregateState, CallTypes};
+use quorate_planner::plan::{AggregateCall, AggregateTransition, Expr};
 use quorate_types::error::Result;
 use quorate_types::{Type, Value, interrupt};
 use std::collections::HashSet;
 
 /// The state of a call over no rows.
-pub fn start(call: &AggregateCall) -> State {
+pub fn start(call: &AggregateCall) -> AggregateState {
     let args = [0, 1].map(|at| call.args.get(at).map_or(&Type::Unknown, Expr::ty));
-    call.function.start(&Shape { args, result: &call.ty })
+    call.function.start(&CallTypes { args, result: &call.ty })
 }
 
 /// Takes the arguments of a row into the state of a call, and returns the bytes by which that has grown.
 #[inline]
-pub fn advance(state: &mut State, call: &AggregateCall, args: &[Value], env: &Env) -> Result<usize> {
+pub fn advance(state: &mut AggregateState, call: &AggregateCall, args: &[Value], env: &Env) -> Result<usize> {
     match &call.transition {
         None => state.step(args, &env.types),
         Some(transition) => advance_defined(state, transition, args, env),
     }
 }
 
-fn advance_defined(state: &mut State, transition: &Transition, args: &[Value], env: &Env) -> Result<usize> {
+fn advance_defined(
+    state: &mut AggregateState,
+    transition: &AggregateTransition,
+    args: &[Value],
+    env: &Env,
+) -> Result<usize> {
     if transition.is_strict && args.iter().any(Value::is_null) {
         return Ok(0);
     }
@@ -48,7 +53,7 @@ fn advance_defined(state: &mut State, transition: &Transition, args: &[Value], e
 }
 
 /// The value of a call for the rows that its state has taken.
-pub fn result(state: &State, call: &AggregateCall, env: &Env) -> Result<Value> {
+pub fn result(state: &AggregateState, call: &AggregateCall, env: &Env) -> Result<Value> {
     match &call.transition {
         Some(transition) if state.latest().is_none() => env.eval(&transition.initial, &[]),
         _ => state.finish(&env.types),
@@ -58,7 +63,7 @@ pub fn result(state: &State, call: &AggregateCall, env: &Env) -> Result<Value> {
 /// The running state of one aggregate call for one group.
 #[derive(Clone)]
 pub struct Accumulator {
-    state: State,
+    state: AggregateState,
     /// The peak size of the state in bytes, which is what is charged.
     charged: usize,
     distinct: Option<HashSet<Vec<Value>, RandomState>>,
@@ -95,7 +100,7 @@ impl Accumulator {
             return self.step(&args, call, env, memory);
         }
         // The state will hold the arguments once more.
-        memory.charge(order.iter().chain(&args), SORTED + args.iter().map(Value::size).sum::<usize>())?;
+        memory.charge(order.iter().chain(&args), SORT_ROW_OVERHEAD + args.iter().map(Value::size).sum::<usize>())?;
         self.ordered.push((order, args));
         Ok(())
     }
@@ -132,7 +137,7 @@ impl Accumulator {
             if seen.contains(args) {
                 return Ok(false);
             }
-            memory.charge(args, HASHED)?;
+            memory.charge(args, HASH_ROW_OVERHEAD)?;
             seen.insert(args.to_vec());
         }
         Ok(true)

@@ -8,8 +8,8 @@
 use super::accumulator::Accumulator;
 use crate::Row;
 use crate::eval::{Context, Env};
-use crate::memory::{HASHED, LISTED, MemoryCharge};
-use crate::operator::join::hash::{Table, table};
+use crate::memory::{HASH_ROW_OVERHEAD, LIST_ROW_OVERHEAD, MemoryCharge};
+use crate::operator::join::hash::{JoinTable, table};
 use crate::spill::{RowSorter, SortedRows};
 use quorate_planner::plan::{AggregateCall, AggregateFunction, Expr};
 use quorate_types::Value;
@@ -17,11 +17,11 @@ use quorate_types::error::{Error, Result};
 
 const PURPOSE: &str = "an aggregation";
 /// The lowest bit of the number of a spilled record: set for a group that a leaseholder has made, clear for a row.
-const PARTIAL: u64 = 1;
+const PARTIAL_FLAG: u64 = 1;
 
 /// The calls of an aggregation, and its grouping sets.
 #[derive(Clone, Copy)]
-pub struct Shape<'p> {
+pub struct AggregationShape<'p> {
     pub calls: &'p [AggregateCall],
     /// Empty without GROUPING SETS.
     pub sets: &'p [Vec<usize>],
@@ -31,22 +31,22 @@ pub struct Shape<'p> {
 
 /// An input of one group.
 #[derive(Clone, Copy)]
-pub enum Input<'r> {
+pub enum GroupInput<'r> {
     Row(&'r [Value]),
     /// Count and value of each call, from a leaseholder.
     Partial(&'r [Value]),
 }
 
 /// A group that is being aggregated.
-pub struct Group {
+pub struct GroupState {
     key: Row,
     set: usize,
     states: Vec<Accumulator>,
 }
 
-impl Group {
+impl GroupState {
     /// The key, and the value of each call.
-    pub async fn finish(self, shape: Shape<'_>, context: &mut Context<'_>) -> Result<Row> {
+    pub async fn finish(self, shape: AggregationShape<'_>, context: &mut Context<'_>) -> Result<Row> {
         let mut row = self.key;
         row.reserve_exact(shape.calls.len());
         for (state, call) in self.states.into_iter().zip(shape.calls) {
@@ -68,34 +68,41 @@ fn missing_keys(call: &AggregateCall, set: Option<&Vec<usize>>) -> Value {
 }
 
 /// The groups met so far.
-pub struct Groups {
+pub struct GroupMap {
     /// The groups in order of first appearance.
-    pub list: Vec<Group>,
+    pub list: Vec<GroupState>,
     pub memory: MemoryCharge,
     /// For each grouping set, the indexes of its groups by key.
-    places: Vec<Table<usize>>,
+    places: Vec<JoinTable<usize>>,
     /// The spilled inputs of the groups that did not fit, and their number.
     pub overflow: Option<(Box<RowSorter>, u64)>,
     /// The spilled arguments of DISTINCT calls, keyed first by the indexes of their group and call.
     unseen: Option<Box<RowSorter>>,
 }
 
-impl Groups {
-    pub fn new(shape: Shape<'_>, env: &Env) -> Groups {
+impl GroupMap {
+    pub fn new(shape: AggregationShape<'_>, env: &Env) -> GroupMap {
         let places = (0..shape.sets.len().max(1)).map(|_| table()).collect();
-        Groups { list: Vec::new(), memory: env.reserve(PURPOSE), places, overflow: None, unseen: None }
+        GroupMap { list: Vec::new(), memory: env.reserve(PURPOSE), places, overflow: None, unseen: None }
     }
 
     /// Creates a group, and returns its index.
-    pub fn begin(&mut self, shape: Shape<'_>, key: Row, set: usize) -> Result<usize> {
-        let states = shape.calls.len() * (size_of::<Accumulator>() + LISTED);
-        self.memory.charge(&key, HASHED + 2 * LISTED + size_of_val(&key[..]) + states)?;
-        self.list.push(Group { key, set, states: shape.calls.iter().map(Accumulator::new).collect() });
+    pub fn begin(&mut self, shape: AggregationShape<'_>, key: Row, set: usize) -> Result<usize> {
+        let states = shape.calls.len() * (size_of::<Accumulator>() + LIST_ROW_OVERHEAD);
+        self.memory.charge(&key, HASH_ROW_OVERHEAD + 2 * LIST_ROW_OVERHEAD + size_of_val(&key[..]) + states)?;
+        self.list.push(GroupState { key, set, states: shape.calls.iter().map(Accumulator::new).collect() });
         Ok(self.list.len() - 1)
     }
 
     /// Adds an input to the group of `key` in a grouping set.
-    pub fn add(&mut self, shape: Shape<'_>, key: &[Value], set: usize, input: Input<'_>, env: &Env) -> Result<()> {
+    pub fn add(
+        &mut self,
+        shape: AggregationShape<'_>,
+        key: &[Value],
+        set: usize,
+        input: GroupInput<'_>,
+        env: &Env,
+    ) -> Result<()> {
         if let Some(&place) = self.places[set].get(key) {
             return self.feed(shape, place, input, env);
         }
@@ -106,8 +113,8 @@ impl Groups {
         }
         let (sorter, count) = self.overflow.get_or_insert_with(|| (Box::new(RowSorter::new(env, PURPOSE)), 0));
         let (kind, values) = match input {
-            Input::Row(values) => (0, values),
-            Input::Partial(values) => (PARTIAL, values),
+            GroupInput::Row(values) => (0, values),
+            GroupInput::Partial(values) => (PARTIAL_FLAG, values),
         };
         let set = [Value::Int8(set as i64)];
         *count += 1;
@@ -115,11 +122,11 @@ impl Groups {
     }
 
     /// Adds an input to the group at index `place`.
-    pub fn feed(&mut self, shape: Shape<'_>, place: usize, input: Input<'_>, env: &Env) -> Result<()> {
+    pub fn feed(&mut self, shape: AggregationShape<'_>, place: usize, input: GroupInput<'_>, env: &Env) -> Result<()> {
         let states = &mut self.list[place].states;
         let row = match input {
-            Input::Row(row) => row,
-            Input::Partial(partials) => {
+            GroupInput::Row(row) => row,
+            GroupInput::Partial(partials) => {
                 for (state, [rows, value]) in states.iter_mut().zip(partials.as_chunks().0) {
                     state.merge(rows.as_i64().unwrap_or(0), value, &mut self.memory)?;
                 }
@@ -151,7 +158,7 @@ impl Groups {
         Ok(())
     }
 
-    /// Whether [`Groups::make_room`] has to be called after each input.
+    /// Whether [`GroupMap::make_room`] has to be called after each input.
     pub fn spills(&self) -> bool {
         self.overflow.is_some() || self.unseen.is_some()
     }
@@ -182,9 +189,9 @@ impl Groups {
 }
 
 /// Aggregates the inputs in `overflow`, and returns the groups in order of first appearance.
-pub async fn fold(shape: Shape<'_>, overflow: RowSorter, context: &mut Context<'_>) -> Result<SortedRows> {
+pub async fn fold(shape: AggregationShape<'_>, overflow: RowSorter, context: &mut Context<'_>) -> Result<SortedRows> {
     let (mut sorted, mut finished) = (overflow.finish().await?, RowSorter::new(context.env, PURPOSE));
-    let mut one = Groups::new(shape, context.env);
+    let mut one = GroupMap::new(shape, context.env);
     while let Some(encoded) = sorted.key().map(<[u8]>::to_vec) {
         let mut first = 0;
         while let Some((number, row)) = sorted.take(&encoded).await? {
@@ -194,7 +201,7 @@ pub async fn fold(shape: Shape<'_>, overflow: RowSorter, context: &mut Context<'
                 one.begin(shape, key.to_vec(), *set as usize)?;
                 first = number;
             }
-            let input = if number & PARTIAL == 0 { Input::Row(values) } else { Input::Partial(values) };
+            let input = if number & PARTIAL_FLAG == 0 { GroupInput::Row(values) } else { GroupInput::Partial(values) };
             one.feed(shape, 0, input, context.env)?;
             one.make_room().await?;
         }

@@ -11,50 +11,57 @@ mod groups;
 
 use super::scan::ScanOperator;
 use super::scan::reduced::ScanOutput;
-use super::{BATCH, Operator};
+use super::{BATCH_ROWS, Operator};
 use crate::Row;
 use crate::eval::Context;
 use crate::memory::MemoryCharge;
-use crate::program::{Step, Tree};
+use crate::program::{ProgramNode, ProgramOp};
 use crate::spill::{RowSorter, SortedRows};
-use groups::{Group, Groups, Input, Shape};
+use groups::{AggregationShape, GroupInput, GroupMap, GroupState};
 use quorate_net::runtime::boxed;
 use quorate_planner::plan::Expr;
-use quorate_planner::plan::fragment::Grouping;
+use quorate_planner::plan::fragment::FragmentGrouping;
 use quorate_types::Value;
 use quorate_types::error::Result;
 use quorate_types::interrupt;
 use std::sync::Arc;
 
 /// State of an aggregation.
-pub struct Aggregate {
-    tree: Arc<Tree>,
+pub struct AggregateOperator {
+    tree: Arc<ProgramNode>,
     is_begun: bool,
     /// The groups in memory that have yet to come out.
-    groups: std::vec::IntoIter<Group>,
+    groups: std::vec::IntoIter<GroupState>,
     memory: Option<MemoryCharge>,
     /// The inputs of the other groups, and then these groups.
     overflow: Option<Box<RowSorter>>,
     spilled: Option<SortedRows>,
 }
 
-impl Aggregate {
+impl AggregateOperator {
     /// An operator that has not started.
-    pub fn new(tree: Arc<Tree>) -> Aggregate {
-        Aggregate { tree, is_begun: false, groups: Vec::new().into_iter(), memory: None, overflow: None, spilled: None }
+    pub fn new(tree: Arc<ProgramNode>) -> AggregateOperator {
+        AggregateOperator {
+            tree,
+            is_begun: false,
+            groups: Vec::new().into_iter(),
+            memory: None,
+            overflow: None,
+            spilled: None,
+        }
     }
 
     /// The next groups.
     pub async fn next(&mut self, context: &mut Context<'_>) -> Result<Option<Vec<Row>>> {
-        let Step::Aggregate { groups: keys, aggregates, sets } = &self.tree.step else { return Ok(None) };
-        let shape = Shape { calls: aggregates, sets, width: keys.len() };
+        let ProgramOp::Aggregate { groups: keys, aggregates, sets } = &self.tree.step else { return Ok(None) };
+        let shape = AggregationShape { calls: aggregates, sets, width: keys.len() };
         if !std::mem::replace(&mut self.is_begun, true) {
             let found = gather(&self.tree.inputs[0], keys, shape, context).await?;
             self.overflow = found.overflow.map(|(sorter, _)| sorter);
             (self.groups, self.memory) = (found.list.into_iter(), Some(found.memory));
         }
-        let mut out = Vec::with_capacity(self.groups.len().min(BATCH));
-        while out.len() < BATCH
+        let mut out = Vec::with_capacity(self.groups.len().min(BATCH_ROWS));
+        while out.len() < BATCH_ROWS
             && let Some(group) = self.groups.next()
         {
             out.push(group.finish(shape, context).await?);
@@ -74,8 +81,13 @@ impl Aggregate {
 }
 
 /// Reads all rows of `input` into their groups.
-async fn gather(input: &Arc<Tree>, keys: &[Expr], shape: Shape<'_>, context: &mut Context<'_>) -> Result<Groups> {
-    let (mut source, mut found) = (Source::new(input, shape.sets), Groups::new(shape, context.env));
+async fn gather(
+    input: &Arc<ProgramNode>,
+    keys: &[Expr],
+    shape: AggregationShape<'_>,
+    context: &mut Context<'_>,
+) -> Result<GroupMap> {
+    let (mut source, mut found) = (Source::new(input, shape.sets), GroupMap::new(shape, context.env));
     let all: Vec<usize> = (0..keys.len()).collect();
     let sets = if shape.sets.is_empty() { std::slice::from_ref(&all) } else { shape.sets };
     // A set without keys has one group, even if there are no rows.
@@ -89,9 +101,9 @@ async fn gather(input: &Arc<Tree>, keys: &[Expr], shape: Shape<'_>, context: &mu
         for row in &rows {
             interrupt::turn(1).await?;
             let (key, input) = if is_partial {
-                (row[..keys.len()].to_vec(), Input::Partial(&row[keys.len()..]))
+                (row[..keys.len()].to_vec(), GroupInput::Partial(&row[keys.len()..]))
             } else {
-                (context.env.eval_all(keys, row)?, Input::Row(row))
+                (context.env.eval_all(keys, row)?, GroupInput::Row(row))
             };
             for (at, set) in sets.iter().enumerate() {
                 match only[at] {
@@ -119,16 +131,16 @@ enum Source {
 }
 
 impl Source {
-    fn new(tree: &Arc<Tree>, sets: &[Vec<usize>]) -> Source {
+    fn new(tree: &Arc<ProgramNode>, sets: &[Vec<usize>]) -> Source {
         match tree.step {
-            Step::Scan(..) if sets.is_empty() => {
+            ProgramOp::Scan(..) if sets.is_empty() => {
                 Source::Scan(Box::new(ScanOperator::new(tree.clone())), tree.origin, true)
             }
             _ => Source::Other(Operator::new(tree)),
         }
     }
 
-    async fn next(&mut self, grouping: Grouping<'_>, context: &mut Context<'_>) -> Result<Option<ScanOutput>> {
+    async fn next(&mut self, grouping: FragmentGrouping<'_>, context: &mut Context<'_>) -> Result<Option<ScanOutput>> {
         match self {
             Source::Scan(scan, origin, is_first) => {
                 let entered = context.enter(*origin, std::mem::take(is_first));

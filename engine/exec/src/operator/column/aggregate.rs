@@ -1,16 +1,16 @@
 //! GROUP BY, aggregates and DISTINCT over batches. Groups come out in order of first appearance.
 
 use super::{Chunk, ColumnOperator, batch_rows, fits};
-use crate::column::formula::{Formula, formulas_of, mark_slots, values_of};
-use crate::column::vector::Kind;
-use crate::column::{ColumnBatch, GroupTable, Partials, Vector, Words, all_rows};
+use crate::column::formula::{CompiledExpr, formulas_of, mark_slots, values_of};
+use crate::column::vector::WordKind;
+use crate::column::{ColumnBatch, ColumnVector, GroupTable, PartialAggregates, WordColumn, all_rows};
 use crate::eval::Context;
 use crate::memory::MemoryCharge;
 use crate::operator::aggregate::accumulator::start;
-use crate::program::{Step, Tree};
-use crate::pushdown::Demand;
-use quorate_function::aggregate::State;
-use quorate_planner::plan::fragment::Fold;
+use crate::program::{ProgramNode, ProgramOp};
+use crate::pushdown::ColumnDemand;
+use quorate_function::aggregate::AggregateState;
+use quorate_planner::plan::fragment::FoldKind;
 use quorate_planner::plan::{AggregateCall, AggregateFunction, Expr};
 use quorate_types::error::{Error, Result};
 use quorate_types::numeric::View;
@@ -19,7 +19,7 @@ use std::borrow::Cow;
 use std::ops::Range;
 
 /// State of an aggregation.
-pub(super) struct Aggregate {
+pub(super) struct ColumnarAggregate {
     pub(super) input: ColumnOperator,
     table: GroupTable,
     calls: Vec<Call>,
@@ -30,55 +30,58 @@ pub(super) struct Aggregate {
 
 /// One aggregate call over all groups.
 struct Call {
-    args: Vec<Formula>,
-    filter: Option<Formula>,
+    args: Vec<CompiledExpr>,
+    filter: Option<CompiledExpr>,
     /// DISTINCT: the groups with the arguments that they have had.
     seen: Option<GroupTable>,
     states: States,
 }
 
 enum States {
-    Partial(Partials),
+    Partial(PartialAggregates),
     /// A state for each group, and their bytes.
-    General(Vec<State>, usize),
+    General(Vec<AggregateState>, usize),
 }
 
 /// The keys and the calls of a node. DISTINCT groups by all columns.
-fn grouping(tree: &Tree) -> (Cow<'_, [Expr]>, &[AggregateCall]) {
+fn grouping(tree: &ProgramNode) -> (Cow<'_, [Expr]>, &[AggregateCall]) {
     match &tree.step {
-        Step::Aggregate { groups, aggregates, .. } => (Cow::Borrowed(&groups[..]), &aggregates[..]),
+        ProgramOp::Aggregate { groups, aggregates, .. } => (Cow::Borrowed(&groups[..]), &aggregates[..]),
         _ => (tree.types.iter().enumerate().map(|(slot, ty)| Expr::column(slot, ty.clone())).collect(), &[]),
     }
 }
 
-impl Aggregate {
-    pub(super) fn new(tree: &Tree) -> Aggregate {
+impl ColumnarAggregate {
+    pub(super) fn new(tree: &ProgramNode) -> ColumnarAggregate {
         let (keys, calls) = grouping(tree);
         let mut needed = vec![false; tree.inputs[0].types.len()];
         let read = calls.iter().flat_map(|call| call.args.iter().chain(&call.filter));
         keys.iter().chain(read).for_each(|expr| mark_slots(expr, &mut needed));
         let input = ColumnOperator::for_columns(&tree.inputs[0], needed);
-        Aggregate { input, table: GroupTable::new(keys.len()), calls: Vec::new(), rest: 0..0, _memory: None }
+        ColumnarAggregate { input, table: GroupTable::new(keys.len()), calls: Vec::new(), rest: 0..0, _memory: None }
     }
 
     /// Makes all groups; `false` if they do not fit into memory.
-    pub(super) async fn build(&mut self, tree: &Tree, context: &mut Context<'_>) -> Result<bool> {
+    pub(super) async fn build(&mut self, tree: &ProgramNode, context: &mut Context<'_>) -> Result<bool> {
         let (keys, calls) = grouping(tree);
         let (formulas, mut memory) = (formulas_of(&keys, context), context.reserve("an aggregation"));
         self.calls = calls.iter().map(|call| Call::new(call, context)).collect();
-        if keys.is_empty() && matches!(tree.step, Step::Aggregate { .. }) {
+        if keys.is_empty() && matches!(tree.step, ProgramOp::Aggregate { .. }) {
             // Without keys there is one group, even if there are no rows.
             self.groups_of(&[], 1, calls);
         }
-        while let Some(chunk) = self.input.next(Demand::Groups((&keys[..], calls)), context).await? {
+        while let Some(chunk) = self.input.next(ColumnDemand::Groups((&keys[..], calls)), context).await? {
             if let Chunk::Groups(partial) = &chunk {
                 self.merge(partial, keys.len(), calls)?;
             } else {
                 let batch = self.input.batch_of(chunk);
                 let rows = all_rows(batch.count);
                 let values = values_of(&formulas, &keys, &batch, &rows, context).await?;
-                let groups =
-                    self.groups_of(&values.iter().map(AsRef::as_ref).collect::<Vec<&Vector>>(), batch.count, calls);
+                let groups = self.groups_of(
+                    &values.iter().map(AsRef::as_ref).collect::<Vec<&ColumnVector>>(),
+                    batch.count,
+                    calls,
+                );
                 for (state, call) in self.calls.iter_mut().zip(calls) {
                     if !state.add(call, &batch, &groups, context).await? {
                         return Ok(false);
@@ -96,7 +99,7 @@ impl Aggregate {
     }
 
     /// The group of each of `count` rows; new groups are started.
-    fn groups_of(&mut self, keys: &[&Vector], count: usize, calls: &[AggregateCall]) -> Vec<u32> {
+    fn groups_of(&mut self, keys: &[&ColumnVector], count: usize, calls: &[AggregateCall]) -> Vec<u32> {
         let groups = self.table.insert(keys, count);
         self.calls.iter_mut().zip(calls).for_each(|(state, call)| state.states.resize(self.table.count(), call));
         groups
@@ -114,19 +117,24 @@ impl Aggregate {
         Ok(())
     }
 
-    pub(super) fn next(&mut self, tree: &Tree, needed: &[bool], context: &Context<'_>) -> Result<Option<ColumnBatch>> {
+    pub(super) fn next(
+        &mut self,
+        tree: &ProgramNode,
+        needed: &[bool],
+        context: &Context<'_>,
+    ) -> Result<Option<ColumnBatch>> {
         let groups: Vec<u32> = self.rest.by_ref().take(batch_rows(context)).map(|group| group as u32).collect();
         if groups.is_empty() {
             return Ok(None);
         }
-        let key = |(key, is_needed): (&Vector, &bool)| match is_needed {
+        let key = |(key, is_needed): (&ColumnVector, &bool)| match is_needed {
             true => key.gather(&groups),
-            false => Vector::nulls(groups.len()),
+            false => ColumnVector::nulls(groups.len()),
         };
-        let mut columns: Vec<Vector> = self.table.keys().iter().zip(needed).map(key).collect();
+        let mut columns: Vec<ColumnVector> = self.table.keys().iter().zip(needed).map(key).collect();
         for (state, call) in self.calls.iter().zip(grouping(tree).1) {
             let values = groups.iter().map(|group| state.states.finish(*group as usize, call, &context.env.types));
-            columns.push(values.collect::<Result<Vector>>()?);
+            columns.push(values.collect::<Result<ColumnVector>>()?);
         }
         Ok(Some(ColumnBatch { count: groups.len(), columns }))
     }
@@ -136,9 +144,10 @@ impl Call {
     fn new(call: &AggregateCall, context: &Context<'_>) -> Call {
         Call {
             args: formulas_of(&call.args, context),
-            filter: call.filter.as_ref().map(|filter| Formula::new(filter, context)),
+            filter: call.filter.as_ref().map(|filter| CompiledExpr::new(filter, context)),
             seen: call.distinct.then(|| GroupTable::new(1 + call.args.len())),
-            states: Fold::of(call).map_or(States::General(Vec::new(), 0), |fold| States::Partial(Partials::new(fold))),
+            states: FoldKind::of(call)
+                .map_or(States::General(Vec::new(), 0), |fold| States::Partial(PartialAggregates::new(fold))),
         }
     }
 
@@ -197,9 +206,10 @@ fn picked(groups: &[u32], rows: &[u32]) -> Cow<'static, [u32]> {
 }
 
 /// The rows whose arguments their group has not had before.
-fn unseen(seen: &mut GroupTable, groups: &[u32], args: &[Cow<'_, Vector>]) -> Vec<u32> {
-    let group = Vector::Words(Words::new(Kind::Int8, groups.iter().map(|group| i64::from(*group)).collect()));
-    let keys: Vec<&Vector> = std::iter::once(&group).chain(args.iter().map(|arg| &**arg)).collect();
+fn unseen(seen: &mut GroupTable, groups: &[u32], args: &[Cow<'_, ColumnVector>]) -> Vec<u32> {
+    let group =
+        ColumnVector::Words(WordColumn::new(WordKind::Int8, groups.iter().map(|group| i64::from(*group)).collect()));
+    let keys: Vec<&ColumnVector> = std::iter::once(&group).chain(args.iter().map(|arg| &**arg)).collect();
     let (mut next, mut rows) = (seen.count() as u32, Vec::new());
     for (row, number) in (0..).zip(seen.insert(&keys, groups.len())) {
         if number == next {
@@ -217,7 +227,7 @@ impl States {
             States::General(states, bytes) => {
                 for _ in states.len()..groups {
                     let state = start(call);
-                    *bytes += state.size() + 2 * size_of::<State>();
+                    *bytes += state.size() + 2 * size_of::<AggregateState>();
                     states.push(state);
                 }
             }

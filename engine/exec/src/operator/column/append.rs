@@ -7,8 +7,8 @@ use super::rowwise::is_about_data;
 use super::{Chunk, ColumnOperator};
 use crate::column::KeyFilter;
 use crate::eval::Context;
-use crate::program::{Step, Tree};
-use crate::pushdown::Demand;
+use crate::program::{ProgramNode, ProgramOp};
+use crate::pushdown::ColumnDemand;
 use quorate_types::error::{Error, Result};
 use std::collections::VecDeque;
 use std::ops::Range;
@@ -19,7 +19,7 @@ const MAX_EARLY: usize = 128;
 
 /// State of an append or a gate. An input's operator is made when its turn comes, or when it starts early.
 #[derive(Default)]
-pub(super) struct Append {
+pub(super) struct ColumnarAppend {
     /// The first is being read.
     open: VecDeque<ColumnOperator>,
     /// The places of the inputs that are still to be opened, from the first call on.
@@ -33,12 +33,12 @@ pub(super) struct Append {
     pub(super) expected: Option<usize>,
 }
 
-impl Append {
+impl ColumnarAppend {
     pub(super) async fn next(
         &mut self,
-        tree: &Tree,
+        tree: &ProgramNode,
         needed: &[bool],
-        demand: Demand<'_>,
+        demand: ColumnDemand<'_>,
         context: &mut Context<'_>,
     ) -> Result<Option<Chunk>> {
         if let Some(error) = self.failed.take() {
@@ -60,7 +60,7 @@ impl Append {
     }
 
     /// The number of inputs that should be at work.
-    fn early_inputs(&self, tree: &Tree, context: &Context<'_>) -> usize {
+    fn early_inputs(&self, tree: &ProgramNode, context: &Context<'_>) -> usize {
         // The runs of a subquery share their reads in another way.
         let is_read_once = context.env.outer.is_empty() && context.env.batching.is_none();
         if tree.inputs.len() > 1 && self.expected.is_none() && is_read_once {
@@ -74,8 +74,8 @@ impl Append {
     pub(super) async fn start_early(
         &mut self,
         count: usize,
-        node: (&Tree, &[bool]),
-        demand: Demand<'_>,
+        node: (&ProgramNode, &[bool]),
+        demand: ColumnDemand<'_>,
         context: &mut Context<'_>,
     ) -> Result<()> {
         match self.open(count, node, context).await {
@@ -89,10 +89,15 @@ impl Append {
     }
 
     /// Makes the operators of further inputs, until `count` are open.
-    async fn open(&mut self, count: usize, (tree, needed): (&Tree, &[bool]), context: &mut Context<'_>) -> Result<()> {
+    async fn open(
+        &mut self,
+        count: usize,
+        (tree, needed): (&ProgramNode, &[bool]),
+        context: &mut Context<'_>,
+    ) -> Result<()> {
         let waiting = match (&mut self.waiting, &tree.step) {
             (Some(waiting), _) => waiting,
-            (none, Step::Append(Some(selector))) => {
+            (none, ProgramOp::Append(Some(selector))) => {
                 none.insert(selector.inputs_for(&context.evaluate(&selector.key, &[]).await?))
             }
             (none, _) => none.insert(0..tree.inputs.len()),
@@ -100,7 +105,7 @@ impl Append {
         while self.open.len() < count
             && let Some(input) = waiting.next().map(|place| &tree.inputs[place])
         {
-            if let Step::Gate(condition) = &tree.step
+            if let ProgramOp::Gate(condition) = &tree.step
                 && !context.holds(condition, &[]).await?
             {
                 continue;

@@ -9,32 +9,32 @@
 //! to be far shorter: semi, anti and outer joins cannot choose which side is hashed.
 
 use super::{ColumnOperator, batch_rows, fits, key_slot};
-use crate::column::formula::{Formula, formulas_of, mark_slots, values_of};
+use crate::column::formula::{CompiledExpr, formulas_of, mark_slots, values_of};
 use crate::column::vector::NO_ROW;
-use crate::column::{ColumnBatch, GroupTable, KeyFilter, Vector, all_rows};
+use crate::column::{ColumnBatch, ColumnVector, GroupTable, KeyFilter, all_rows};
 use crate::eval::Context;
 use crate::memory::MemoryCharge;
-use crate::program::{Step, Tree};
+use crate::program::{ProgramNode, ProgramOp};
 use quorate_planner::plan::{Expr, JoinKind};
 use quorate_types::error::Result;
 use quorate_types::interrupt;
 use std::collections::VecDeque;
 
 /// Overhead of a right row in bytes: its links in the chains, and whether it has a match.
-const CHAINED: usize = 2 * size_of::<u32>() + 1;
+const BUILD_ROW_OVERHEAD: usize = 2 * size_of::<u32>() + 1;
 /// The left side is read first if the right one is expected to have this many times its rows.
 const FAR_LONGER: f64 = 4.0;
 /// Left rows that are read ahead at most.
-const MOST_AHEAD: usize = 1 << 17;
+const MAX_AHEAD: usize = 1 << 17;
 
 /// State of a hash join.
-pub(super) struct Join {
+pub(super) struct ColumnarHashJoin {
     pub(super) left: ColumnOperator,
     right: ColumnOperator,
     /// Left rows that were read before the right side.
     ahead: VecDeque<ColumnBatch>,
-    left_keys: Vec<Formula>,
-    filter: Option<Formula>,
+    left_keys: Vec<CompiledExpr>,
+    filter: Option<CompiledExpr>,
     /// The slots of a pair that the filter reads.
     filter_reads: Vec<bool>,
     hashed: Hashed,
@@ -75,10 +75,10 @@ struct Plan<'t> {
 }
 
 impl Plan<'_> {
-    fn of(tree: &Tree) -> Plan<'_> {
+    fn of(tree: &ProgramNode) -> Plan<'_> {
         let left_width = tree.inputs[0].types.len();
         match &tree.step {
-            Step::HashJoin { kind, left_keys, right_keys, filter, .. } => {
+            ProgramOp::HashJoin { kind, left_keys, right_keys, filter, .. } => {
                 Plan { kind: *kind, left_keys, right_keys, filter: filter.as_ref(), left_width }
             }
             _ => Plan { kind: JoinKind::Inner, left_keys: &[], right_keys: &[], filter: None, left_width },
@@ -96,8 +96,8 @@ impl Plan<'_> {
     }
 }
 
-impl Join {
-    pub(super) fn new(tree: &Tree, needed: &[bool]) -> Join {
+impl ColumnarHashJoin {
+    pub(super) fn new(tree: &ProgramNode, needed: &[bool]) -> ColumnarHashJoin {
         let plan = Plan::of(tree);
         let mut filter_reads = vec![false; plan.left_width + tree.inputs[1].types.len()];
         plan.filter.iter().for_each(|filter| mark_slots(filter, &mut filter_reads));
@@ -107,7 +107,7 @@ impl Join {
         plan.left_keys.iter().for_each(|key| mark_slots(key, &mut left));
         plan.right_keys.iter().for_each(|key| mark_slots(key, &mut right));
         let (rows, table) = (ColumnBatch::empty(right.len()), GroupTable::new(plan.right_keys.len()));
-        Join {
+        ColumnarHashJoin {
             left: ColumnOperator::for_columns(&tree.inputs[0], left),
             right: ColumnOperator::for_columns(&tree.inputs[1], right),
             ahead: VecDeque::new(),
@@ -122,7 +122,7 @@ impl Join {
     }
 
     /// The input and slot that an output slot comes from, if dropping that input's rows only drops their pairs.
-    pub(super) fn side_of(&mut self, tree: &Tree, slot: usize) -> Option<(&mut ColumnOperator, usize)> {
+    pub(super) fn side_of(&mut self, tree: &ProgramNode, slot: usize) -> Option<(&mut ColumnOperator, usize)> {
         let plan = Plan::of(tree);
         match slot.checked_sub(plan.left_width) {
             None => (!plan.keeps_right()).then_some((&mut self.left, slot)),
@@ -131,7 +131,7 @@ impl Join {
     }
 
     /// Hashes the right side; `false` if it does not fit into memory.
-    pub(super) async fn build(&mut self, tree: &Tree, context: &mut Context<'_>) -> Result<bool> {
+    pub(super) async fn build(&mut self, tree: &ProgramNode, context: &mut Context<'_>) -> Result<bool> {
         let plan = Plan::of(tree);
         let (formulas, mut memory) = (formulas_of(plan.right_keys, context), context.reserve("a hash join"));
         self.left_keys = formulas_of(plan.left_keys, context);
@@ -143,10 +143,10 @@ impl Join {
         while let Some(batch) = self.right.next_batch(context).await? {
             let rows = all_rows(batch.count);
             let keys = values_of(&formulas, plan.right_keys, &batch, &rows, context).await?;
-            let keys: Vec<&Vector> = keys.iter().map(AsRef::as_ref).collect();
+            let keys: Vec<&ColumnVector> = keys.iter().map(AsRef::as_ref).collect();
             hashed.following.extend(hashed.table.insert(&keys, batch.count));
             hashed.rows.extend_from(&batch, &rows);
-            bytes += batch.size() + CHAINED * batch.count;
+            bytes += batch.size() + BUILD_ROW_OVERHEAD * batch.count;
             if !fits(&mut memory, bytes + hashed.table.size(), hashed.rows.count) {
                 return Ok(false);
             }
@@ -156,14 +156,14 @@ impl Join {
         if !plan.keeps_left() {
             restrict_by(&mut self.left, plan.left_keys, hashed.table.keys());
         }
-        self.filter = plan.filter.map(|filter| Formula::new(filter, context));
+        self.filter = plan.filter.map(|filter| CompiledExpr::new(filter, context));
         self._memory = Some(memory);
         Ok(true)
     }
 
     pub(super) async fn next(
         &mut self,
-        tree: &Tree,
+        tree: &ProgramNode,
         needed: &[bool],
         context: &mut Context<'_>,
     ) -> Result<Option<ColumnBatch>> {
@@ -197,14 +197,14 @@ impl Join {
         memory: &mut MemoryCharge,
         context: &mut Context<'_>,
     ) -> Result<()> {
-        let (mut keys, mut count, mut bytes) = (vec![Vector::default(); plan.left_keys.len()], 0, 0);
+        let (mut keys, mut count, mut bytes) = (vec![ColumnVector::default(); plan.left_keys.len()], 0, 0);
         while let Some(batch) = self.left.next_batch(context).await? {
             let rows = all_rows(batch.count);
             let values = values_of(&self.left_keys, plan.left_keys, &batch, &rows, context).await?;
             keys.iter_mut().zip(values).for_each(|(all, values)| all.extend_from(&values, &rows));
             (count, bytes) = (count + batch.count, bytes + 2 * batch.size());
             self.ahead.push_back(batch);
-            if !fits(memory, bytes, count) || count > MOST_AHEAD || bytes > memory.share() / 4 {
+            if !fits(memory, bytes, count) || count > MAX_AHEAD || bytes > memory.share() / 4 {
                 return Ok(());
             }
         }
@@ -224,7 +224,7 @@ impl Join {
         };
         let keys = values_of(&self.left_keys, plan.left_keys, &rows, &all_rows(rows.count), context).await?;
         let mut candidates =
-            self.hashed.table.find(&keys.iter().map(AsRef::as_ref).collect::<Vec<&Vector>>(), rows.count);
+            self.hashed.table.find(&keys.iter().map(AsRef::as_ref).collect::<Vec<&ColumnVector>>(), rows.count);
         for candidate in &mut candidates {
             *candidate = self.hashed.first.get(*candidate as usize).copied().unwrap_or(NO_ROW);
         }
@@ -305,7 +305,7 @@ impl Join {
 }
 
 /// Lets `side` leave out rows whose `keys` are not among the `values` of the other side.
-fn restrict_by(side: &mut ColumnOperator, keys: &[Expr], values: &[Vector]) {
+fn restrict_by(side: &mut ColumnOperator, keys: &[Expr], values: &[ColumnVector]) {
     for (key, values) in keys.iter().zip(values) {
         if let Some(slot) = key_slot(key)
             && let Some(filter) = KeyFilter::of(values)

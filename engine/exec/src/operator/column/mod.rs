@@ -21,15 +21,15 @@ mod scan;
 mod sort;
 mod suitability;
 
-pub use suitability::Suitability;
+pub use suitability::ColumnarSuitability;
 
 use crate::Row;
 use crate::column::{ColumnBatch, KeyFilter};
 use crate::eval::Context;
 use crate::memory::MemoryCharge;
 use crate::operator::Operator;
-use crate::program::{Step, Tree};
-use crate::pushdown::Demand;
+use crate::program::{ProgramNode, ProgramOp};
+use crate::pushdown::ColumnDemand;
 use futures::future::BoxFuture;
 use quorate_net::runtime::boxed;
 use quorate_planner::plan::Expr;
@@ -41,13 +41,13 @@ use std::sync::Arc;
 use std::task::Poll;
 
 /// Rows that one operator may keep, since it numbers them in 32 bits.
-const MOST_KEPT_ROWS: usize = 1 << 30;
+const MAX_KEPT_ROWS: usize = 1 << 30;
 
 /// A non-empty batch of an operator's output.
 enum Chunk {
     Rows(Vec<Row>),
     Columns(ColumnBatch),
-    /// Groups that leaseholders have made for [`Demand::Groups`]: the keys, then count and value of each aggregate.
+    /// Groups that leaseholders have made for [`ColumnDemand::Groups`]: the keys, then count and value of each aggregate.
     Groups(ColumnBatch),
 }
 
@@ -63,7 +63,7 @@ impl Chunk {
 /// An operator with its inputs.
 #[derive(quorate_derive::SendSync)]
 pub struct ColumnOperator {
-    tree: Arc<Tree>,
+    tree: Arc<ProgramNode>,
     needed: Vec<bool>,
     state: State,
     is_prepared: bool,
@@ -73,11 +73,11 @@ pub struct ColumnOperator {
 
 enum State {
     Scan(Box<scan::ColumnScan>),
-    Rowwise(Box<rowwise::Rowwise>),
-    Append(Box<append::Append>),
-    Join(Box<join::Join>),
-    Aggregate(Box<aggregate::Aggregate>),
-    Sort(Box<sort::Sort>),
+    Rowwise(Box<rowwise::ColumnarProjection>),
+    Append(Box<append::ColumnarAppend>),
+    Join(Box<join::ColumnarHashJoin>),
+    Aggregate(Box<aggregate::ColumnarAggregate>),
+    Sort(Box<sort::ColumnarSort>),
     Rows(Operator),
     /// The operator has returned its last rows, and holds no memory.
     Done,
@@ -93,19 +93,23 @@ impl Drop for ColumnOperator {
 
 impl ColumnOperator {
     /// The operator of a tree whose consumer takes rows.
-    pub fn new(tree: &Arc<Tree>) -> ColumnOperator {
+    pub fn new(tree: &Arc<ProgramNode>) -> ColumnOperator {
         ColumnOperator::for_columns(tree, vec![true; tree.types.len()])
     }
 
-    fn for_columns(tree: &Arc<Tree>, needed: Vec<bool>) -> ColumnOperator {
+    fn for_columns(tree: &Arc<ProgramNode>, needed: Vec<bool>) -> ColumnOperator {
         let state = stack::deeper(|| match &tree.step {
             _ if !tree.suitability.runs_in_columns() => State::Rows(Operator::by_rows(tree)),
-            Step::Scan(..) => State::Scan(Box::new(scan::ColumnScan::new(tree))),
-            Step::Filter(_) | Step::Project(_) => State::Rowwise(Box::new(rowwise::Rowwise::new(tree, &needed))),
-            Step::Append(_) | Step::Gate(_) => State::Append(Box::default()),
-            Step::HashJoin { .. } => State::Join(Box::new(join::Join::new(tree, &needed))),
-            Step::Sort(..) => State::Sort(Box::new(sort::Sort::new(tree, &needed))),
-            Step::Aggregate { .. } | Step::Distinct(_) => State::Aggregate(Box::new(aggregate::Aggregate::new(tree))),
+            ProgramOp::Scan(..) => State::Scan(Box::new(scan::ColumnScan::new(tree))),
+            ProgramOp::Filter(_) | ProgramOp::Project(_) => {
+                State::Rowwise(Box::new(rowwise::ColumnarProjection::new(tree, &needed)))
+            }
+            ProgramOp::Append(_) | ProgramOp::Gate(_) => State::Append(Box::default()),
+            ProgramOp::HashJoin { .. } => State::Join(Box::new(join::ColumnarHashJoin::new(tree, &needed))),
+            ProgramOp::Sort(..) => State::Sort(Box::new(sort::ColumnarSort::new(tree, &needed))),
+            ProgramOp::Aggregate { .. } | ProgramOp::Distinct(_) => {
+                State::Aggregate(Box::new(aggregate::ColumnarAggregate::new(tree)))
+            }
             _ => State::Rows(Operator::by_rows(tree)),
         });
         let is_prepared = matches!(state, State::Rows(_));
@@ -121,7 +125,7 @@ impl ColumnOperator {
             State::Join(join) => join.left.expect(rows),
             State::Rows(operator) => operator.expect(rows),
             // The row operator returns each distinct row as soon as it sees it.
-            State::Aggregate(_) if matches!(self.tree.step, Step::Distinct(_)) => {
+            State::Aggregate(_) if matches!(self.tree.step, ProgramOp::Distinct(_)) => {
                 (self.state, self.is_prepared) = (State::Rows(Operator::by_rows(&self.tree)), true);
             }
             State::Aggregate(_) | State::Sort(_) | State::Done => {}
@@ -130,7 +134,7 @@ impl ColumnOperator {
 
     /// The next rows; `None` at the end.
     pub async fn next_rows(&mut self, context: &mut Context<'_>) -> Result<Option<Vec<Row>>> {
-        Ok(self.advance(Demand::Rows, context).await?.map(|chunk| match chunk {
+        Ok(self.advance(ColumnDemand::Rows, context).await?.map(|chunk| match chunk {
             Chunk::Rows(rows) => rows,
             Chunk::Columns(batch) | Chunk::Groups(batch) => batch.to_rows(),
         }))
@@ -138,7 +142,7 @@ impl ColumnOperator {
 
     /// The next chunk for another column operator, which passes the same `demand` each time. The demand is meant for a
     /// scan.
-    fn next<'s>(&'s mut self, demand: Demand<'s>, context: &'s mut Context<'_>) -> Deeper<'s> {
+    fn next<'s>(&'s mut self, demand: ColumnDemand<'s>, context: &'s mut Context<'_>) -> Deeper<'s> {
         Deeper(Some(boxed(|| async move {
             let entered = context.enter(self.tree.origin, !std::mem::replace(&mut self.is_begun, true));
             let chunk = self.advance(demand, context).await;
@@ -150,7 +154,7 @@ impl ColumnOperator {
     }
 
     /// Lets other nodes begin with the first scan below this operator, which will be read to its end with this `demand`. Gives no chunk.
-    fn start_early<'s>(&'s mut self, demand: Demand<'s>, context: &'s mut Context<'_>) -> Deeper<'s> {
+    fn start_early<'s>(&'s mut self, demand: ColumnDemand<'s>, context: &'s mut Context<'_>) -> Deeper<'s> {
         Deeper(Some(boxed(|| async move {
             let (tree, needed) = (&*self.tree, &self.needed[..]);
             match &mut self.state {
@@ -165,7 +169,7 @@ impl ColumnOperator {
 
     /// The next rows as columns.
     async fn next_batch(&mut self, context: &mut Context<'_>) -> Result<Option<ColumnBatch>> {
-        let chunk = self.next(Demand::Rows, context).await?;
+        let chunk = self.next(ColumnDemand::Rows, context).await?;
         Ok(chunk.map(|chunk| self.batch_of(chunk)))
     }
 
@@ -176,7 +180,7 @@ impl ColumnOperator {
         }
     }
 
-    async fn advance(&mut self, demand: Demand<'_>, context: &mut Context<'_>) -> Result<Option<Chunk>> {
+    async fn advance(&mut self, demand: ColumnDemand<'_>, context: &mut Context<'_>) -> Result<Option<Chunk>> {
         if !std::mem::replace(&mut self.is_prepared, true) && !boxed(|| self.prepare(context)).await? {
             self.state = State::Rows(Operator::by_rows(&self.tree));
         }
@@ -233,9 +237,11 @@ impl ColumnOperator {
         let below = match (&mut self.state, &tree.step) {
             (State::Scan(scan), _) => return scan.restrict(slot, filter),
             (State::Append(append), _) => return append.key_filters.push((slot, filter)),
-            (State::Rowwise(rowwise), Step::Project(exprs)) => (&mut rowwise.input, exprs.get(slot).and_then(key_slot)),
+            (State::Rowwise(rowwise), ProgramOp::Project(exprs)) => {
+                (&mut rowwise.input, exprs.get(slot).and_then(key_slot))
+            }
             (State::Rowwise(rowwise), _) => (&mut rowwise.input, Some(slot)),
-            (State::Aggregate(aggregate), Step::Aggregate { groups, .. }) => {
+            (State::Aggregate(aggregate), ProgramOp::Aggregate { groups, .. }) => {
                 (&mut aggregate.input, groups.get(slot).and_then(key_slot))
             }
             (State::Join(join), _) => match join.side_of(tree, slot) {
@@ -266,12 +272,12 @@ fn batch_rows(context: &Context<'_>) -> usize {
 
 /// Raises a charge to `bytes` of vectors, which grow by doubling, for `rows` rows. `false` if they may not be kept.
 fn fits(memory: &mut MemoryCharge, bytes: usize, rows: usize) -> bool {
-    rows <= MOST_KEPT_ROWS
+    rows <= MAX_KEPT_ROWS
         && memory.grow((bytes + bytes / 4).saturating_sub(memory.bytes())).is_ok()
         && !memory.must_spill()
 }
 
-/// The future of an input's next chunk, polled with enough stack for one more operator, like `Pull` for rows.
+/// The future of an input's next chunk, polled with enough stack for one more operator, like `NextRows` for rows.
 struct Deeper<'s>(Option<BoxFuture<'s, Result<Option<Chunk>>>>);
 
 impl Future for Deeper<'_> {

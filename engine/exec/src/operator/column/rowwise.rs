@@ -4,28 +4,28 @@
 
 use super::{Chunk, ColumnOperator};
 use crate::Row;
-use crate::column::formula::{Formula, formulas_of, mark_slots};
-use crate::column::{ColumnBatch, Vector, all_rows};
+use crate::column::formula::{CompiledExpr, formulas_of, mark_slots};
+use crate::column::{ColumnBatch, ColumnVector, all_rows};
 use crate::eval::Context;
-use crate::program::{Step, Tree};
-use crate::pushdown::Demand;
+use crate::program::{ProgramNode, ProgramOp};
+use crate::pushdown::ColumnDemand;
 use quorate_planner::plan::Expr;
 use quorate_types::error::{Error, Result};
 
 /// State of a filter or projection.
-pub(super) struct Rowwise {
+pub(super) struct ColumnarProjection {
     pub(super) input: ColumnOperator,
     /// Made for the first batch.
-    formulas: Option<Vec<Formula>>,
+    formulas: Option<Vec<CompiledExpr>>,
     /// The error of the row after those returned last.
     failed: Option<Error>,
 }
 
 /// The expressions of a node, and whether it is a filter.
-fn parts(tree: &Tree) -> (&[Expr], bool) {
+fn parts(tree: &ProgramNode) -> (&[Expr], bool) {
     match &tree.step {
-        Step::Filter(condition) => (std::slice::from_ref(condition), true),
-        Step::Project(exprs) => (&exprs[..], false),
+        ProgramOp::Filter(condition) => (std::slice::from_ref(condition), true),
+        ProgramOp::Project(exprs) => (&exprs[..], false),
         _ => (&[], false),
     }
 }
@@ -36,22 +36,24 @@ fn is_skipped(expr: &Expr, is_needed: bool) -> bool {
 }
 
 /// The first rows of a projection are made of as many rows of its input, and its distinct rows are the groups of that by its expressions.
-fn demand_below<'t>(tree: &'t Tree, demand: Demand<'t>) -> Demand<'t> {
-    if let (Step::Project(exprs), Demand::First(keys, limit, None)) = (&tree.step, demand) {
-        return Demand::First(keys, limit, Some(exprs));
+fn demand_below<'t>(tree: &'t ProgramNode, demand: ColumnDemand<'t>) -> ColumnDemand<'t> {
+    if let (ProgramOp::Project(exprs), ColumnDemand::First(keys, limit, None)) = (&tree.step, demand) {
+        return ColumnDemand::First(keys, limit, Some(exprs));
     }
-    let (Step::Project(exprs), Demand::Groups((keys, []))) = (&tree.step, demand) else { return Demand::Rows };
+    let (ProgramOp::Project(exprs), ColumnDemand::Groups((keys, []))) = (&tree.step, demand) else {
+        return ColumnDemand::Rows;
+    };
     let is_column = |(place, key): (usize, &Expr)| matches!(key, Expr::Column { slot, .. } if *slot == place);
     let is_distinct = keys.len() == exprs.len() && keys.iter().enumerate().all(is_column);
-    if is_distinct { Demand::Groups((&exprs[..], &[])) } else { Demand::Rows }
+    if is_distinct { ColumnDemand::Groups((&exprs[..], &[])) } else { ColumnDemand::Rows }
 }
 
 pub(super) fn is_about_data(error: &Error) -> bool {
     error.sqlstate().is_some_and(|state| state.as_str().starts_with("22"))
 }
 
-impl Rowwise {
-    pub(super) fn new(tree: &Tree, needed: &[bool]) -> Rowwise {
+impl ColumnarProjection {
+    pub(super) fn new(tree: &ProgramNode, needed: &[bool]) -> ColumnarProjection {
         let (exprs, is_filter) = parts(tree);
         let mut below = if is_filter { needed.to_vec() } else { vec![false; tree.inputs[0].types.len()] };
         for (slot, expr) in exprs.iter().enumerate() {
@@ -59,14 +61,14 @@ impl Rowwise {
                 mark_slots(expr, &mut below);
             }
         }
-        Rowwise { input: ColumnOperator::for_columns(&tree.inputs[0], below), formulas: None, failed: None }
+        ColumnarProjection { input: ColumnOperator::for_columns(&tree.inputs[0], below), formulas: None, failed: None }
     }
 
     /// See `ColumnOperator::start_early`.
     pub(super) async fn start_early(
         &mut self,
-        tree: &Tree,
-        demand: Demand<'_>,
+        tree: &ProgramNode,
+        demand: ColumnDemand<'_>,
         context: &mut Context<'_>,
     ) -> Result<()> {
         self.input.start_early(demand_below(tree, demand), context).await.map(drop)
@@ -74,9 +76,9 @@ impl Rowwise {
 
     pub(super) async fn next(
         &mut self,
-        tree: &Tree,
+        tree: &ProgramNode,
         needed: &[bool],
-        demand: Demand<'_>,
+        demand: ColumnDemand<'_>,
         context: &mut Context<'_>,
     ) -> Result<Option<Chunk>> {
         let below = demand_below(tree, demand);
@@ -108,7 +110,7 @@ impl Rowwise {
 
     async fn of_batch(
         &mut self,
-        tree: &Tree,
+        tree: &ProgramNode,
         batch: &ColumnBatch,
         needed: &[bool],
         context: &mut Context<'_>,
@@ -122,7 +124,7 @@ impl Rowwise {
         let mut columns = Vec::with_capacity(exprs.len());
         for (slot, expr) in exprs.iter().enumerate() {
             columns.push(match is_skipped(expr, needed[slot]) {
-                true => Vector::nulls(batch.count),
+                true => ColumnVector::nulls(batch.count),
                 false => formulas[slot].values(expr, batch, &rows, context).await?.into_owned(),
             });
         }
@@ -130,7 +132,7 @@ impl Rowwise {
     }
 }
 
-async fn of_rows(tree: &Tree, rows: Vec<Row>, out: &mut Vec<Row>, context: &mut Context<'_>) -> Result<()> {
+async fn of_rows(tree: &ProgramNode, rows: Vec<Row>, out: &mut Vec<Row>, context: &mut Context<'_>) -> Result<()> {
     let (exprs, is_filter) = parts(tree);
     let mut memory = context.reserve("computed values");
     for row in rows {

@@ -2,18 +2,18 @@
 //! leaseholders; where they decline, the row operator reads on, and finds the error if there is one.
 
 use super::{Chunk, batch_rows};
-use crate::column::formula::Formula;
+use crate::column::formula::CompiledExpr;
 use crate::column::{ColumnBatch, KeyFilter, all_rows};
 use crate::eval::Context;
 use crate::keys::ScanLayout;
-use crate::operator::{Evaluation, ScanOperator, next_piece};
-use crate::program::{Step, Tree};
-use crate::pushdown::{ColumnProgram, Demand, Wanted, conjuncts};
+use crate::operator::{EvaluationSite, ScanOperator, next_piece};
+use crate::program::{ProgramNode, ProgramOp};
+use crate::pushdown::{ColumnDemand, ColumnProgram, ScanUsage, conjuncts};
 use crate::settings::BATCH_ROWS;
 use quorate_net::runtime::boxed;
 use quorate_planner::plan::Scan;
 use quorate_storage::Span;
-use quorate_txn::transaction::{Reduced, ReducedScan};
+use quorate_txn::transaction::{ReducedScan, ReducedStep};
 use quorate_types::error::Result;
 use std::collections::VecDeque;
 use std::sync::Arc;
@@ -30,14 +30,14 @@ pub(super) struct ColumnScan {
     /// Made when the first long span is met.
     program: Option<ColumnProgram>,
     /// The conditions that the program leaves to the gateway, by their positions in the filter.
-    residual: Vec<(usize, Formula)>,
+    residual: Vec<(usize, CompiledExpr)>,
     pieces: Option<ReducedScan>,
     /// The batches of the last piece.
     ready: VecDeque<ColumnBatch>,
 }
 
 impl ColumnScan {
-    pub(super) fn new(tree: &Arc<Tree>) -> ColumnScan {
+    pub(super) fn new(tree: &Arc<ProgramNode>) -> ColumnScan {
         ColumnScan {
             rows: ScanOperator::new(tree.clone()),
             is_started: false,
@@ -64,17 +64,17 @@ impl ColumnScan {
     /// Sends a scan of a whole index to its leaseholders before its turn has come. Each further call starts more ranges, if it can.
     pub(super) async fn start_early(
         &mut self,
-        tree: &Tree,
+        tree: &ProgramNode,
         needed: &[bool],
-        demand: Demand<'_>,
+        demand: ColumnDemand<'_>,
         context: &mut Context<'_>,
     ) -> Result<()> {
-        let Step::Scan(scan, _) = &tree.step else { return Ok(()) };
+        let ProgramOp::Scan(scan, _) = &tree.step else { return Ok(()) };
         // Between regions, the first page of rows may come from a replica nearby.
-        let is_for_leaders = matches!(demand, Demand::Groups(_)) || !context.client.is_spread();
+        let is_for_leaders = matches!(demand, ColumnDemand::Groups(_)) || !context.client.is_spread();
         if scan.is_whole() && is_for_leaders && !std::mem::replace(&mut self.is_started, true) {
             self.first_entries = 0;
-            self.rows.evaluate_by(Evaluation::Offering { read: 0, after: 0 }, None);
+            self.rows.evaluate_by(EvaluationSite::Offering { read: 0, after: 0 }, None);
             let rows = boxed(|| self.rows.next(context)).await?;
             assert!(rows.is_none(), "a whole index is offered before any row is read");
             if let Some(span) = self.rows.take_offered() {
@@ -89,20 +89,20 @@ impl ColumnScan {
 
     pub(super) async fn next(
         &mut self,
-        tree: &Tree,
+        tree: &ProgramNode,
         needed: &[bool],
-        demand: Demand<'_>,
+        demand: ColumnDemand<'_>,
         context: &mut Context<'_>,
     ) -> Result<Option<Chunk>> {
-        let Step::Scan(scan, layout) = &tree.step else { return Ok(None) };
+        let ProgramOp::Scan(scan, layout) = &tree.step else { return Ok(None) };
         if !std::mem::replace(&mut self.is_started, true) {
             let is_reduced_whole =
-                matches!(demand, Demand::Groups(_)) && scan.is_whole() && context.env.outer.is_empty();
+                matches!(demand, ColumnDemand::Groups(_)) && scan.is_whole() && context.env.outer.is_empty();
             // Small batches are set to try columns on small tables.
             if is_reduced_whole || batch_rows(context) < BATCH_ROWS {
                 self.first_entries = 0;
             }
-            self.rows.evaluate_by(Evaluation::Offering { read: 0, after: self.first_entries }, None);
+            self.rows.evaluate_by(EvaluationSite::Offering { read: 0, after: self.first_entries }, None);
         }
         loop {
             if let Some(batch) = self.ready.pop_front() {
@@ -128,20 +128,21 @@ impl ColumnScan {
     /// Asks the leaseholders for `span`, or gives it back.
     async fn send(
         &mut self,
-        tree: &Tree,
+        tree: &ProgramNode,
         needed: &[bool],
-        demand: Demand<'_>,
+        demand: ColumnDemand<'_>,
         span: Span,
         context: &mut Context<'_>,
     ) -> Result<()> {
-        let Step::Scan(scan, layout) = &tree.step else { return Ok(()) };
+        let ProgramOp::Scan(scan, layout) = &tree.step else { return Ok(()) };
         if self.program.is_none() {
             let key_filters = std::mem::take(&mut self.key_filters);
             let (batch_rows, version) = (batch_rows(context), context.client.version());
-            let wanted = Wanted { types: &tree.types, needed, demand, key_filters, batch_rows, version };
+            let wanted = ScanUsage { types: &tree.types, needed, demand, key_filters, batch_rows, version };
             self.program = context.program.plan.room.provide(|| ColumnProgram::new(scan, layout, wanted, context.env));
             let places = self.program.iter().flat_map(|program| &program.residual);
-            self.residual = places.map(|place| (*place, Formula::new(&conjuncts(scan)[*place], context))).collect();
+            self.residual =
+                places.map(|place| (*place, CompiledExpr::new(&conjuncts(scan)[*place], context))).collect();
         }
         match &self.program {
             Some(program) => {
@@ -151,7 +152,7 @@ impl ColumnScan {
                     pieces.expect_all(context.client);
                 }
             }
-            None => self.rows.evaluate_by(Evaluation::Gateway(0), Some(span)),
+            None => self.rows.evaluate_by(EvaluationSite::Gateway(0), Some(span)),
         }
         Ok(())
     }
@@ -159,12 +160,14 @@ impl ColumnScan {
     async fn take_piece(&mut self, scan: &Scan, layout: &ScanLayout, context: &mut Context<'_>) -> Result<()> {
         let (Some(pieces), Some(program)) = (&mut self.pieces, &self.program) else { return Ok(()) };
         match next_piece(pieces, scan, layout, context).await? {
-            Reduced::Piece { output, .. } => {
+            ReducedStep::Piece { output, .. } => {
                 self.ready = program.batches(&output)?.into();
                 return Ok(());
             }
-            Reduced::Declined(rest) => self.rows.evaluate_by(Evaluation::Declined, Some(rest)),
-            Reduced::Done => self.rows.evaluate_by(Evaluation::Offering { read: 0, after: self.first_entries }, None),
+            ReducedStep::Declined(rest) => self.rows.evaluate_by(EvaluationSite::Declined, Some(rest)),
+            ReducedStep::Done => {
+                self.rows.evaluate_by(EvaluationSite::Offering { read: 0, after: self.first_entries }, None)
+            }
         }
         self.pieces = None;
         Ok(())

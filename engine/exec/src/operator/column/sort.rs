@@ -1,57 +1,64 @@
 //! ORDER BY over batches. With a limit, the leaseholders of a scan send only the first rows of each piece.
 
 use super::{ColumnOperator, batch_rows, fits};
-use crate::column::formula::{Formula, mark_slots};
-use crate::column::{ColumnBatch, Direction, MOST_RANKED, Ranking, all_rows};
+use crate::column::formula::{CompiledExpr, mark_slots};
+use crate::column::{ColumnBatch, ColumnSorter, MAX_RANKED, SortDirection, all_rows};
 use crate::eval::Context;
 use crate::memory::MemoryCharge;
-use crate::program::{Step, Tree};
-use crate::pushdown::Demand;
+use crate::program::{ProgramNode, ProgramOp};
+use crate::pushdown::ColumnDemand;
 use quorate_planner::plan::{Expr, SortKey};
 use quorate_types::error::Result;
 
 /// State of a sort.
-pub(super) struct Sort {
+pub(super) struct ColumnarSort {
     input: ColumnOperator,
-    ranking: Ranking,
+    ranking: ColumnSorter,
     /// The rows that have not been given yet, in order.
     rest: std::vec::IntoIter<u32>,
     _memory: Option<MemoryCharge>,
 }
 
 /// The column and direction of each key. Computed keys follow the `width` columns of the rows.
-fn key_columns(keys: &[SortKey], width: usize) -> Vec<(usize, Direction)> {
+fn key_columns(keys: &[SortKey], width: usize) -> Vec<(usize, SortDirection)> {
     let mut computed = width..;
     let column = |key: &SortKey| match key.expr {
-        Expr::Column { slot, .. } => (slot, Direction::of(key)),
-        _ => (computed.next().unwrap_or(width), Direction::of(key)),
+        Expr::Column { slot, .. } => (slot, SortDirection::of(key)),
+        _ => (computed.next().unwrap_or(width), SortDirection::of(key)),
     };
     keys.iter().map(column).collect()
 }
 
-impl Sort {
-    pub(super) fn new(tree: &Tree, needed: &[bool]) -> Sort {
+impl ColumnarSort {
+    pub(super) fn new(tree: &ProgramNode, needed: &[bool]) -> ColumnarSort {
         let mut below = needed.to_vec();
-        if let Step::Sort(keys, _) = &tree.step {
+        if let ProgramOp::Sort(keys, _) = &tree.step {
             keys.iter().for_each(|key| mark_slots(&key.expr, &mut below));
         }
         let input = ColumnOperator::for_columns(&tree.inputs[0], below);
-        Sort { input, ranking: Ranking::new(Vec::new(), None), rest: Vec::new().into_iter(), _memory: None }
+        ColumnarSort {
+            input,
+            ranking: ColumnSorter::new(Vec::new(), None),
+            rest: Vec::new().into_iter(),
+            _memory: None,
+        }
     }
 
     /// Sorts all rows; `false` if they do not fit into memory.
-    pub(super) async fn build(&mut self, tree: &Tree, context: &mut Context<'_>) -> Result<bool> {
-        let Step::Sort(keys, limit) = &tree.step else { return Ok(false) };
+    pub(super) async fn build(&mut self, tree: &ProgramNode, context: &mut Context<'_>) -> Result<bool> {
+        let ProgramOp::Sort(keys, limit) = &tree.step else { return Ok(false) };
         let limit = match limit {
             Some(limit) => context.env.look(limit, &[])?.as_i64().and_then(|limit| usize::try_from(limit).ok()),
             None => None,
         };
-        let demand =
-            limit.filter(|limit| *limit <= MOST_RANKED).map_or(Demand::Rows, |limit| Demand::First(keys, limit, None));
+        let demand = limit
+            .filter(|limit| *limit <= MAX_RANKED)
+            .map_or(ColumnDemand::Rows, |limit| ColumnDemand::First(keys, limit, None));
         let computed = keys.iter().map(|key| &key.expr).filter(|expr| !matches!(expr, Expr::Column { .. }));
-        let computed: Vec<(&Expr, Formula)> = computed.map(|expr| (expr, Formula::new(expr, context))).collect();
+        let computed: Vec<(&Expr, CompiledExpr)> =
+            computed.map(|expr| (expr, CompiledExpr::new(expr, context))).collect();
         let mut memory = context.reserve("a sort");
-        self.ranking = Ranking::new(key_columns(keys, tree.types.len()), limit);
+        self.ranking = ColumnSorter::new(key_columns(keys, tree.types.len()), limit);
         while let Some(chunk) = self.input.next(demand, context).await? {
             let mut batch = self.input.batch_of(chunk);
             let rows = all_rows(batch.count);

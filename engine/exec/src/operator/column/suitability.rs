@@ -1,7 +1,7 @@
 //! The nodes of a program that run in columns: scans that may be long, and the operators above them. Nothing that reads by key,
 //! locks or has effects does, so point statements never meet a column.
 
-use crate::program::{Step, Tree};
+use crate::program::{ProgramNode, ProgramOp};
 use quorate_planner::plan::{AggregateCall, AggregateFunction, Expr, JoinKind, Scan};
 use std::sync::Arc;
 
@@ -10,7 +10,7 @@ const MANY_ROWS: f64 = 10_000.0;
 
 /// The facts about a node and all below it that decide how it runs.
 #[derive(Clone, Copy, Debug, Default)]
-pub struct Suitability {
+pub struct ColumnarSuitability {
     /// Whether the subtree has no side effects, so that it may run a second time.
     is_repeatable: bool,
     runs_in_columns: bool,
@@ -18,32 +18,34 @@ pub struct Suitability {
     rows: f64,
 }
 
-impl Suitability {
+impl ColumnarSuitability {
     /// The suitability of a node with an estimate of `rows`.
-    pub fn of(step: &Step, inputs: &[Arc<Tree>], rows: f64) -> Suitability {
-        let all = |test: fn(&Suitability) -> bool| inputs.iter().all(|input| test(&input.suitability));
+    pub fn of(step: &ProgramOp, inputs: &[Arc<ProgramNode>], rows: f64) -> ColumnarSuitability {
+        let all = |test: fn(&ColumnarSuitability) -> bool| inputs.iter().all(|input| test(&input.suitability));
         let is_repeatable = all(|input| input.is_repeatable) && has_no_effects(step);
         let takes_columns = !all(|input| !input.runs_in_columns);
         let takes_many = !all(|input| !input.runs_in_columns && input.rows < MANY_ROWS);
         let runs_in_columns = is_repeatable
             && match step {
-                Step::Scan(scan, layout) => {
+                ProgramOp::Scan(scan, layout) => {
                     scan.suits_columns(rows) && (layout.is_primary || layout.covering.is_some())
                 }
-                Step::Filter(_) | Step::Gate(_) | Step::Project(_) | Step::Distinct(None) | Step::Append(_) => {
-                    takes_columns
-                }
+                ProgramOp::Filter(_)
+                | ProgramOp::Gate(_)
+                | ProgramOp::Project(_)
+                | ProgramOp::Distinct(None)
+                | ProgramOp::Append(_) => takes_columns,
                 // Every field is named: a new one may change which rows come out.
-                Step::HashJoin { kind, left_keys: _, right_keys: _, filter: _, reuse } => {
+                ProgramOp::HashJoin { kind, left_keys: _, right_keys: _, filter: _, reuse } => {
                     takes_many && !reuse && JOINS.contains(kind)
                 }
-                Step::Aggregate { groups: _, aggregates, sets } => {
+                ProgramOp::Aggregate { groups: _, aggregates, sets } => {
                     takes_many && sets.is_empty() && aggregates.iter().all(is_unordered)
                 }
-                Step::Sort(..) => takes_many,
+                ProgramOp::Sort(..) => takes_many,
                 _ => false,
             };
-        Suitability { is_repeatable, runs_in_columns, rows }
+        ColumnarSuitability { is_repeatable, runs_in_columns, rows }
     }
 
     pub(super) fn rows(self) -> f64 {
@@ -63,28 +65,31 @@ fn is_unordered(call: &AggregateCall) -> bool {
 }
 
 /// System tables count as effects too: their row operators ask for just the rows that a join needs.
-fn has_no_effects(step: &Step) -> bool {
+fn has_no_effects(step: &ProgramOp) -> bool {
     let only_reads = |scan: &Scan| scan.lock.is_none() && are_pure(&scan.filter);
     match step {
-        Step::Scan(scan, ..) => only_reads(scan),
-        Step::LookupJoin { scan, filter, .. } => only_reads(scan) && are_pure(filter),
-        Step::Filter(condition) | Step::Gate(condition) => are_pure([condition]),
-        Step::Project(exprs) => are_pure(exprs),
-        Step::FunctionScan { args, .. } => are_pure(args),
-        Step::Values(rows) => are_pure(rows.iter().flatten()),
-        Step::HashJoin { left_keys, right_keys, filter, .. } => {
+        ProgramOp::Scan(scan, ..) => only_reads(scan),
+        ProgramOp::LookupJoin { scan, filter, .. } => only_reads(scan) && are_pure(filter),
+        ProgramOp::Filter(condition) | ProgramOp::Gate(condition) => are_pure([condition]),
+        ProgramOp::Project(exprs) => are_pure(exprs),
+        ProgramOp::FunctionScan { args, .. } => are_pure(args),
+        ProgramOp::Values(rows) => are_pure(rows.iter().flatten()),
+        ProgramOp::HashJoin { left_keys, right_keys, filter, .. } => {
             are_pure(left_keys.iter().chain(right_keys).chain(filter))
         }
-        Step::NestedLoop { filter, .. } => are_pure(filter),
-        Step::Aggregate { groups, aggregates, .. } => {
+        ProgramOp::NestedLoop { filter, .. } => are_pure(filter),
+        ProgramOp::Aggregate { groups, aggregates, .. } => {
             are_pure(groups) && aggregates.iter().all(|call| are_pure(call.args.iter().chain(&call.filter)))
         }
-        Step::Sort(keys, ..) | Step::MergeAppend(keys) => are_pure(keys.iter().map(|key| &key.expr)),
-        Step::Distinct(on) => are_pure(on.iter().flatten()),
-        Step::Limit(..) | Step::Append(_) | Step::SetOp(..) | Step::CteScan(_) | Step::Apply(..) | Step::Probe(..) => {
-            true
-        }
-        Step::Memoize(_) | Step::OuterValues => true,
+        ProgramOp::Sort(keys, ..) | ProgramOp::MergeAppend(keys) => are_pure(keys.iter().map(|key| &key.expr)),
+        ProgramOp::Distinct(on) => are_pure(on.iter().flatten()),
+        ProgramOp::Limit(..)
+        | ProgramOp::Append(_)
+        | ProgramOp::SetOp(..)
+        | ProgramOp::CteScan(_)
+        | ProgramOp::Apply(..)
+        | ProgramOp::Probe(..) => true,
+        ProgramOp::Memoize(_) | ProgramOp::OuterValues => true,
         _ => false,
     }
 }

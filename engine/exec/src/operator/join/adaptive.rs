@@ -7,13 +7,13 @@
 //! Invariant: a join that locks never switches. Nor does one whose transaction may have to validate the whole table
 //! instead of a few keys.
 
-use super::lookup::Found;
+use super::lookup::PartnersByKey;
 use crate::eval::Context;
 use crate::keys::ScanLayout;
-use crate::memory::{HASHED, LISTED, MemoryCharge};
-use crate::operator::BATCH;
+use crate::memory::{HASH_ROW_OVERHEAD, LIST_ROW_OVERHEAD, MemoryCharge};
+use crate::operator::BATCH_ROWS;
 use crate::operator::scan::ScanOperator;
-use crate::program::Tree;
+use crate::program::ProgramNode;
 use quorate_planner::plan::{IndexSpan, Node, NodeKind, PlanBody, Scan};
 use quorate_types::error::Result;
 use quorate_types::{Value, interrupt};
@@ -21,24 +21,24 @@ use quorate_types::{Value, interrupt};
 /// Rows that are scanned and hashed in the time of one look-up.
 const ROWS_PER_KEY: f64 = 3.0;
 /// No join switches before this many left rows.
-const LEAST_ROWS: usize = 2 * BATCH;
+const MIN_ROWS: usize = 2 * BATCH_ROWS;
 /// A table with this many times the expected rows is not read to its end.
-const MOST_GROWTH: f64 = 4.0;
+const MAX_GROWTH: f64 = 4.0;
 
 /// The work of a join's look-ups so far.
 #[derive(Default)]
-pub struct Spent {
+pub struct LookupWork {
     pub left_rows: usize,
     /// Keys that were asked for, and rows that were fetched for their entries.
     pub keys: usize,
     pub has_tried: bool,
 }
 
-impl Spent {
+impl LookupWork {
     /// Whether the join should try to hash its table now.
     pub fn is_enough(&self, scan: &Scan, context: &Context<'_>) -> bool {
         let is_due = scan.table_rows.is_some_and(|rows| self.keys as f64 * ROWS_PER_KEY >= rows);
-        if !is_due || self.has_tried || self.left_rows < LEAST_ROWS || context.env.batching.is_some() {
+        if !is_due || self.has_tried || self.left_rows < MIN_ROWS || context.env.batching.is_some() {
             return false;
         }
         let only_reads =
@@ -59,12 +59,12 @@ impl Spent {
 pub async fn hash_table(
     scan: &Scan,
     layout: &ScanLayout,
-    found: &mut Found,
+    found: &mut PartnersByKey,
     context: &mut Context<'_>,
 ) -> Result<Option<MemoryCharge>> {
     let (node, slots) = whole_table(scan, layout);
-    let mut rows = ScanOperator::new(context.program.plan.room.provide(|| Tree::new(&node))?);
-    let (mut memory, mut left) = (context.reserve("a join"), node.rows * MOST_GROWTH + BATCH as f64);
+    let mut rows = ScanOperator::new(context.program.plan.room.provide(|| ProgramNode::new(&node))?);
+    let (mut memory, mut left) = (context.reserve("a join"), node.rows * MAX_GROWTH + BATCH_ROWS as f64);
     loop {
         let batch = match rows.next(context).await {
             Ok(Some(batch)) => batch,
@@ -80,7 +80,10 @@ pub async fn hash_table(
             let values: Vec<Value> = slots.iter().map(|slot| row[*slot].clone()).collect();
             let key = layout.index.prefix_key(&values);
             row.truncate(layout.width);
-            if left < 0.0 || memory.charge(&row, HASHED + LISTED + key.len()).is_err() || memory.must_spill() {
+            if left < 0.0
+                || memory.charge(&row, HASH_ROW_OVERHEAD + LIST_ROW_OVERHEAD + key.len()).is_err()
+                || memory.must_spill()
+            {
                 return Ok(None);
             }
             found.entry(key).or_default().rows.push(row);

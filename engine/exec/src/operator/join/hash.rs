@@ -1,13 +1,13 @@
 //! Hash join: the right input is hashed, and the left one probes. If the right input exceeds its share of the memory,
 //! the join continues in `sorted.rs`.
 
-use super::sorted::{self, Side};
-use super::{Matched, Pairing};
+use super::sorted::{self, MergeJoinSide};
+use super::{JoinMatcher, MatchState};
 use crate::Row;
 use crate::eval::Context;
-use crate::memory::{HASHED, LISTED, MemoryCharge};
-use crate::operator::{BATCH, Operator};
-use crate::program::{Step, Tree};
+use crate::memory::{HASH_ROW_OVERHEAD, LIST_ROW_OVERHEAD, MemoryCharge};
+use crate::operator::{BATCH_ROWS, Operator};
+use crate::program::{ProgramNode, ProgramOp};
 use crate::spill::SortedRows;
 use ahash::RandomState;
 use quorate_net::runtime::boxed;
@@ -18,22 +18,22 @@ use std::collections::{HashMap, VecDeque};
 use std::sync::Arc;
 
 /// A hash map whose order of iteration is never used, hashed the same way in every run.
-pub type Table<V> = HashMap<Vec<Value>, V, RandomState>;
+pub type JoinTable<V> = HashMap<Vec<Value>, V, RandomState>;
 
 /// An empty table.
-pub fn table<V>() -> Table<V> {
+pub fn table<V>() -> JoinTable<V> {
     HashMap::with_hasher(RandomState::with_seeds(1, 2, 3, 4))
 }
 
 /// State of a hash join.
 pub struct HashJoin {
-    tree: Arc<Tree>,
+    tree: Arc<ProgramNode>,
     left: Operator,
     /// Left rows that were read before the right side was hashed.
     ahead: VecDeque<Vec<Row>>,
     /// Left rows that have no partners yet.
     rows: std::vec::IntoIter<Row>,
-    hashed: Option<Arc<Hashed>>,
+    hashed: Option<Arc<BuildSide>>,
     /// For a join that keeps unmatched right rows: whether each right row has a match.
     marks: Vec<bool>,
     /// The joined rows, if the right side did not fit.
@@ -42,15 +42,15 @@ pub struct HashJoin {
 }
 
 /// The right side of a join.
-pub struct Hashed {
+pub struct BuildSide {
     rows: Vec<Row>,
-    places: Table<Vec<usize>>,
+    places: JoinTable<Vec<usize>>,
     _memory: MemoryCharge,
 }
 
 impl HashJoin {
     /// A join that has not started.
-    pub fn new(tree: Arc<Tree>) -> HashJoin {
+    pub fn new(tree: Arc<ProgramNode>) -> HashJoin {
         let left = Operator::new(&tree.inputs[0]);
         let rows = Vec::new().into_iter();
         HashJoin {
@@ -72,7 +72,7 @@ impl HashJoin {
 
     /// Passes on which values of the left rows matter; see `Operator::ask_for`.
     pub fn ask_for(&mut self, slot: usize, values: &[Value]) {
-        let Step::HashJoin { kind, .. } = &self.tree.step else { return };
+        let ProgramOp::HashJoin { kind, .. } = &self.tree.step else { return };
         if slot < self.tree.inputs[0].types.len() && !matches!(kind, JoinKind::Right | JoinKind::Full) {
             self.left.ask_for(slot, values);
         }
@@ -81,8 +81,8 @@ impl HashJoin {
     /// The next rows.
     pub async fn next(&mut self, context: &mut Context<'_>) -> Result<Option<Vec<Row>>> {
         let tree = self.tree.clone();
-        let Step::HashJoin { kind, left_keys, right_keys, filter, reuse } = &tree.step else { return Ok(None) };
-        let pairing = Pairing { kind: *kind, filter: filter.as_ref(), right_width: tree.inputs[1].types.len() };
+        let ProgramOp::HashJoin { kind, left_keys, right_keys, filter, reuse } = &tree.step else { return Ok(None) };
+        let pairing = JoinMatcher { kind: *kind, filter: filter.as_ref(), right_width: tree.inputs[1].types.len() };
         if self.hashed.is_none() && !self.left_done {
             // For a system table, only the rows that one run needs are hashed, so it is not reused.
             let part = (*reuse && !reads_system_table(&tree.inputs[1])).then(|| Arc::as_ptr(&tree).addr());
@@ -96,7 +96,7 @@ impl HashJoin {
         }
         let Some(hashed) = self.hashed.clone() else { return Ok(None) };
         let mut out = Vec::new();
-        while out.len() < BATCH {
+        while out.len() < BATCH_ROWS {
             if let Some(row) = self.rows.next() {
                 let key = context.evaluate(left_keys, &row).await?;
                 let any = hashed.pair_all(&pairing, (&row, &key), &mut self.marks, &mut out, context).await?;
@@ -126,7 +126,7 @@ impl HashJoin {
     /// Hashes the right side, and keeps it as `part` for later runs; or joins all rows on disk.
     async fn build(
         &mut self,
-        pairing: &Pairing<'_>,
+        pairing: &JoinMatcher<'_>,
         (left_keys, right_keys): (&[Expr], &[Expr]),
         part: Option<usize>,
         context: &mut Context<'_>,
@@ -152,12 +152,12 @@ impl HashJoin {
             context.env.kept.hashed.extend(part.map(|part| (part, hashed.clone())));
             return Ok(());
         }
-        let (mut rights, mut next) = (Side::right(context), Some(hashed.into_rows()));
+        let (mut rights, mut next) = (MergeJoinSide::right(context), Some(hashed.into_rows()));
         while let Some(batch) = next {
             rights.push(batch, right_keys, context).await?;
             next = right.next(context).await?;
         }
-        let (rights, mut lefts) = (rights.finish().await?, Side::left(context));
+        let (rights, mut lefts) = (rights.finish().await?, MergeJoinSide::left(context));
         while let Some(batch) = self.next_left(context).await? {
             lefts.push(batch, left_keys, context).await?;
         }
@@ -179,7 +179,7 @@ impl HashJoin {
         while let Some(batch) = self.left.next(context).await? {
             count += batch.len();
             self.ahead.push_back(batch);
-            if count > MOST_PARTNERS {
+            if count > MAX_PARTNERS {
                 return Ok(());
             }
         }
@@ -207,28 +207,28 @@ async fn ask_for_keys(
 }
 
 /// Whether the tree reads some schemas by their keys.
-fn names_schemas(tree: &Tree) -> bool {
+fn names_schemas(tree: &ProgramNode) -> bool {
     match &tree.step {
-        Step::VirtualScan { table, keys, .. } => table.name == "pg_namespace" && !keys.is_empty(),
-        Step::Filter(_) | Step::Project(_) => names_schemas(&tree.inputs[0]),
+        ProgramOp::VirtualScan { table, keys, .. } => table.name == "pg_namespace" && !keys.is_empty(),
+        ProgramOp::Filter(_) | ProgramOp::Project(_) => names_schemas(&tree.inputs[0]),
         _ => false,
     }
 }
 
 /// Up to this many left rows, it pays to generate only the matching rows of a system table.
-const MOST_PARTNERS: usize = 512;
+const MAX_PARTNERS: usize = 512;
 
-fn reads_system_table(tree: &Tree) -> bool {
+fn reads_system_table(tree: &ProgramNode) -> bool {
     match &tree.step {
-        Step::VirtualScan { .. } => true,
-        Step::Filter(_) | Step::Project(_) | Step::HashJoin { .. } => {
+        ProgramOp::VirtualScan { .. } => true,
+        ProgramOp::Filter(_) | ProgramOp::Project(_) | ProgramOp::HashJoin { .. } => {
             tree.inputs.first().is_some_and(|input| reads_system_table(input))
         }
         _ => false,
     }
 }
 
-impl Hashed {
+impl BuildSide {
     fn into_rows(self) -> Vec<Row> {
         self.rows
     }
@@ -236,13 +236,13 @@ impl Hashed {
     /// Tries the left row with all right rows of its key; NULL keys match nothing.
     async fn pair_all(
         &self,
-        pairing: &Pairing<'_>,
+        pairing: &JoinMatcher<'_>,
         (left, key): (&Row, &Row),
         marks: &mut [bool],
         out: &mut Vec<Row>,
         context: &mut Context<'_>,
-    ) -> Result<Matched> {
-        let mut any = Matched::default();
+    ) -> Result<MatchState> {
+        let mut any = MatchState::default();
         if key.iter().any(Value::is_null) {
             return Ok(any);
         }
@@ -263,14 +263,14 @@ async fn hash(
     keys: &[Expr],
     is_reused: bool,
     context: &mut Context<'_>,
-) -> Result<(Hashed, bool)> {
+) -> Result<(BuildSide, bool)> {
     let (mut memory, mut rows, mut places) = (context.reserve("a hash join"), Vec::new(), table::<Vec<usize>>());
     let mut fits = true;
     while fits && let Some(batch) = right.next(context).await? {
         for row in batch {
             if fits {
                 let key = context.evaluate(keys, &row).await?;
-                memory.charge(key.iter().chain(&row), HASHED + LISTED)?;
+                memory.charge(key.iter().chain(&row), HASH_ROW_OVERHEAD + LIST_ROW_OVERHEAD)?;
                 if !key.iter().any(Value::is_null) {
                     places.entry(key).or_default().push(rows.len());
                 }
@@ -279,5 +279,5 @@ async fn hash(
             rows.push(row);
         }
     }
-    Ok((Hashed { rows, places, _memory: memory }, fits))
+    Ok((BuildSide { rows, places, _memory: memory }, fits))
 }

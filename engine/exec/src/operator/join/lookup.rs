@@ -10,16 +10,16 @@
 //!
 //! Invariant: rows come out in the order of the left ones.
 
-use super::adaptive::{Spent, hash_table};
-use super::{Matched, Pairing};
+use super::adaptive::{LookupWork, hash_table};
+use super::{JoinMatcher, MatchState};
 use crate::Row;
 use crate::eval::Context;
 use crate::keys::{IndexLayout, ScanLayout};
-use crate::memory::{HASHED, MemoryCharge};
+use crate::memory::{HASH_ROW_OVERHEAD, MemoryCharge};
 use crate::operator::batching::is_unanswered;
 use crate::operator::scan::{entry_rows, lock_request, points};
-use crate::operator::{BATCH, BatchSize, Operator};
-use crate::program::{Step, Tree};
+use crate::operator::{BATCH_ROWS, BatchSize, Operator};
+use crate::program::{ProgramNode, ProgramOp};
 use ahash::RandomState;
 use bytes::Bytes;
 use quorate_net::runtime::boxed;
@@ -32,56 +32,57 @@ use std::collections::{HashMap, VecDeque};
 use std::sync::Arc;
 
 /// Minimum keys in the first batch: fewer would cost the same request.
-const LEAST_KEYS: usize = 16;
+const MIN_KEYS: usize = 16;
 /// Index entries whose rows are held at a time.
-const PAGE: usize = 4 * BATCH;
+const PAGE_ENTRIES: usize = 4 * BATCH_ROWS;
 
 /// Partners by their key; the order of iteration is never used.
-pub(super) type Found = HashMap<Vec<u8>, Partners, RandomState>;
+pub(super) type PartnersByKey = HashMap<Vec<u8>, KeyPartners, RandomState>;
 
 /// The first partners of a key.
 #[derive(Default)]
-pub(super) struct Partners {
+pub(super) struct KeyPartners {
     pub rows: Vec<Row>,
     /// The span of the entries that are not read yet.
     rest: Option<Span>,
 }
 
 /// State of a lookup join.
-pub struct Lookup {
-    tree: Arc<Tree>,
+pub struct LookupJoinOperator {
+    tree: Arc<ProgramNode>,
     left: Operator,
     /// Left rows that are not joined yet, each with its key unless that has a NULL.
     pending: VecDeque<(Row, Option<Vec<u8>>)>,
     size: BatchSize,
-    found: Found,
+    found: PartnersByKey,
     memory: Option<MemoryCharge>,
     /// The entries that the first pending row has yet to be joined with, if it is partly joined.
-    begun: Option<(Span, Matched)>,
-    spent: Spent,
+    begun: Option<(Span, MatchState)>,
+    spent: LookupWork,
     /// `found` holds the whole table.
     is_hashed: bool,
 }
 
-impl Lookup {
+impl LookupJoinOperator {
     /// A join that has not started.
-    pub fn new(tree: Arc<Tree>) -> Lookup {
-        let (left, found) = (Operator::new(&tree.inputs[0]), Found::with_hasher(RandomState::with_seeds(1, 2, 3, 4)));
+    pub fn new(tree: Arc<ProgramNode>) -> LookupJoinOperator {
+        let (left, found) =
+            (Operator::new(&tree.inputs[0]), PartnersByKey::with_hasher(RandomState::with_seeds(1, 2, 3, 4)));
         let (pending, size, spent) = Default::default();
-        Lookup { tree, left, pending, size, found, memory: None, begun: None, spent, is_hashed: false }
+        LookupJoinOperator { tree, left, pending, size, found, memory: None, begun: None, spent, is_hashed: false }
     }
 
     /// See `Operator::expect`.
     pub fn expect(&mut self, rows: usize) {
-        self.size = BatchSize::beginning_at(rows.max(LEAST_KEYS));
+        self.size = BatchSize::beginning_at(rows.max(MIN_KEYS));
         self.left.expect(rows);
     }
 
     /// The next rows.
     pub async fn next(&mut self, context: &mut Context<'_>) -> Result<Option<Vec<Row>>> {
         let tree = self.tree.clone();
-        let Step::LookupJoin { scan, layout, kind, filter, .. } = &tree.step else { return Ok(None) };
-        let pairing = Pairing { kind: *kind, filter: filter.as_ref(), right_width: layout.width };
+        let ProgramOp::LookupJoin { scan, layout, kind, filter, .. } = &tree.step else { return Ok(None) };
+        let pairing = JoinMatcher { kind: *kind, filter: filter.as_ref(), right_width: layout.width };
         let one_suffices = matches!(kind, JoinKind::Semi | JoinKind::Anti) && filter.is_none() && scan.filter.is_none();
         let table = TableSide { scan, layout, one_suffices };
         let mut out = Vec::new();
@@ -90,12 +91,12 @@ impl Lookup {
                 let partners = table.read_spans(vec![span], context).await?.pop().unwrap_or_default();
                 self.begun = join_first(&mut self.pending, &pairing, &partners, matched, &mut out, context).await?;
             }
-            let none = Partners::default();
-            while self.begun.is_none() && out.len() < BATCH {
+            let none = KeyPartners::default();
+            while self.begun.is_none() && out.len() < BATCH_ROWS {
                 let Some((_, key)) = self.pending.front() else { break };
                 let absent = (self.is_hashed || key.is_none()).then_some(&none);
                 let Some(partners) = key.as_ref().and_then(|key| self.found.get(key)).or(absent) else { break };
-                let matched = Matched::default();
+                let matched = MatchState::default();
                 self.begun = join_first(&mut self.pending, &pairing, partners, matched, &mut out, context).await?;
             }
             if !out.is_empty() {
@@ -136,7 +137,7 @@ impl Lookup {
         let mut keys = Vec::new();
         for key in self.pending.iter().take(self.size.take()).filter_map(|(_, key)| key.as_ref()) {
             if !self.found.contains_key(key) {
-                self.found.insert(key.clone(), Partners::default());
+                self.found.insert(key.clone(), KeyPartners::default());
                 keys.push(key.clone());
             }
         }
@@ -155,7 +156,7 @@ impl Lookup {
         let mut partners = partners.into_iter();
         for key in keys {
             if let Some(partners) = partners.next() {
-                memory.grow(HASHED + key.len())?;
+                memory.grow(HASH_ROW_OVERHEAD + key.len())?;
                 memory.charge_rows(&partners.rows)?;
                 self.found.insert(key, partners);
             } else {
@@ -169,12 +170,12 @@ impl Lookup {
 /// Joins the first pending row with `partners`, and removes it unless it has more matches to come.
 async fn join_first(
     pending: &mut VecDeque<(Row, Option<Vec<u8>>)>,
-    pairing: &Pairing<'_>,
-    partners: &Partners,
-    mut matched: Matched,
+    pairing: &JoinMatcher<'_>,
+    partners: &KeyPartners,
+    mut matched: MatchState,
     out: &mut Vec<Row>,
     context: &mut Context<'_>,
-) -> Result<Option<(Span, Matched)>> {
+) -> Result<Option<(Span, MatchState)>> {
     let Some((row, key)) = pending.pop_front() else { return Ok(None) };
     let enough = pairing.pair_each(&row, &partners.rows, &mut [], &mut matched, out, context).await?;
     if let Some(rest) = partners.rest.as_ref().filter(|_| !enough) {
@@ -214,7 +215,7 @@ impl TableSide<'_> {
     }
 
     /// The partner of each of the leading keys; at least one key is read.
-    async fn read_points(&self, keys: &[Vec<u8>], context: &mut Context<'_>) -> Result<Vec<Partners>> {
+    async fn read_points(&self, keys: &[Vec<u8>], context: &mut Context<'_>) -> Result<Vec<KeyPartners>> {
         let (scan, layout) = (self.scan, self.layout);
         if !layout.is_primary {
             let values = points::read_unlocked(scan, keys, &None, context).await?;
@@ -226,24 +227,24 @@ impl TableSide<'_> {
             return self.rows_of(pages, &[], context).await;
         }
         let mut partners = Vec::new();
-        partners.resize_with(keys.len(), Partners::default);
+        partners.resize_with(keys.len(), KeyPartners::default);
         let part = points::read_part(scan, layout, keys, &mut |at, row| partners[at].rows = vec![row], context).await?;
         partners.truncate(part.keys);
         Ok(partners)
     }
 
     /// The first matches in each of the leading spans; at least one span is read.
-    async fn read_spans(&self, spans: Vec<Span>, context: &mut Context<'_>) -> Result<Vec<Partners>> {
+    async fn read_spans(&self, spans: Vec<Span>, context: &mut Context<'_>) -> Result<Vec<KeyPartners>> {
         let (scan, layout) = (self.scan, self.layout);
         let lock = if layout.is_primary && scan.filter.is_none() { lock_request(scan.lock) } else { None };
-        let limit = Some(if self.one_suffices { 1 } else { PAGE as u64 });
+        let limit = Some(if self.one_suffices { 1 } else { PAGE_ENTRIES as u64 });
         let looks_only = scan.skips_locked();
         let request = |span| quorate_txn::Scan { span, limit, reverse: scan.reverse, lock, looks_only };
         let requests: Vec<quorate_txn::Scan> = spans.into_iter().map(request).collect();
         let used = if layout.is_primary { &layout.used } else { &None };
         let (mut pages, mut entries) = (Vec::new(), 0);
         for page in context.scan_pages(&requests, used).await? {
-            if entries >= PAGE || is_unanswered(&page) {
+            if entries >= PAGE_ENTRIES || is_unanswered(&page) {
                 break;
             }
             entries += page.pairs.len();
@@ -259,7 +260,7 @@ impl TableSide<'_> {
         pages: Vec<Page>,
         requests: &[quorate_txn::Scan],
         context: &mut Context<'_>,
-    ) -> Result<Vec<Partners>> {
+    ) -> Result<Vec<KeyPartners>> {
         let (mut pairs, mut ends) = (Vec::new(), Vec::with_capacity(pages.len()));
         for page in pages {
             ends.push((page.pairs.len(), page.resume));
@@ -273,11 +274,11 @@ impl TableSide<'_> {
             if count > rows.len() {
                 if rows.len() > 0 {
                     let rest = pairs.next().map(|(key, _)| rest_from(&requests[at], &key));
-                    all.push(Partners { rows: rows.flatten().collect(), rest });
+                    all.push(KeyPartners { rows: rows.flatten().collect(), rest });
                 }
                 break;
             }
-            all.push(Partners { rows: rows.by_ref().take(count).flatten().collect(), rest });
+            all.push(KeyPartners { rows: rows.by_ref().take(count).flatten().collect(), rest });
         }
         Ok(all)
     }

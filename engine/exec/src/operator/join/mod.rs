@@ -10,11 +10,11 @@ pub(super) mod hash;
 pub(super) mod lookup;
 mod sorted;
 
-use super::memoize::Dependent;
+use super::memoize::MemoizedSide;
 use super::{BatchSize, Operator};
 use crate::Row;
 use crate::eval::Context;
-use crate::program::{Step, Tree};
+use crate::program::{ProgramNode, ProgramOp};
 use crate::spill::RowBuffer;
 use quorate_planner::plan::{Expr, JoinKind};
 use quorate_txn::transaction::PART_BYTES;
@@ -25,7 +25,7 @@ use std::collections::VecDeque;
 use std::sync::Arc;
 
 /// Decides which rows come out of a join.
-pub struct Pairing<'a> {
+pub struct JoinMatcher<'a> {
     /// The kind of join.
     pub kind: JoinKind,
     /// Further condition over both rows.
@@ -36,16 +36,16 @@ pub struct Pairing<'a> {
 
 /// Whether a left row has found a partner.
 #[derive(Debug, Default)]
-pub struct Matched(bool);
+pub struct MatchState(bool);
 
-impl Pairing<'_> {
-    /// Tries a pair. Returns `true` if no further partner of this left row matters. [`Matched`] records whether it
+impl JoinMatcher<'_> {
+    /// Tries a pair. Returns `true` if no further partner of this left row matters. [`MatchState`] records whether it
     /// matched.
     pub async fn pair(
         &self,
         left: &[Value],
         right: &[Value],
-        matched: &mut Matched,
+        matched: &mut MatchState,
         out: &mut Vec<Row>,
         context: &mut Context<'_>,
     ) -> Result<bool> {
@@ -77,12 +77,12 @@ impl Pairing<'_> {
         left: &[Value],
         rights: &[Row],
         marks: &mut [bool],
-        any: &mut Matched,
+        any: &mut MatchState,
         out: &mut Vec<Row>,
         context: &mut Context<'_>,
     ) -> Result<bool> {
         for (place, right) in rights.iter().enumerate() {
-            let mut matched = Matched::default();
+            let mut matched = MatchState::default();
             let enough = self.pair(left, right, &mut matched, out, context).await?;
             any.0 |= matched.0;
             if let Some(mark) = marks.get_mut(place) {
@@ -101,7 +101,7 @@ impl Pairing<'_> {
     }
 
     /// Finishes a left row after all its partners have been tried.
-    pub fn finish(&self, mut left: Row, matched: &Matched, out: &mut Vec<Row>) {
+    pub fn finish(&self, mut left: Row, matched: &MatchState, out: &mut Vec<Row>) {
         match (self.kind, matched.0) {
             (JoinKind::Semi, true) | (JoinKind::Anti, false) => out.push(left),
             (JoinKind::Left | JoinKind::Full, false) => {
@@ -124,7 +124,7 @@ impl Pairing<'_> {
 
 /// State of a nested loop.
 pub struct NestedLoop {
-    tree: Arc<Tree>,
+    tree: Arc<ProgramNode>,
     left: Operator,
     /// Left rows that have no partners yet.
     rows: VecDeque<Row>,
@@ -132,16 +132,16 @@ pub struct NestedLoop {
     right: Option<(RowBuffer, Vec<bool>)>,
     /// The number of right rows tried for the first left row. After the last left row, the number checked for being
     /// unmatched.
-    met: (usize, Matched),
+    met: (usize, MatchState),
     left_done: bool,
-    lateral: Dependent,
+    lateral: MemoizedSide,
     size: BatchSize,
 }
 
 impl NestedLoop {
     /// A join that has not started.
-    pub fn new(tree: Arc<Tree>) -> NestedLoop {
-        let (left, lateral) = (Operator::new(&tree.inputs[0]), Dependent::new(&tree.inputs[1], usize::MAX));
+    pub fn new(tree: Arc<ProgramNode>) -> NestedLoop {
+        let (left, lateral) = (Operator::new(&tree.inputs[0]), MemoizedSide::new(&tree.inputs[1], usize::MAX));
         let (rows, met, size) = Default::default();
         NestedLoop { tree, left, rows, right: None, met, left_done: false, lateral, size }
     }
@@ -156,9 +156,9 @@ impl NestedLoop {
     /// The next rows.
     pub async fn next(&mut self, context: &mut Context<'_>) -> Result<Option<Vec<Row>>> {
         let tree = self.tree.clone();
-        let Step::NestedLoop { kind, filter, lateral } = &tree.step else { return Ok(None) };
+        let ProgramOp::NestedLoop { kind, filter, lateral } = &tree.step else { return Ok(None) };
         let right_width = tree.inputs[1].types.len();
-        let pairing = Pairing { kind: *kind, filter: filter.as_ref(), right_width };
+        let pairing = JoinMatcher { kind: *kind, filter: filter.as_ref(), right_width };
         if !lateral && self.right.is_none() {
             let (mut input, mut rows) = (Operator::new(&tree.inputs[1]), RowBuffer::new(context.env, "a join"));
             while let Some(batch) = input.next(context).await? {
@@ -195,7 +195,12 @@ impl NestedLoop {
     }
 
     /// Tries the first left row with the next right rows.
-    async fn join_first(&mut self, pairing: &Pairing<'_>, out: &mut Vec<Row>, context: &mut Context<'_>) -> Result<()> {
+    async fn join_first(
+        &mut self,
+        pairing: &JoinMatcher<'_>,
+        out: &mut Vec<Row>,
+        context: &mut Context<'_>,
+    ) -> Result<()> {
         let (Some((right, marks)), Some(left)) = (&mut self.right, self.rows.front()) else { return Ok(()) };
         let (at, matched) = &mut self.met;
         let (rows, marks) = (right.read(*at).await?, marks.get_mut(*at..).unwrap_or_default());
@@ -209,7 +214,7 @@ impl NestedLoop {
     }
 
     /// Looks among the next right rows for those without a partner; `false` if there are no more.
-    async fn lonely_rights(&mut self, pairing: &Pairing<'_>, out: &mut Vec<Row>) -> Result<bool> {
+    async fn lonely_rights(&mut self, pairing: &JoinMatcher<'_>, out: &mut Vec<Row>) -> Result<bool> {
         let at = &mut self.met.0;
         let Some((right, marks)) = self.right.as_ref().filter(|(_, marks)| *at < marks.len()) else { return Ok(false) };
         let rows = right.read(*at).await?;
@@ -223,7 +228,7 @@ impl NestedLoop {
     /// Runs the right side again for each of the next left rows. Returns the bytes of the right rows.
     async fn join_lateral(
         &mut self,
-        pairing: &Pairing<'_>,
+        pairing: &JoinMatcher<'_>,
         out: &mut Vec<Row>,
         context: &mut Context<'_>,
     ) -> Result<usize> {
@@ -231,7 +236,7 @@ impl NestedLoop {
         let results = self.lateral.run(&outer, context).await?;
         let bytes = results.iter().flatten().flatten().map(Value::heap_size).sum();
         for rights in results {
-            let (left, mut matched) = (self.rows.pop_front().unwrap_or_default(), Matched::default());
+            let (left, mut matched) = (self.rows.pop_front().unwrap_or_default(), MatchState::default());
             pairing.pair_each(&left, &rights, &mut [], &mut matched, out, context).await?;
             pairing.finish(left, &matched, out);
         }

@@ -1,7 +1,7 @@
 //! The hash join whose right side does not fit in memory: both sides are sorted by key on disk and merged, and the joined
 //! rows are sorted back into the order of the left ones.
 
-use super::{Matched, Pairing};
+use super::{JoinMatcher, MatchState};
 use crate::Row;
 use crate::eval::Context;
 use crate::spill::{RowBuffer, RowSorter, SortedRows};
@@ -14,18 +14,18 @@ const PURPOSE: &str = "a hash join";
 const RIGHT_PLACES: u64 = 1 << 62;
 
 /// The rows of one side so far.
-pub struct Side {
+pub struct MergeJoinSide {
     sorter: RowSorter,
     next_place: u64,
 }
 
-impl Side {
-    pub fn left(context: &Context<'_>) -> Side {
-        Side { sorter: RowSorter::new(context.env, PURPOSE), next_place: 0 }
+impl MergeJoinSide {
+    pub fn left(context: &Context<'_>) -> MergeJoinSide {
+        MergeJoinSide { sorter: RowSorter::new(context.env, PURPOSE), next_place: 0 }
     }
 
-    pub fn right(context: &Context<'_>) -> Side {
-        Side { next_place: RIGHT_PLACES, ..Side::left(context) }
+    pub fn right(context: &Context<'_>) -> MergeJoinSide {
+        MergeJoinSide { next_place: RIGHT_PLACES, ..MergeJoinSide::left(context) }
     }
 
     /// Adds rows under their `keys`. A NULL equals nothing, so such a row gets a key that the other side cannot have.
@@ -48,7 +48,7 @@ impl Side {
 
 /// The joined rows of two sorted sides, whose left rows have `left_width` values.
 pub async fn merge(
-    pairing: &Pairing<'_>,
+    pairing: &JoinMatcher<'_>,
     left_width: usize,
     (mut lefts, mut rights): (SortedRows, SortedRows),
     context: &mut Context<'_>,
@@ -79,7 +79,7 @@ pub async fn merge(
         }
         let mut marks = vec![false; places.len()];
         while let Some((place, left)) = lefts.take(&key).await? {
-            let (mut matched, mut at, mut enough) = (Matched::default(), 0, false);
+            let (mut matched, mut at, mut enough) = (MatchState::default(), 0, false);
             while at < group.count() && !enough {
                 let (rows, marks) = (group.read(at).await?, marks.get_mut(at..).unwrap_or_default());
                 enough = pairing.pair_each(&left, &rows, marks, &mut matched, &mut made, context).await?;

@@ -1,7 +1,7 @@
 //! Fetches the rows of index entries by a plain call, if they need no lock and lie in one range of this node. All keys share one
 //! buffer, and no request is built.
 
-use super::Entries;
+use super::PageEntries;
 use crate::eval::Context;
 use crate::keys::ScanLayout;
 use bytes::Bytes;
@@ -12,7 +12,7 @@ use quorate_types::error::{Error, Result, SqlState};
 pub fn rows_now(
     scan: &Scan,
     layout: &ScanLayout,
-    entries: &mut Entries,
+    entries: &mut PageEntries,
     context: &mut Context<'_>,
 ) -> Result<Option<Vec<Option<Bytes>>>> {
     if layout.is_primary || scan.lock.is_some() || scan.skips_locked() || context.env.batching.is_some() {
@@ -40,7 +40,7 @@ pub fn rows_now(
 pub fn stored_rows(
     scan: &Scan,
     layout: &ScanLayout,
-    entries: &mut Entries,
+    entries: &mut PageEntries,
     context: &mut Context<'_>,
 ) -> Result<Option<Vec<Bytes>>> {
     if layout.is_primary {

@@ -13,13 +13,13 @@ use crate::eval::{Context, Env};
 use crate::keys::{ScanLayout, group_prefix, key_prefix};
 use crate::memory::MemoryCharge;
 use bytes::Bytes;
-use quorate_function::inverted::{Wanted, terms_decide, wanted};
+use quorate_function::inverted::{TermQuery, terms_decide, wanted};
 use quorate_planner::catalog::Table;
 use quorate_planner::plan::Scan;
-use quorate_planner::plan::search::Search;
+use quorate_planner::plan::search::IndexSearch;
 use quorate_storage::Span;
 use quorate_storage::keys::prefix_end;
-use quorate_txn::{Columns, Page};
+use quorate_txn::{Page, UsedColumns};
 use quorate_types::error::Result;
 use quorate_types::row;
 use quorate_types::{Value, interrupt};
@@ -110,7 +110,7 @@ impl Condition {
 }
 
 /// The state of a search.
-pub struct Matches {
+pub struct InvertedSearch {
     condition: Condition,
     lists: Vec<List>,
     /// The prefix of the primary index.
@@ -125,9 +125,9 @@ pub struct Matches {
     memory: MemoryCharge,
 }
 
-fn of_search(search: &Search, table: &Table, env: &Env, lists: &mut Vec<List>) -> Result<Condition> {
+fn of_search(search: &IndexSearch, table: &Table, env: &Env, lists: &mut Vec<List>) -> Result<Condition> {
     let (parts, needed) = match search {
-        Search::Key(key) => {
+        IndexSearch::Key(key) => {
             let wanted = wanted(key.class, key.test, &env.eval_all(&key.operands, &[])?)?;
             let (index, group) = (table.key_prefix(key.index), env.eval_all(&key.group, &[])?);
             let prefix = match table.index(key.index).filter(|_| !group.is_empty()) {
@@ -136,33 +136,33 @@ fn of_search(search: &Search, table: &Table, env: &Env, lists: &mut Vec<List>) -
             };
             return Ok(of_terms(wanted, &prefix, lists));
         }
-        Search::All(parts) => (parts, parts.len()),
-        Search::Any(parts) => (parts, 1),
+        IndexSearch::All(parts) => (parts, parts.len()),
+        IndexSearch::Any(parts) => (parts, 1),
     };
     Ok(Condition::AtLeast(needed, parts.iter().map(|part| of_search(part, table, env, lists)).collect::<Result<_>>()?))
 }
 
-fn of_terms(wanted: Wanted, prefix: &[u8], lists: &mut Vec<List>) -> Condition {
+fn of_terms(wanted: TermQuery, prefix: &[u8], lists: &mut Vec<List>) -> Condition {
     let key = |term: &Value| {
         let mut key = prefix.to_vec();
         row::encode_key(&mut key, term, false);
         key
     };
     let (span, length, is_range) = match wanted {
-        Wanted::Anything => return Condition::AtLeast(0, Vec::new()),
-        Wanted::AtLeast(needed, parts) => {
+        TermQuery::Anything => return Condition::AtLeast(0, Vec::new()),
+        TermQuery::AtLeast(needed, parts) => {
             return Condition::AtLeast(needed, parts.into_iter().map(|part| of_terms(part, prefix, lists)).collect());
         }
-        Wanted::Term(term) => {
+        TermQuery::Term(term) => {
             let key = key(&term);
             (Span::prefix(&key), key.len(), false)
         }
-        Wanted::Prefix(text) => {
+        TermQuery::Prefix(text) => {
             // Without the two bytes that end a text.
             let key = key(&Value::Text(text));
             (Span::prefix(&key[..key.len() - 2]), prefix.len(), true)
         }
-        Wanted::Between(low, high) => {
+        TermQuery::Between(low, high) => {
             let [start, end] = [low, high].map(|term| term.as_ref().map_or_else(|| prefix.to_vec(), key));
             (Span { start, end: prefix_end(&end) }, prefix.len(), true)
         }
@@ -178,14 +178,14 @@ fn of_terms(wanted: Wanted, prefix: &[u8], lists: &mut Vec<List>) -> Condition {
     Condition::List(lists.len() - 1)
 }
 
-impl Matches {
+impl InvertedSearch {
     /// Begins the search of a scan; `None` if its operands do not narrow it.
     pub async fn begin(
         scan: &Scan,
         layout: &ScanLayout,
         looks_only: bool,
         context: &mut Context<'_>,
-    ) -> Result<Option<Box<Matches>>> {
+    ) -> Result<Option<Box<InvertedSearch>>> {
         let (Some(search), mut lists) = (&scan.search, Vec::new()) else { return Ok(None) };
         let condition = of_search(search, &scan.table, context.env, &mut lists)?;
         let Some(condition) = condition.narrowing(&|_| false) else { return Ok(None) };
@@ -197,8 +197,16 @@ impl Matches {
                 && key.group.is_empty()
                 && terms_decide(key.class, key.test, &context.env.eval_all(&key.operands, &[])?)?;
         }
-        let mut matches =
-            Matches { condition, lists, primary, all: None, unfetched: Vec::new(), looks_only, reads_no_rows, memory };
+        let mut matches = InvertedSearch {
+            condition,
+            lists,
+            primary,
+            all: None,
+            unfetched: Vec::new(),
+            looks_only,
+            reads_no_rows,
+            memory,
+        };
         matches.begin_ranges(context).await?;
         for place in 0..matches.lists.len() {
             if matches.lists[place].is_range {
@@ -207,7 +215,7 @@ impl Matches {
         }
         let lists = &matches.lists;
         let narrowed = matches.condition.narrowing(&|list| lists[list].is_range && lists[list].unread.is_some());
-        Ok(narrowed.map(|condition| Box::new(Matches { condition, ..matches })))
+        Ok(narrowed.map(|condition| Box::new(InvertedSearch { condition, ..matches })))
     }
 
     fn request(&self, span: Span, limit: u64) -> quorate_txn::Scan {
@@ -331,7 +339,7 @@ impl Matches {
     pub async fn page(
         &mut self,
         request: quorate_txn::Scan,
-        used: &Columns,
+        used: &UsedColumns,
         context: &mut Context<'_>,
     ) -> Result<Page> {
         let (span, limit) = (request.span, request.limit.unwrap_or(MAX_PAGE).max(1) as usize);

@@ -32,23 +32,23 @@ pub(super) mod undecoded;
 pub(super) mod uses;
 
 use super::lock::on_demand;
-use super::{BATCH, some_rows};
+use super::{BATCH_ROWS, some_rows};
 use crate::Row;
 use crate::catalog::enter_partition;
-use crate::eval::{Calls, Context};
+use crate::eval::{CalledRoutines, Context};
 use crate::keys::{ScanLayout, elementwise, point_key, scan_spans};
-use crate::program::{Step, Tree};
+use crate::program::{ProgramNode, ProgramOp};
 use bytes::Bytes;
-use inverted::Matches;
+use inverted::InvertedSearch;
 use quorate_net::runtime::boxed;
-use quorate_planner::plan::fragment::Grouping;
-use quorate_planner::plan::{Expr, IndexSpan, Lock, Scan};
+use quorate_planner::plan::fragment::FragmentGrouping;
+use quorate_planner::plan::{Expr, IndexSpan, LockSpec, Scan};
 use quorate_storage::Span;
-use quorate_txn::{Columns, LockMode, LockWait, Reliance};
+use quorate_txn::{CatalogUse, LockMode, LockWait, UsedColumns};
 use quorate_types::Value;
-use quorate_types::budget::Budget;
+use quorate_types::budget::ValueBudget;
 use quorate_types::error::Result;
-use reduced::{Evaluation, ScanOutput};
+use reduced::{EvaluationSite, ScanOutput};
 use spans::{read_spans, with_calls_made};
 use std::collections::VecDeque;
 use std::sync::Arc;
@@ -63,20 +63,20 @@ const FIRST_FETCHES: u64 = 16;
 const MAX_PAGE: u64 = 8_192;
 
 /// The entries of a page that have yet to become rows.
-pub(super) type Entries = std::vec::IntoIter<(Bytes, Bytes)>;
+pub(super) type PageEntries = std::vec::IntoIter<(Bytes, Bytes)>;
 /// The keys of rows that have yet to be read.
 type Keys = std::vec::IntoIter<Vec<u8>>;
 
 /// State of a scan.
 pub struct ScanOperator {
-    tree: Arc<Tree>,
+    tree: Arc<ProgramNode>,
     pub(super) spans: VecDeque<Span>,
     started: bool,
     left: Option<u64>,
     page: u64,
     /// Spans that are read at a time.
     width: usize,
-    entries: Entries,
+    entries: PageEntries,
     /// The rest of a list of primary keys.
     points: Keys,
     /// Keys of rows that passed the filter and are to be locked.
@@ -86,36 +86,36 @@ pub struct ScanOperator {
     returned: u64,
     /// Spans that were cut at a write of the transaction.
     cuts: u8,
-    pub(super) evaluation: Evaluation,
-    skipping: skip::Skipping,
+    pub(super) evaluation: EvaluationSite,
+    skipping: skip::SkipScanPosition,
     /// The search of inverted indexes, if it narrows the scan.
-    matches: Option<Box<Matches>>,
+    matches: Option<Box<InvertedSearch>>,
     /// The place for a result of one page, if the caller takes that undecoded.
     undecoded: Option<Vec<Bytes>>,
 }
 
 /// Converts a plan's lock to that of the transaction layer.
-pub fn lock_request(lock: Option<Lock>) -> Option<(LockMode, LockWait)> {
+pub fn lock_request(lock: Option<LockSpec>) -> Option<(LockMode, LockWait)> {
     lock.map(|lock| (lock.mode, lock.wait))
 }
 
 impl ScanOperator {
     /// A scan that has not started.
-    pub fn new(tree: Arc<Tree>) -> ScanOperator {
+    pub fn new(tree: Arc<ProgramNode>) -> ScanOperator {
         ScanOperator {
             tree,
             spans: VecDeque::new(),
             started: false,
             left: None,
             page: FIRST_PAGE,
-            width: BATCH,
-            entries: Entries::default(),
+            width: BATCH_ROWS,
+            entries: PageEntries::default(),
             points: Keys::default(),
             found: Keys::default(),
             is_on_demand: false,
             returned: 0,
             cuts: 0,
-            evaluation: Evaluation::Gateway(0),
+            evaluation: EvaluationSite::Gateway(0),
             skipping: Default::default(),
             matches: None,
             undecoded: None,
@@ -133,7 +133,7 @@ impl ScanOperator {
         self.started
             && self.spans.is_empty()
             && self.found.len() + self.entries.len() + self.points.len() == 0
-            && matches!(self.evaluation, Evaluation::Gateway(0))
+            && matches!(self.evaluation, EvaluationSite::Gateway(0))
     }
 
     /// The next rows.
@@ -144,11 +144,11 @@ impl ScanOperator {
     /// The next rows, or the groups that leaseholders have made of them by `grouping`.
     pub async fn next_batch(
         &mut self,
-        grouping: Option<Grouping<'_>>,
+        grouping: Option<FragmentGrouping<'_>>,
         context: &mut Context<'_>,
     ) -> Result<Option<ScanOutput>> {
         let tree = self.tree.clone();
-        let Step::Scan(scan, layout) = &tree.step else { return Ok(None) };
+        let ProgramOp::Scan(scan, layout) = &tree.step else { return Ok(None) };
         if !self.started {
             self.started = true;
             if let Some(rows) = self.begin(scan, layout, context).await? {
@@ -204,13 +204,13 @@ impl ScanOperator {
             if self.left == Some(0) {
                 return Ok(None);
             }
-            self.width = self.width.min(self.left.map_or(BATCH, |left| left as usize));
+            self.width = self.width.min(self.left.map_or(BATCH_ROWS, |left| left as usize));
         }
         if scan.lock.is_some()
             && scan.table.partition_of.is_some()
             && !context.program.plan.locked_partitions.contains(&scan.table.id)
         {
-            boxed(|| enter_partition(context.txn, context.env, &scan.table, Reliance::Lock)).await?;
+            boxed(|| enter_partition(context.txn, context.env, &scan.table, CatalogUse::Lock)).await?;
         }
         self.is_on_demand = context.env.row_by_row && !scan.is_point && scan.lock.is_some_and(|lock| lock.must_hold);
         if let Some(left) = self.left
@@ -222,7 +222,7 @@ impl ScanOperator {
         let full =
             !scan.spans.is_empty() && scan.spans.iter().all(|span| span.equal.len() == layout.index.columns.len());
         let called = match context.env.nesting.calls {
-            Calls::None => None,
+            CalledRoutines::None => None,
             _ => boxed(|| with_calls_made(&scan.spans, context)).await?,
         };
         let spans = elementwise(called.as_ref().unwrap_or(&scan.spans), context.env)?;
@@ -237,7 +237,7 @@ impl ScanOperator {
         self.spans = scan_spans(&layout.index, &spans, scan.reverse, context.env)?.into();
         context.env.facts.state.activity.scanned(scan, self.spans.len(), 0);
         if scan.search.is_some() {
-            self.matches = boxed(|| Matches::begin(scan, layout, scan.skips_locked(), context)).await?;
+            self.matches = boxed(|| InvertedSearch::begin(scan, layout, scan.skips_locked(), context)).await?;
             self.page = self.left.map_or(self.page, |left| left.clamp(FIRST_FETCHES, FIRST_PAGE));
         }
         Ok(None)
@@ -353,7 +353,7 @@ impl ScanOperator {
         };
         // The filter may call the routine that this scan is in, while the page is held both raw and decoded.
         let bytes = || entries.as_slice().iter().map(|(_, value)| value.len()).sum::<usize>();
-        let _page = if context.env.may_recurse() { Some(Budget::of(2 * bytes())?) } else { None };
+        let _page = if context.env.may_recurse() { Some(ValueBudget::of(2 * bytes())?) } else { None };
         if !locks_rows(scan, context) || scan.filter.is_none() {
             #[expect(clippy::filter_map_identity, reason = "unlike `flatten`, it collects in place")]
             let rows = entry_rows(scan, layout, entries, context).await?.into_iter().filter_map(|row| row).collect();
@@ -437,7 +437,7 @@ async fn retake_row(
 /// Holds a row for FOR UPDATE or another row lock. False if a later statement of the transaction has changed it, so
 /// that it is left out.
 pub(super) fn hold(scan: &Scan, key: &[u8], context: &mut Context<'_>) -> Result<bool> {
-    let Some(lock @ Lock { must_hold: true, .. }) = scan.lock else { return Ok(true) };
+    let Some(lock @ LockSpec { must_hold: true, .. }) = scan.lock else { return Ok(true) };
     if let Some(snapshot) = context.env.snapshot
         && let Some(position) = context.txn.written_since(key, snapshot)?
         && (context.program.target.is_none() || context.env.nesting.is_inner_write(position))
@@ -449,7 +449,7 @@ pub(super) fn hold(scan: &Scan, key: &[u8], context: &mut Context<'_>) -> Result
 }
 
 /// The columns that other transactions may not change while the row is locked in this mode.
-fn kept_columns(scan: &Scan, mode: LockMode) -> Columns {
+fn kept_columns(scan: &Scan, mode: LockMode) -> UsedColumns {
     (mode == LockMode::KeyShare).then(|| scan.table.key_columns().into())
 }
 
@@ -467,7 +467,7 @@ pub(super) fn has_moved(context: &mut Context<'_>) -> bool {
 pub(super) async fn entry_rows(
     scan: &Scan,
     layout: &ScanLayout,
-    pairs: &mut Entries,
+    pairs: &mut PageEntries,
     context: &mut Context<'_>,
 ) -> Result<Vec<Option<Row>>> {
     let mut rows = Vec::with_capacity(pairs.len());
@@ -518,7 +518,7 @@ pub(super) async fn entry_rows(
 async fn stored_pairs(
     scan: &Scan,
     layout: &ScanLayout,
-    pairs: &mut Entries,
+    pairs: &mut PageEntries,
     locks: bool,
     context: &mut Context<'_>,
 ) -> Result<Vec<Option<(Bytes, Bytes)>>> {

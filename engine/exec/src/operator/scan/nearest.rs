@@ -14,15 +14,15 @@
 //! Invariant: read to its end, the scan yields each row that passes the filter once.
 
 use crate::Row;
-use crate::cells::{Space, Walk};
-use crate::column::MOST_RANKED;
+use crate::cells::{VectorSearch, VectorSpace};
+use crate::column::MAX_RANKED;
 use crate::eval::Context;
 use crate::keys::ScanLayout;
-use crate::memory::{LISTED, MemoryCharge};
-use crate::operator::{BATCH, Operator};
-use crate::program::{Step, Tree};
+use crate::memory::{LIST_ROW_OVERHEAD, MemoryCharge};
+use crate::operator::{BATCH_ROWS, Operator};
+use crate::program::{ProgramNode, ProgramOp};
 use crate::settings::Settings;
-use quorate_planner::plan::nearest::{Distance, Nearest, breadth};
+use quorate_planner::plan::nearest::{NearestSearch, VectorDistance, breadth};
 use quorate_planner::plan::{Expr, Node, NodeKind, Scan, SortKey};
 use quorate_storage::mutation::planted;
 use quorate_types::error::{Error, Result};
@@ -37,13 +37,13 @@ const CELLS_PER_EF: f64 = 0.6;
 const USUAL_EFFORT: f64 = 24.0;
 /// A search ends once doubling its cells has brought at most one in so many of the rows that it has measured. These are several times
 /// as many as the best rows, so their count tells a hard query from an easy one more surely.
-const SETTLED: usize = 16;
+const SETTLED_RATIO: usize = 16;
 /// A row that is read by its key costs as much as this many rows of the exact scan.
 const KEY_PRICE: u64 = 10;
 /// Rows that a search may read, however small its index.
-const LEAST_ALLOWANCE: u64 = 512;
+const MIN_ALLOWANCE: u64 = 512;
 /// Rows that are read at once at least, if so many may matter. A request costs about as much as they do.
-const LEAST_READ: usize = 8;
+const MIN_READ: usize = 8;
 /// Cells that are opened before their memory is charged.
 const CELLS_AT_ONCE: usize = 256;
 /// Each pass of the exact scan looks for this many times the rows of the one before.
@@ -51,7 +51,7 @@ const EXACT_GROWTH: usize = 16;
 
 /// State of the scan.
 pub struct NearestScan {
-    tree: Arc<Tree>,
+    tree: Arc<ProgramNode>,
     /// `None` before the first pull.
     run: Option<Run>,
 }
@@ -79,14 +79,14 @@ enum Source {
 
 impl NearestScan {
     /// A scan that has not started.
-    pub fn new(tree: Arc<Tree>) -> NearestScan {
+    pub fn new(tree: Arc<ProgramNode>) -> NearestScan {
         NearestScan { tree, run: None }
     }
 
     /// The next rows.
     pub async fn next(&mut self, context: &mut Context<'_>) -> Result<Option<Vec<Row>>> {
         let tree = &*self.tree;
-        let Step::Scan(scan, layout) = &tree.step else { return Ok(None) };
+        let ProgramOp::Scan(scan, layout) = &tree.step else { return Ok(None) };
         let Some(nearest) = &scan.nearest else { return Ok(None) };
         let run = match &mut self.run {
             Some(run) => run,
@@ -108,9 +108,9 @@ impl NearestScan {
                     })
                 }
                 Source::Due(rows) => {
-                    let limit = Some(rows.saturating_add(run.returned.len())).filter(|limit| *limit <= MOST_RANKED);
+                    let limit = Some(rows.saturating_add(run.returned.len())).filter(|limit| *limit <= MAX_RANKED);
                     let node = exact_plan(tree, scan, run.measure.clone(), limit);
-                    let pass = context.program.plan.room.provide(|| Tree::new(&node))?;
+                    let pass = context.program.plan.room.provide(|| ProgramNode::new(&node))?;
                     context.remark(tree, "Exact Scan", format_args!("after {} rows", run.returned.len()));
                     run.source = Source::Exact(Operator::new(&pass), limit, 0);
                     continue;
@@ -137,9 +137,14 @@ impl NearestScan {
 }
 
 impl Run {
-    async fn begin(scan: &Scan, nearest: &Nearest, layout: &ScanLayout, context: &mut Context<'_>) -> Result<Run> {
+    async fn begin(
+        scan: &Scan,
+        nearest: &NearestSearch,
+        layout: &ScanLayout,
+        context: &mut Context<'_>,
+    ) -> Result<Run> {
         let index = scan.table.index(nearest.index);
-        let described = index.and_then(|index| Some((Space::of(&scan.table, index)?, index.vector_key()?)));
+        let described = index.and_then(|index| Some((VectorSpace::of(&scan.table, index)?, index.vector_key()?)));
         let (space, key) = described.ok_or_else(|| Error::internal("a plan names a vector index that is gone"))?;
         let limit = context.env.look(&nearest.wanted, &[])?.as_i64();
         // Where the operators above drop rows by chance, one standard deviation more saves most second batches.
@@ -148,20 +153,22 @@ impl Run {
         let first = (first.max(1.0) as usize).saturating_add(usize::from(nearest.has_ties));
         let value = context.value(&nearest.distance.query, &[]).await?;
         let query = Expr::literal(value.clone(), nearest.distance.query.ty().clone());
-        let Distance { function, key: vector, .. } = &nearest.distance;
+        let VectorDistance { function, key: vector, .. } = &nearest.distance;
         let measure = match &value {
             // The operators above raise the error, and only for a row that the policies let through.
             Value::Bytea(bytes) if key.precision.dimensions(bytes) != key.dimensions => {
                 Expr::IsNull { input: Box::new(vector.clone()), negated: false }
             }
-            _ => Distance { function, key: vector.clone(), query }.expr(),
+            _ => VectorDistance { function, key: vector.clone(), query }.expr(),
         };
         context.env.facts.state.activity.scanned(scan, 1, 0);
         let effort = effort(&context.env.settings);
         let node = context.env.facts.state.notes.node.clone();
         let walk = match nearest.exact_below {
             Some(entries) if super::spans::has_fewer(entries, &scan.spans, layout, context).await? => None,
-            _ => Walk::begin(&mut context.reader(), &space, &node, &value, margin(effort, nearest.share)).await?,
+            _ => {
+                VectorSearch::begin(&mut context.reader(), &space, &node, &value, margin(effort, nearest.share)).await?
+            }
         };
         let source = match walk {
             Some(walk) => Source::Index(Box::new(Search::new(walk, effort, (scan, layout), context))),
@@ -181,7 +188,7 @@ impl Run {
                 return planted("exact-scan-repeats-rows");
             }
             if !is_last && added.is_ok() {
-                added = self.memory.charge(&key, LISTED);
+                added = self.memory.charge(&key, LIST_ROW_OVERHEAD);
                 self.returned.insert(key);
             }
             true
@@ -191,7 +198,7 @@ impl Run {
 }
 
 /// The plan that measures all rows. The leaseholders run it where they can.
-fn exact_plan(tree: &Tree, scan: &Scan, measure: Expr, limit: Option<usize>) -> Node {
+fn exact_plan(tree: &ProgramNode, scan: &Scan, measure: Expr, limit: Option<usize>) -> Node {
     let rows = scan.nearest.as_ref().map_or(1.0, |nearest| nearest.rows);
     let whole = NodeKind::Scan(Box::new(Scan { nearest: None, ..scan.clone() }));
     let kind = NodeKind::Sort {
@@ -221,7 +228,7 @@ struct Found {
 
 /// The search of the index.
 struct Search {
-    walk: Walk,
+    walk: VectorSearch,
     effort: f64,
     opened: usize,
     /// By distance.
@@ -242,7 +249,7 @@ struct Search {
 type Reading<'s> = (&'s Scan, &'s ScanLayout, &'s Expr);
 
 impl Search {
-    fn new(walk: Walk, effort: f64, (scan, layout): (&Scan, &ScanLayout), context: &mut Context<'_>) -> Search {
+    fn new(walk: VectorSearch, effort: f64, (scan, layout): (&Scan, &ScanLayout), context: &mut Context<'_>) -> Search {
         let is_filtered = |(_, place, _): &(u32, usize, Type)| {
             let is_it = &mut |part: &Expr| matches!(part, Expr::Column { slot, .. } if slot == place);
             scan.filter.as_ref().is_some_and(|filter| filter.any(is_it))
@@ -272,7 +279,7 @@ impl Search {
         reading: Reading<'_>,
         context: &mut Context<'_>,
     ) -> Result<Option<Vec<Row>>> {
-        let allowance = (self.walk.rows() / KEY_PRICE).max(LEAST_ALLOWANCE) as usize;
+        let allowance = (self.walk.rows() / KEY_PRICE).max(MIN_ALLOWANCE) as usize;
         // The rows that had passed, and the last wanted distance, when the cells were last doubled for this batch.
         let mut trial = None;
         if wanted > allowance || self.given > 0 && !self.open(0, context).await? {
@@ -310,7 +317,7 @@ impl Search {
                 let is_tied = self.found.get(wanted).is_some_and(|next| Some(next.distance) == last);
                 let is_settled = match trial {
                     Some((_, known)) if is_tied && known == last => true,
-                    Some((before, _)) => (self.passed - before) * SETTLED <= self.passed,
+                    Some((before, _)) => (self.passed - before) * SETTLED_RATIO <= self.passed,
                     None => self.opened >= due.saturating_mul(2),
                 };
                 match (last, self.walk.closed()) {
@@ -355,7 +362,7 @@ impl Search {
             _ if self.read == 0 => 2 * wanted,
             missing => ((missing as f64 / share) as usize).min(2 * self.read).max(wanted),
         };
-        rows.clamp(LEAST_READ, BATCH)
+        rows.clamp(MIN_READ, BATCH_ROWS)
     }
 
     /// Reads the first of `keys`, as many as a part holds, and returns their number.

@@ -10,12 +10,12 @@
 
 use super::{hold, lock_request, passes, take_row};
 use crate::Row;
-use crate::eval::{Calls, Context};
+use crate::eval::{CalledRoutines, Context};
 use crate::keys::ScanLayout;
 use bytes::Bytes;
 use quorate_net::runtime::boxed;
 use quorate_planner::plan::Scan;
-use quorate_txn::{Columns, Error as TxnError, Isolation, LockWait};
+use quorate_txn::{Error as TxnError, Isolation, LockWait, UsedColumns};
 use quorate_types::error::Result;
 use std::time::Duration;
 
@@ -37,7 +37,7 @@ pub fn is_plain(scan: &Scan, context: &Context<'_>) -> bool {
 pub async fn read_unlocked(
     scan: &Scan,
     keys: &[Vec<u8>],
-    columns: &Columns,
+    columns: &UsedColumns,
     context: &mut Context<'_>,
 ) -> Result<Vec<Option<Bytes>>> {
     match scan.skips_locked() {
@@ -106,11 +106,11 @@ pub fn is_last_read(context: &Context<'_>) -> bool {
     let is_one_scan = program.init.is_empty()
         && program.ctes.is_empty()
         && program.source.as_ref().is_some_and(|source| source.inputs.is_empty());
-    is_one_scan && env.is_alone && env.nesting.depth == 0 && env.nesting.calls == Calls::None
+    is_one_scan && env.is_alone && env.nesting.depth == 0 && env.nesting.calls == CalledRoutines::None
 }
 
 /// The extent of a part that was read.
-pub struct Part {
+pub struct ReadExtent {
     pub keys: usize,
     /// The number of those keys that have a row.
     pub stored: usize,
@@ -123,14 +123,14 @@ pub async fn read_part(
     keys: &[Vec<u8>],
     sink: Sink<'_>,
     context: &mut Context<'_>,
-) -> Result<Part> {
+) -> Result<ReadExtent> {
     let is_plain = is_plain(scan, context);
     let values = match is_plain {
         true => context.get_rows(keys, lock_request(scan.lock), &layout.used).await?,
         false => context.reader().look_at_part(keys, &layout.used).await?,
     };
     let keys = &keys[..values.len()];
-    let part = Part { keys: keys.len(), stored: values.iter().flatten().count() };
+    let part = ReadExtent { keys: keys.len(), stored: values.iter().flatten().count() };
     context.count_entries(part.stored);
     if !is_plain && scan.lock.is_some() {
         return boxed(|| lock_passing(scan, layout, (keys, values), sink, context)).await.map(|()| part);

@@ -6,7 +6,7 @@
 //! ```text
 //!   aggregate of a whole index   at once, unless it is in a subquery that runs for each row
 //!   other aggregates             after the first page
-//!   a filter alone               after `LONG` entries, since the operators above may want only the first rows
+//!   a filter alone               after `PUSHDOWN_THRESHOLD` entries, since the operators above may want only the first rows
 //! ```
 
 use super::{ScanOperator, lock_rows, locks_rows};
@@ -15,15 +15,15 @@ use crate::eval::Context;
 use crate::keys::ScanLayout;
 use crate::pushdown;
 use quorate_planner::plan::Scan;
-use quorate_planner::plan::fragment::Grouping;
+use quorate_planner::plan::fragment::FragmentGrouping;
 use quorate_storage::Span;
-use quorate_txn::transaction::{Reduced, ReducedScan};
+use quorate_txn::transaction::{ReducedScan, ReducedStep};
 use quorate_types::error::Result;
 use quorate_types::interrupt;
 use std::collections::VecDeque;
 
 /// Entries of a span after which its filter goes to the leaseholders.
-const LONG: usize = 1_024;
+const PUSHDOWN_THRESHOLD: usize = 1_024;
 
 /// The output of a scan to an aggregation.
 pub enum ScanOutput {
@@ -33,7 +33,7 @@ pub enum ScanOutput {
 }
 
 /// Where the first span of a scan is evaluated.
-pub enum Evaluation {
+pub enum EvaluationSite {
     /// The gateway, which has read so many of its entries.
     Gateway(usize),
     /// The leaseholders.
@@ -51,10 +51,10 @@ pub enum Evaluation {
     Offered(VecDeque<Span>),
 }
 
-impl Evaluation {
+impl EvaluationSite {
     /// Counts a page that the gateway has read.
     pub fn count(&mut self, entries: usize, span_goes_on: bool) {
-        if let Evaluation::Gateway(read) | Evaluation::Offering { read, .. } = self {
+        if let EvaluationSite::Gateway(read) | EvaluationSite::Offering { read, .. } = self {
             *read = if span_goes_on { *read + entries } else { 0 };
         }
     }
@@ -62,11 +62,13 @@ impl Evaluation {
     /// Whether the leaseholders are at work, or should be asked now.
     pub fn is_due(&self, scan: &Scan, is_grouped: bool, context: &Context<'_>) -> bool {
         match self {
-            Evaluation::Gateway(read) if is_grouped => *read > 0 || (scan.is_whole() && context.env.outer.is_empty()),
-            Evaluation::Gateway(read) => *read >= LONG,
-            Evaluation::Leaseholders { .. } => true,
-            Evaluation::Offering { read, after } => read >= after,
-            Evaluation::Declined | Evaluation::Offered(_) => false,
+            EvaluationSite::Gateway(read) if is_grouped => {
+                *read > 0 || (scan.is_whole() && context.env.outer.is_empty())
+            }
+            EvaluationSite::Gateway(read) => *read >= PUSHDOWN_THRESHOLD,
+            EvaluationSite::Leaseholders { .. } => true,
+            EvaluationSite::Offering { read, after } => read >= after,
+            EvaluationSite::Declined | EvaluationSite::Offered(_) => false,
         }
     }
 
@@ -75,17 +77,17 @@ impl Evaluation {
         &mut self,
         scan: &Scan,
         layout: &ScanLayout,
-        grouping: Option<Grouping<'_>>,
+        grouping: Option<FragmentGrouping<'_>>,
         spans: &mut VecDeque<Span>,
         context: &mut Context<'_>,
     ) -> Result<Option<ScanOutput>> {
-        if let Evaluation::Offering { .. } = self {
-            *self = Evaluation::Offered(std::mem::take(spans));
+        if let EvaluationSite::Offering { .. } = self {
+            *self = EvaluationSite::Offered(std::mem::take(spans));
         }
-        if let (Evaluation::Gateway(read), Some(span)) = (&*self, spans.front()) {
+        if let (EvaluationSite::Gateway(read), Some(span)) = (&*self, spans.front()) {
             let program = context.program.plan.room.provide(|| {
                 let of = |grouping| Some((pushdown::program(scan, layout, grouping, context.env)?, grouping.is_some()));
-                of(grouping).or_else(|| if grouping.is_some() && *read >= LONG { of(None) } else { None })
+                of(grouping).or_else(|| if grouping.is_some() && *read >= PUSHDOWN_THRESHOLD { of(None) } else { None })
             });
             if let Some((program, aggregates)) = program {
                 let mut pieces = Box::new(context.reader().reduce(span.clone(), program).await?);
@@ -93,24 +95,24 @@ impl Evaluation {
                     pieces.expect_all(context.client);
                 }
                 spans.pop_front();
-                *self = Evaluation::Leaseholders { pieces, aggregates };
-            } else if *read >= LONG {
-                *self = Evaluation::Declined;
+                *self = EvaluationSite::Leaseholders { pieces, aggregates };
+            } else if *read >= PUSHDOWN_THRESHOLD {
+                *self = EvaluationSite::Declined;
             }
         }
-        let Evaluation::Leaseholders { pieces, aggregates } = self else { return Ok(None) };
+        let EvaluationSite::Leaseholders { pieces, aggregates } = self else { return Ok(None) };
         match next_piece(pieces, scan, layout, context).await? {
-            Reduced::Piece { output, .. } => {
+            ReducedStep::Piece { output, .. } => {
                 return Ok(Some(match grouping.filter(|_| *aggregates) {
                     Some(grouping) => ScanOutput::Groups(pushdown::groups(&output, grouping)?),
                     None => ScanOutput::Rows(passed_rows(scan, layout, &output, context).await?),
                 }));
             }
-            Reduced::Declined(rest) => {
+            ReducedStep::Declined(rest) => {
                 spans.push_front(rest);
-                *self = Evaluation::Declined;
+                *self = EvaluationSite::Declined;
             }
-            Reduced::Done => *self = Evaluation::Gateway(0),
+            ReducedStep::Done => *self = EvaluationSite::Gateway(0),
         }
         Ok(None)
     }
@@ -118,8 +120,8 @@ impl Evaluation {
 
 impl ScanOperator {
     /// Sets where the spans are evaluated from now on. `first` is read before those that are left.
-    pub fn evaluate_by(&mut self, evaluation: Evaluation, first: Option<Span>) {
-        if let Evaluation::Offered(spans) = std::mem::replace(&mut self.evaluation, evaluation) {
+    pub fn evaluate_by(&mut self, evaluation: EvaluationSite, first: Option<Span>) {
+        if let EvaluationSite::Offered(spans) = std::mem::replace(&mut self.evaluation, evaluation) {
             self.spans = spans;
         }
         first.into_iter().for_each(|span| self.spans.push_front(span));
@@ -127,7 +129,7 @@ impl ScanOperator {
 
     /// The long span at which the scan has paused as if it had ended.
     pub fn take_offered(&mut self) -> Option<Span> {
-        let Evaluation::Offered(spans) = &mut self.evaluation else { return None };
+        let EvaluationSite::Offered(spans) = &mut self.evaluation else { return None };
         spans.pop_front()
     }
 }
@@ -138,11 +140,11 @@ pub async fn next_piece(
     scan: &Scan,
     layout: &ScanLayout,
     context: &mut Context<'_>,
-) -> Result<Reduced> {
+) -> Result<ReducedStep> {
     let used = if layout.is_primary { &layout.used } else { &None };
     let next = context.reader().next_reduced(pieces, used).await?;
-    context.env.facts.job.scans(matches!(next, Reduced::Piece { .. }).then(|| pieces.ranges()));
-    if let Reduced::Piece { pairs, .. } = next {
+    context.env.facts.job.scans(matches!(next, ReducedStep::Piece { .. }).then(|| pieces.ranges()));
+    if let ReducedStep::Piece { pairs, .. } = next {
         context.env.facts.job.read(pairs as usize);
         context.env.facts.state.activity.scanned(scan, 0, pairs as usize);
         context.count_entries(pairs as usize);

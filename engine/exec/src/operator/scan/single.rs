@@ -8,8 +8,8 @@ use crate::Row;
 use crate::eval::{Context, Env};
 use crate::keys::{ScanLayout, set_point_key};
 use bytes::Bytes;
-use quorate_planner::plan::{Expr, Lock, Scan};
-use quorate_txn::{Columns, Isolation};
+use quorate_planner::plan::{Expr, LockSpec, Scan};
+use quorate_txn::{Isolation, UsedColumns};
 
 /// The outcome of [`read_key`].
 #[derive(Clone, Copy)]
@@ -104,6 +104,6 @@ fn passes(scan: &Scan, row: &Row, env: &Env) -> Option<bool> {
     scan.filter.as_ref().map_or(Some(true), |filter| env.holds(filter, row).ok())
 }
 
-fn get(key: &[u8], lock: Option<Lock>, columns: &Columns, context: &mut Context<'_>) -> Option<Option<Bytes>> {
+fn get(key: &[u8], lock: Option<LockSpec>, columns: &UsedColumns, context: &mut Context<'_>) -> Option<Option<Bytes>> {
     context.reader().get_now(key, lock_request(lock), columns).ok()?
 }

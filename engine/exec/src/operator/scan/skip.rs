@@ -3,11 +3,11 @@
 //! If a page ends inside a group that has returned enough rows, the next page starts after that group. Pages grow while
 //! groups are short, so a scan of many small groups costs about as much as a plain one.
 
-use super::Entries;
+use super::PageEntries;
 use crate::eval::Context;
 use crate::keys::ScanLayout;
 use quorate_planner::plan::Scan;
-use quorate_planner::plan::node::Skip;
+use quorate_planner::plan::node::SkipSpec;
 use quorate_storage::Span;
 use quorate_storage::keys::prefix_end;
 use quorate_types::error::{Error, Result};
@@ -15,29 +15,29 @@ use quorate_types::row::skip_key;
 use std::collections::VecDeque;
 
 /// Entries that a page has beyond those that are wanted of a group: reading them costs less than a jump.
-const SPARE: u64 = 8;
+const SPARE_ENTRIES: u64 = 8;
 const MAX_PAGE: u64 = 8_192;
 
 /// The position of a skip scan among its groups.
 #[derive(Default)]
-pub struct Skipping {
+pub struct SkipScanPosition {
     /// The key prefix of the last group, and the rows that it has given.
     group: Vec<u8>,
     given: u64,
     page: u64,
 }
 
-impl Skipping {
+impl SkipScanPosition {
     /// The wanted entries of the next page of `span`. The rest of it goes to the front of `spans`.
     pub async fn read(
         &mut self,
-        (scan, layout, skip): (&Scan, &ScanLayout, &Skip),
+        (scan, layout, skip): (&Scan, &ScanLayout, &SkipSpec),
         span: Span,
         spans: &mut VecDeque<Span>,
         context: &mut Context<'_>,
-    ) -> Result<Entries> {
+    ) -> Result<PageEntries> {
         let wanted = context.env.look(&skip.rows, &[])?.as_i64().map_or(u64::MAX, |rows| rows.max(0) as u64);
-        let limit = self.page.max(wanted.saturating_add(SPARE)).min(MAX_PAGE);
+        let limit = self.page.max(wanted.saturating_add(SPARE_ENTRIES)).min(MAX_PAGE);
         let request = quorate_txn::Scan { limit: Some(limit), reverse: scan.reverse, ..quorate_txn::Scan::all(span) };
         let used = if layout.is_primary { &layout.used } else { &None };
         let page = context.scan_page(request, used).await?;
@@ -54,7 +54,8 @@ impl Skipping {
                 kept.push((key, value));
             }
         }
-        self.page = if groups * (wanted.min(MAX_PAGE) + 4 * SPARE) > limit && groups > 1 { 2 * limit } else { 0 };
+        self.page =
+            if groups * (wanted.min(MAX_PAGE) + 4 * SPARE_ENTRIES) > limit && groups > 1 { 2 * limit } else { 0 };
         if let Some(mut rest) = page.resume {
             if self.given >= wanted && !self.group.is_empty() {
                 match scan.reverse {
@@ -71,7 +72,7 @@ impl Skipping {
 }
 
 /// The beginning of a key that all entries of its group share.
-fn group_of<'k>(key: &'k [u8], layout: &ScanLayout, skip: &Skip) -> Result<&'k [u8]> {
+fn group_of<'k>(key: &'k [u8], layout: &ScanLayout, skip: &SkipSpec) -> Result<&'k [u8]> {
     let mut rest = key.get(layout.index.prefix.len()..).ok_or_else(|| Error::internal("a key of another index"))?;
     for column in layout.index.columns.iter().take(skip.columns) {
         skip_key(&mut rest, column.descending)?;

@@ -5,11 +5,11 @@
 
 use crate::eval::Context;
 use crate::keys::{ScanLayout, elementwise, scan_spans};
-use crate::operator::BATCH;
+use crate::operator::BATCH_ROWS;
 use crate::operator::batching::is_unanswered;
-use quorate_planner::plan::{Bound, Expr, IndexSpan};
+use quorate_planner::plan::{Expr, IndexSpan, SpanBound};
 use quorate_storage::Span;
-use quorate_txn::{Columns, Page, Scan};
+use quorate_txn::{Page, Scan, UsedColumns};
 use quorate_types::error::Result;
 use quorate_types::interrupt;
 use std::collections::VecDeque;
@@ -20,7 +20,7 @@ pub async fn read_spans(
     first: Scan,
     behind: &mut VecDeque<Span>,
     (width, entries): (&mut usize, usize),
-    columns: &Columns,
+    columns: &UsedColumns,
     context: &mut Context<'_>,
 ) -> Result<Page> {
     let like_first = |span: &Span| Scan { span: span.clone(), ..first };
@@ -37,7 +37,7 @@ pub async fn read_spans(
     let taken = taken.max(1);
     behind.drain(..taken - 1);
     let has_room = taken == scans.len() && whole.resume.is_none() && whole.pairs.len() < entries;
-    *width = if has_room { (taken * 4).min(BATCH) } else { taken };
+    *width = if has_room { (taken * 4).min(BATCH_ROWS) } else { taken };
     Ok(whole)
 }
 
@@ -54,7 +54,7 @@ pub async fn has_fewer(
     let mut open: VecDeque<Span> = scan_spans(&layout.index, &spans, false, context.env)?.into();
     let mut missing = entries;
     while missing > 0 && !open.is_empty() {
-        let width = open.len().min(BATCH);
+        let width = open.len().min(BATCH_ROWS);
         let limit = Some(missing.div_ceil(width) as u64);
         let scans = Vec::from_iter(open.drain(..width).map(|span| Scan { limit, looks_only: true, ..Scan::all(span) }));
         let pages = context.reader().loading_nothing().scan_many(&scans, &None).await?;
@@ -80,7 +80,7 @@ pub async fn with_calls_made(spans: &[IndexSpan], context: &mut Context<'_>) -> 
     for IndexSpan { equal, lower, upper, .. } in &mut spans {
         let mut values = Vec::from_iter(equal);
         for bound in [lower, upper] {
-            if let Bound::Inclusive(value) | Bound::Exclusive(value) = bound {
+            if let SpanBound::Inclusive(value) | SpanBound::Exclusive(value) = bound {
                 values.push(value);
             }
         }

@@ -7,11 +7,11 @@
 use super::ScanOperator;
 use crate::Row;
 use crate::keys::ScanLayout;
-use crate::program::{Step, Tree};
+use crate::program::{ProgramNode, ProgramOp};
 use bytes::Bytes;
 use quorate_planner::plan::Scan;
 use quorate_types::error::{Error, Result, SqlState};
-use quorate_types::row::{self, Field, locate_fields};
+use quorate_types::row::{self, FieldLocation, locate_fields};
 use quorate_types::{Text, Type, Value};
 use smallvec::{SmallVec, smallvec};
 use std::sync::Arc;
@@ -28,7 +28,7 @@ fn applies(scan: &Scan, layout: &ScanLayout) -> bool {
 impl ScanOperator {
     /// See `Operator::spare_decoding`.
     pub fn spare_decoding(&mut self) {
-        if matches!(&self.tree.step, Step::Scan(scan, layout) if applies(scan, layout)) {
+        if matches!(&self.tree.step, ProgramOp::Scan(scan, layout) if applies(scan, layout)) {
             self.undecoded = Some(Vec::new());
         }
     }
@@ -55,29 +55,29 @@ impl ScanOperator {
 /// All rows of a result, none of which has large values.
 #[derive(Debug)]
 pub struct UndecodedRows {
-    scan: Arc<Tree>,
+    scan: Arc<ProgramNode>,
     rows: Vec<Bytes>,
 }
 
 /// One value of a row.
 #[derive(Debug)]
-pub enum Cell<'r> {
+pub enum UndecodedCell<'r> {
     /// A `text` or `varchar`, where it is stored.
     Text(&'r str),
     Value(Value),
 }
 
-impl From<Cell<'_>> for Value {
-    fn from(cell: Cell<'_>) -> Value {
+impl From<UndecodedCell<'_>> for Value {
+    fn from(cell: UndecodedCell<'_>) -> Value {
         match cell {
-            Cell::Text(text) => Value::Text(Text::new(text)),
-            Cell::Value(value) => value,
+            UndecodedCell::Text(text) => Value::Text(Text::new(text)),
+            UndecodedCell::Value(value) => value,
         }
     }
 }
 
 impl UndecodedRows {
-    pub(super) fn new(scan: Arc<Tree>, rows: Vec<Bytes>) -> UndecodedRows {
+    pub(super) fn new(scan: Arc<ProgramNode>, rows: Vec<Bytes>) -> UndecodedRows {
         UndecodedRows { scan, rows }
     }
 
@@ -86,7 +86,7 @@ impl UndecodedRows {
     }
 
     fn layout(&self) -> &ScanLayout {
-        let Step::Scan(_, layout) = &self.scan.step else { unreachable!("only a scan leaves rows undecoded") };
+        let ProgramOp::Scan(_, layout) = &self.scan.step else { unreachable!("only a scan leaves rows undecoded") };
         layout
     }
 
@@ -102,7 +102,13 @@ impl UndecodedRows {
         for (rank, (_, slot, _)) in layout.row_columns.iter().enumerate() {
             ranks[*slot] = rank;
         }
-        RowReader { layout, rest: self.rows.iter(), row: &[], fields: smallvec![Field::ABSENT; layout.width], ranks }
+        RowReader {
+            layout,
+            rest: self.rows.iter(),
+            row: &[],
+            fields: smallvec![FieldLocation::ABSENT; layout.width],
+            ranks,
+        }
     }
 }
 
@@ -113,7 +119,7 @@ pub struct RowReader<'r> {
     rest: std::slice::Iter<'r, Bytes>,
     row: &'r [u8],
     /// The places of the columns in `row`, in the order of their ids.
-    fields: SmallVec<[Field; INLINE_COLUMNS]>,
+    fields: SmallVec<[FieldLocation; INLINE_COLUMNS]>,
     /// For each column of the result, its position in `fields`.
     ranks: SmallVec<[usize; INLINE_COLUMNS]>,
 }
@@ -123,25 +129,25 @@ impl<'r> RowReader<'r> {
     pub fn advance(&mut self) -> Result<bool> {
         let Some(row) = self.rest.next() else { return Ok(false) };
         self.row = row;
-        self.fields.fill(Field::ABSENT);
+        self.fields.fill(FieldLocation::ABSENT);
         locate_fields(row, 0, self.layout.used.as_deref().unwrap_or_default(), &mut self.fields).ok_or_else(damaged)?;
         Ok(true)
     }
 
     /// The value of the present row in a column of the result; XX001 if it is damaged.
     #[inline]
-    pub fn cell(&self, slot: usize) -> Result<Cell<'r>> {
+    pub fn cell(&self, slot: usize) -> Result<UndecodedCell<'r>> {
         let rank = self.ranks[slot];
         let (field, (.., ty)) = (self.fields[rank], &self.layout.row_columns[rank]);
-        if field == Field::ABSENT {
+        if field == FieldLocation::ABSENT {
             let default = self.layout.defaults.iter().find(|(own, _)| *own == slot);
-            return Ok(Cell::Value(default.map_or(Value::Null, |(_, value)| value.clone())));
+            return Ok(UndecodedCell::Value(default.map_or(Value::Null, |(_, value)| value.clone())));
         }
         match field.bytes(self.row) {
             Some(bytes) if matches!(ty, Type::Text | Type::Varchar(_)) => {
-                std::str::from_utf8(bytes).map(Cell::Text).map_err(|_| damaged())
+                std::str::from_utf8(bytes).map(UndecodedCell::Text).map_err(|_| damaged())
             }
-            _ => field.value(self.row, ty).map(Cell::Value),
+            _ => field.value(self.row, ty).map(UndecodedCell::Value),
         }
     }
 }

@@ -8,8 +8,8 @@
 //! Invariant: an operator or expression that is not named here uses all of its input whole. So an unparsed document is never
 //! compared, stored or returned.
 
-use crate::keys::{KeyPart, ScanLayout, Unparsed};
-use crate::program::{Step, Tree};
+use crate::keys::{KeyPart, LazyJsonDecoding, ScanLayout};
+use crate::program::{ProgramNode, ProgramOp};
 use quorate_function::jsonb_text::takes_text;
 use quorate_planner::plan::{Expr, Operator, Scan};
 use quorate_types::row::is_exact_in_key;
@@ -39,46 +39,46 @@ impl Use {
 }
 
 /// Adapts the scans of a new tree, all of whose output is used.
-pub fn adapt_scans(tree: &mut Arc<Tree>) {
+pub fn adapt_scans(tree: &mut Arc<ProgramNode>) {
     if may_gain(tree) {
         let uses = vec![Use::Whole; tree.types.len()];
         adapt(tree, uses);
     }
 }
 
-fn may_gain(tree: &Tree) -> bool {
-    let gains = matches!(&tree.step, Step::Scan(scan, layout) | Step::LookupJoin { scan, layout, .. }
+fn may_gain(tree: &ProgramNode) -> bool {
+    let gains = matches!(&tree.step, ProgramOp::Scan(scan, layout) | ProgramOp::LookupJoin { scan, layout, .. }
         if scan.search.is_some() || layout.row_columns.iter().any(|(.., ty)| matches!(ty, Type::Jsonb)));
     gains || tree.inputs.iter().any(|input| stack::deeper(|| may_gain(input)))
 }
 
 /// Passes the `uses` of a node's output down.
-fn adapt(tree: &mut Arc<Tree>, mut uses: Vec<Use>) {
-    let Some(Tree { step, inputs, .. }) = Arc::get_mut(tree) else { return };
+fn adapt(tree: &mut Arc<ProgramNode>, mut uses: Vec<Use>) {
+    let Some(ProgramNode { step, inputs, .. }) = Arc::get_mut(tree) else { return };
     let width = |input: usize| inputs[input].types.len();
     let below = match step {
-        Step::Scan(scan, layout) => return adapt_scan(scan, layout, &uses),
-        Step::Filter(condition) | Step::Gate(condition) => vec![with(uses, [&*condition])],
-        Step::Sort(keys, _) | Step::Limit(_, _, keys) => vec![with(uses, keys.iter().map(|key| &key.expr))],
-        Step::Append(_) => vec![uses; inputs.len()],
-        Step::MergeAppend(keys) => vec![with(uses, keys.iter().map(|key| &key.expr)); inputs.len()],
-        Step::Project(exprs) => {
+        ProgramOp::Scan(scan, layout) => return adapt_scan(scan, layout, &uses),
+        ProgramOp::Filter(condition) | ProgramOp::Gate(condition) => vec![with(uses, [&*condition])],
+        ProgramOp::Sort(keys, _) | ProgramOp::Limit(_, _, keys) => vec![with(uses, keys.iter().map(|key| &key.expr))],
+        ProgramOp::Append(_) => vec![uses; inputs.len()],
+        ProgramOp::MergeAppend(keys) => vec![with(uses, keys.iter().map(|key| &key.expr)); inputs.len()],
+        ProgramOp::Project(exprs) => {
             let mut below = vec![UNUSED; width(0)];
             exprs.iter().zip(uses).for_each(|(expr, used)| note(expr, used, &mut below));
             vec![below]
         }
-        Step::Aggregate { groups, aggregates, .. } => {
+        ProgramOp::Aggregate { groups, aggregates, .. } => {
             let operands = aggregates.iter().flat_map(|call| call.args.iter().chain(&call.filter));
             let orders = aggregates.iter().flat_map(|call| &call.order_by).map(|key| &key.expr);
             vec![with(vec![UNUSED; width(0)], groups.iter().chain(operands).chain(orders))]
         }
-        Step::HashJoin { left_keys, right_keys, filter, .. } => {
+        ProgramOp::HashJoin { left_keys, right_keys, filter, .. } => {
             uses.resize(width(0) + width(1), UNUSED);
             let mut left = with(uses, left_keys.iter().chain(&*filter));
             let right = with(left.split_off(width(0)), &*right_keys);
             vec![left, right]
         }
-        Step::LookupJoin { scan, layout, filter, .. } => {
+        ProgramOp::LookupJoin { scan, layout, filter, .. } => {
             uses.resize(width(0) + layout.width, UNUSED);
             let mut left = with(uses, scan.spans.iter().flat_map(|span| &span.equal).chain(&*filter));
             adapt_scan(scan, layout, &left.split_off(width(0)));
@@ -131,7 +131,7 @@ fn adapt_scan(scan: &Scan, layout: &mut ScanLayout, above: &[Use]) {
         }
     }
     layout.unparsed =
-        (lazy.row_columns != layout.row_columns).then(|| Box::new(Unparsed { layout: lazy, parsed_later }));
+        (lazy.row_columns != layout.row_columns).then(|| Box::new(LazyJsonDecoding { layout: lazy, parsed_later }));
     layout.key_only = key_only(scan, layout, above);
 }
 

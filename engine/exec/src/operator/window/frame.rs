@@ -1,9 +1,9 @@
 //! The rows of a partition that a call sees from each row.
 
 use super::partition::first_not;
-use super::{Env, Partition};
+use super::{Env, WindowPartition};
 use quorate_function::is_finite;
-use quorate_planner::plan::window::{Frame, FrameBound, FrameExclusion, FrameUnits};
+use quorate_planner::plan::window::{FrameBound, FrameExclusion, FrameSpec, FrameUnits};
 use quorate_planner::plan::{Expr, Window};
 use quorate_types::error::{Error, Result, SqlState};
 use quorate_types::{Value, arith};
@@ -12,7 +12,7 @@ use std::cmp::Ordering;
 use std::ops::Range;
 
 /// A frame with the values of its offsets.
-pub struct Frames<'p> {
+pub struct FrameBounds<'p> {
     units: FrameUnits,
     start: Edge,
     end: Edge,
@@ -32,8 +32,13 @@ enum Edge {
     Offset { distance: Value, is_preceding: bool },
 }
 
-impl<'p> Frames<'p> {
-    pub fn new(frame: &'p Frame, window: &Window, partition: &Partition<'_>, env: &Env) -> Result<Frames<'p>> {
+impl<'p> FrameBounds<'p> {
+    pub fn new(
+        frame: &'p FrameSpec,
+        window: &Window,
+        partition: &WindowPartition<'_>,
+        env: &Env,
+    ) -> Result<FrameBounds<'p>> {
         let mut known = 0..0;
         if let Some(key) = &frame.key {
             // NULLs sort at one end.
@@ -42,7 +47,7 @@ impl<'p> Frames<'p> {
             let border = first_not(0..count, count, |place| Ok(is_null(place)? == begins_null))?;
             known = if begins_null { border..count } else { 0..border };
         }
-        Ok(Frames {
+        Ok(FrameBounds {
             units: frame.units,
             start: partition.rows.look(0, |row| Edge::new(&frame.start, "starting", row, env))?,
             end: partition.rows.look(0, |row| Edge::new(&frame.end, "ending", row, env))?,
@@ -56,7 +61,7 @@ impl<'p> Frames<'p> {
 
     /// The frame of a row in order: the rows before those that EXCLUDE takes out, the row itself if it stays among them, and the
     /// rows after them. Each part moves forward with the row, and may be empty.
-    pub fn parts(&self, place: usize, partition: &Partition<'_>, env: &Env) -> Result<[Range<usize>; 3]> {
+    pub fn parts(&self, place: usize, partition: &WindowPartition<'_>, env: &Env) -> Result<[Range<usize>; 3]> {
         let frame = self.of(place, partition, env)?;
         let left_out = match self.exclusion {
             None => frame.end..frame.end,
@@ -69,13 +74,20 @@ impl<'p> Frames<'p> {
     }
 
     /// The frame of a row before EXCLUDE; it may be empty.
-    pub fn of(&self, place: usize, partition: &Partition<'_>, env: &Env) -> Result<Range<usize>> {
+    pub fn of(&self, place: usize, partition: &WindowPartition<'_>, env: &Env) -> Result<Range<usize>> {
         let start = self.edge(&self.start, false, place, partition, env)?;
         Ok(start..self.edge(&self.end, true, place, partition, env)?.max(start))
     }
 
     /// The first row of the frame, or with `is_end` the first row after it.
-    fn edge(&self, edge: &Edge, is_end: bool, place: usize, partition: &Partition<'_>, env: &Env) -> Result<usize> {
+    fn edge(
+        &self,
+        edge: &Edge,
+        is_end: bool,
+        place: usize,
+        partition: &WindowPartition<'_>,
+        env: &Env,
+    ) -> Result<usize> {
         let steps = match edge {
             Edge::Unbounded => return Ok(if is_end { partition.count() } else { 0 }),
             Edge::Offset { distance, is_preceding } if self.units != FrameUnits::Range => {
@@ -102,7 +114,7 @@ impl<'p> Frames<'p> {
         place: usize,
         (distance, is_preceding): (&Value, bool),
         is_end: bool,
-        partition: &Partition<'_>,
+        partition: &WindowPartition<'_>,
         env: &Env,
     ) -> Result<usize> {
         let key_at = |place: usize| self.key.map_or(Ok(Value::Null), |key| partition.eval(key, place, env));

@@ -1,8 +1,8 @@
 //! The value of one call for each row of a partition.
 
-use super::frame::Frames;
-use super::sliding::Sliding;
-use super::{Env, Partition};
+use super::frame::FrameBounds;
+use super::sliding::SlidingAggregate;
+use super::{Env, WindowPartition};
 use crate::operator::aggregate::accumulator::{result, start};
 use quorate_planner::plan::Window;
 use quorate_planner::plan::window::{WindowCall, WindowFunction};
@@ -10,26 +10,31 @@ use quorate_types::Value;
 use quorate_types::error::{Error, Result, SqlState};
 
 /// The state of one call in one partition.
-pub struct Function<'p> {
+pub struct WindowCallState<'p> {
     call: &'p WindowCall,
-    frames: Frames<'p>,
-    sliding: Option<Sliding<'p>>,
+    frames: FrameBounds<'p>,
+    sliding: Option<SlidingAggregate<'p>>,
     /// With EXCLUDE: one for each part of the frame.
-    parts: Vec<Sliding<'p>>,
+    parts: Vec<SlidingAggregate<'p>>,
 }
 
-impl<'p> Function<'p> {
-    pub fn new(call: &'p WindowCall, window: &Window, partition: &Partition<'_>, env: &Env) -> Result<Function<'p>> {
-        Ok(Function {
+impl<'p> WindowCallState<'p> {
+    pub fn new(
+        call: &'p WindowCall,
+        window: &Window,
+        partition: &WindowPartition<'_>,
+        env: &Env,
+    ) -> Result<WindowCallState<'p>> {
+        Ok(WindowCallState {
             call,
-            frames: Frames::new(&call.frame, window, partition, env)?,
+            frames: FrameBounds::new(&call.frame, window, partition, env)?,
             sliding: None,
             parts: Vec::new(),
         })
     }
 
     /// The value for a row. Rows are asked for in their order.
-    pub fn value(&mut self, place: usize, partition: &Partition<'_>, env: &Env) -> Result<Value> {
+    pub fn value(&mut self, place: usize, partition: &WindowPartition<'_>, env: &Env) -> Result<Value> {
         use WindowFunction as W;
         let (call, rows) = (self.call, partition.count());
         let arg = |number: usize, place: usize| {
@@ -67,7 +72,7 @@ impl<'p> Function<'p> {
             }
             W::Aggregate(aggregate) if call.frame.exclusion.is_some() => {
                 let frame = self.frames.parts(place, partition, env)?;
-                self.parts.resize_with(frame.len(), || Sliding::new(aggregate, env));
+                self.parts.resize_with(frame.len(), || SlidingAggregate::new(aggregate, env));
                 let mut whole = start(aggregate);
                 for (sliding, part) in self.parts.iter_mut().zip(frame) {
                     sliding.add_to(&mut whole, part, partition.rows, env)?;
@@ -76,7 +81,11 @@ impl<'p> Function<'p> {
             }
             W::Aggregate(aggregate) => {
                 let frame = self.frames.of(place, partition, env)?;
-                self.sliding.get_or_insert_with(|| Sliding::new(aggregate, env)).value(frame, partition.rows, env)?
+                self.sliding.get_or_insert_with(|| SlidingAggregate::new(aggregate, env)).value(
+                    frame,
+                    partition.rows,
+                    env,
+                )?
             }
         })
     }

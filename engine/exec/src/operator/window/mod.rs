@@ -17,10 +17,10 @@ use super::{Operator, some_rows};
 use crate::Row;
 use crate::eval::{Context, Env, same};
 use crate::memory::MemoryCharge;
-use crate::program::{Step, Tree};
+use crate::program::{ProgramNode, ProgramOp};
 use crate::spill::RowBuffer;
-use functions::Function;
-use partition::{Partition, replace_keys};
+use functions::WindowCallState;
+use partition::{WindowPartition, replace_keys};
 use quorate_planner::plan::Window;
 use quorate_types::Value;
 use quorate_types::error::Result;
@@ -31,7 +31,7 @@ const PURPOSE: &str = "a window";
 
 /// State of a window.
 pub struct WindowOperator {
-    tree: Arc<Tree>,
+    tree: Arc<ProgramNode>,
     input: Operator,
     /// Rows already read that belong to later partitions.
     ahead: std::vec::IntoIter<Row>,
@@ -45,14 +45,14 @@ pub struct WindowOperator {
 
 impl WindowOperator {
     /// An operator that has not started.
-    pub fn new(tree: Arc<Tree>) -> WindowOperator {
+    pub fn new(tree: Arc<ProgramNode>) -> WindowOperator {
         let input = Operator::new(&tree.inputs[0]);
         WindowOperator { tree, input, ahead: Vec::new().into_iter(), open: None, spilled: None, memory: None }
     }
 
     /// The rows of the next partitions.
     pub async fn next(&mut self, context: &mut Context<'_>) -> Result<Option<Vec<Row>>> {
-        let Step::Window(window) = &self.tree.step else { return Ok(None) };
+        let ProgramOp::Window(window) = &self.tree.step else { return Ok(None) };
         if let Some(rows) = replay(&mut self.spilled).await? {
             return Ok(Some(rows));
         }
@@ -61,7 +61,7 @@ impl WindowOperator {
         let (open, key) =
             self.open.get_or_insert_with(|| (RowBuffer::new(context.env, PURPOSE), vec![Value::Null; width]));
         let mut out = Vec::new();
-        while out.len() < super::BATCH && self.spilled.is_none() {
+        while out.len() < super::BATCH_ROWS && self.spilled.is_none() {
             interrupt::turn(1).await?;
             let Some(row) = self.ahead.next() else {
                 if !out.is_empty() {
@@ -105,10 +105,10 @@ async fn compute(
     if rows.count() == 0 {
         return Ok(None);
     }
-    let partition = Partition::new(window, rows, env).await?;
+    let partition = WindowPartition::new(window, rows, env).await?;
     let mut functions = Vec::with_capacity(window.calls.len());
     for call in &window.calls {
-        functions.push(Function::new(call, window, &partition, env)?);
+        functions.push(WindowCallState::new(call, window, &partition, env)?);
     }
     let mut spilled = rows.has_spilled().then(|| RowBuffer::new(env, PURPOSE));
     let mut values = Vec::new();

@@ -10,7 +10,7 @@ use std::ops::Range;
 const WORD: usize = u64::BITS as usize;
 
 /// The rows of a partition in their order.
-pub struct Partition<'r> {
+pub struct WindowPartition<'r> {
     pub rows: &'r RowBuffer,
     /// For each 64 rows: a bit for those that begin a group of peers, and the number of groups that begin before them.
     words: Vec<(u64, usize)>,
@@ -18,9 +18,9 @@ pub struct Partition<'r> {
     pub groups: usize,
 }
 
-impl<'r> Partition<'r> {
-    pub async fn new(window: &Window, rows: &'r RowBuffer, env: &mut Env) -> Result<Partition<'r>> {
-        let mut partition = Partition { rows, words: Vec::with_capacity(rows.count().div_ceil(WORD)), groups: 0 };
+impl<'r> WindowPartition<'r> {
+    pub async fn new(window: &Window, rows: &'r RowBuffer, env: &mut Env) -> Result<WindowPartition<'r>> {
+        let mut partition = WindowPartition { rows, words: Vec::with_capacity(rows.count().div_ceil(WORD)), groups: 0 };
         let mut last = vec![Value::Null; window.order.len()];
         for place in 0..rows.count() {
             interrupt::turn(1).await?;

@@ -12,30 +12,30 @@
 
 use super::{Env, MemoryCharge, RowBuffer};
 use crate::operator::aggregate::accumulator::{advance, result, start};
-use quorate_function::aggregate::State;
+use quorate_function::aggregate::AggregateState;
 use quorate_planner::plan::AggregateCall;
 use quorate_types::error::Result;
 use quorate_types::{Value, interrupt};
 use std::ops::Range;
 
 /// Frames up to this length are aggregated row by row, which rounds floats as a plain aggregate does.
-const SHORT: usize = 16;
+const SHORT_FRAME_ROWS: usize = 16;
 
-pub struct Sliding<'p> {
+pub struct SlidingAggregate<'p> {
     call: &'p AggregateCall,
     frame: Range<usize>,
     /// The last is the state from the first row of the frame on.
-    front: Vec<State>,
-    back: State,
+    front: Vec<AggregateState>,
+    back: AggregateState,
     /// The value for `frame`, which peers often share.
     value: Option<Value>,
     memory: MemoryCharge,
 }
 
-impl<'p> Sliding<'p> {
-    pub fn new(call: &'p AggregateCall, env: &Env) -> Sliding<'p> {
+impl<'p> SlidingAggregate<'p> {
+    pub fn new(call: &'p AggregateCall, env: &Env) -> SlidingAggregate<'p> {
         let memory = env.reserve(super::PURPOSE);
-        Sliding { call, frame: 0..0, front: Vec::new(), back: start(call), value: None, memory }
+        SlidingAggregate { call, frame: 0..0, front: Vec::new(), back: start(call), value: None, memory }
     }
 
     /// The aggregate of these rows.
@@ -56,7 +56,13 @@ impl<'p> Sliding<'p> {
     }
 
     /// Merges the state of these rows into that of earlier ones.
-    pub fn add_to(&mut self, whole: &mut State, frame: Range<usize>, rows: &RowBuffer, env: &Env) -> Result<()> {
+    pub fn add_to(
+        &mut self,
+        whole: &mut AggregateState,
+        frame: Range<usize>,
+        rows: &RowBuffer,
+        env: &Env,
+    ) -> Result<()> {
         if self.call.transition.is_some() {
             return frame
                 .into_iter()
@@ -85,15 +91,18 @@ impl<'p> Sliding<'p> {
         self.front.clear();
         self.memory.clear();
         self.back = start(self.call);
-        self.frame =
-            frame.start..if frame.len() > SHORT && self.call.transition.is_none() { frame.end } else { frame.start };
+        self.frame = frame.start..if frame.len() > SHORT_FRAME_ROWS && self.call.transition.is_none() {
+            frame.end
+        } else {
+            frame.start
+        };
         for place in self.frame.clone().rev() {
             let mut state = start(self.call);
             rows.look(place, |row| step(&mut state, self.call, row, env))?;
             if let Some(later) = self.front.last() {
                 state.merge(later)?;
             }
-            self.memory.grow(size_of::<State>() + state.size())?;
+            self.memory.grow(size_of::<AggregateState>() + state.size())?;
             self.front.push(state);
         }
         Ok(())
@@ -101,7 +110,7 @@ impl<'p> Sliding<'p> {
 }
 
 /// Adds a row to a state unless the call leaves it out; returns the bytes by which the state has grown.
-fn step(state: &mut State, call: &AggregateCall, row: &[Value], env: &Env) -> Result<usize> {
+fn step(state: &mut AggregateState, call: &AggregateCall, row: &[Value], env: &Env) -> Result<usize> {
     interrupt::spend(1)?;
     if let Some(filter) = &call.filter
         && !env.holds(filter, row)?

@@ -1,17 +1,17 @@
 //! `information_schema.columns`.
 
 use super::super::classes::number;
-use super::super::{Rows, schema_name, text, user_views, yes_no};
+use super::super::{SystemRows, schema_name, text, user_views, yes_no};
 use super::catalog;
 use super::privileges::relations;
 use crate::function::shown_default;
 use quorate_function::hosted::TypeFact;
 use quorate_planner::catalog::acl::ObjectClass;
-use quorate_planner::catalog::{Column, Identity, Table, system};
+use quorate_planner::catalog::{Column, IdentityColumn, Table, system};
 use quorate_types::{Collation, Type, Value};
 
 /// Fills the view if this file provides it. Returns whether it did.
-pub fn fill(rows: &mut Rows<'_>) -> bool {
+pub fn fill(rows: &mut SystemRows<'_>) -> bool {
     if rows.name() != "columns" {
         return false;
     }
@@ -39,7 +39,7 @@ pub fn fill(rows: &mut Rows<'_>) -> bool {
 }
 
 /// Whether the current role owns the table, or has a right on the column.
-pub fn is_shown(rows: &Rows<'_>, table: &Table, column: &Column) -> bool {
+pub fn is_shown(rows: &SystemRows<'_>, table: &Table, column: &Column) -> bool {
     let (actor, view, id) = (&rows.env.facts.actor, &rows.env.facts.catalog, table.id.0);
     actor.owns(view, ObjectClass::Table, id)
         || !actor.rights_on(view, ObjectClass::Table, id).common(ObjectClass::Column.all()).is_none()
@@ -111,7 +111,7 @@ pub fn digits(ty: &Type) -> Value {
 }
 
 /// Database, schema and name of a collation that is not the default one.
-pub fn collation(rows: &Rows<'_>, ty: &Type) -> [Value; 3] {
+pub fn collation(rows: &SystemRows<'_>, ty: &Type) -> [Value; 3] {
     let own = system::form(ty).collation;
     let found = rows.env.facts.catalog.collation_name(own).filter(|_| own != Collation::DEFAULT.oid());
     found.map(|(schema, name)| [catalog(rows), text(schema_name(rows.env, schema)), text(name)]).unwrap_or_default()
@@ -126,7 +126,7 @@ pub fn data_type(ty: &Type) -> Value {
 }
 
 /// Database, schema and name of a type.
-pub fn qualified(rows: &Rows<'_>, ty: &Type) -> [Value; 3] {
+pub fn qualified(rows: &SystemRows<'_>, ty: &Type) -> [Value; 3] {
     let facts = &rows.env.facts;
     let extension = ty.extension().and_then(|name| facts.catalog.extension(facts.database_id, name));
     let schema = extension.map_or_else(|| facts.catalog.schema_of_type(ty), |extension| extension.schema);
@@ -134,7 +134,7 @@ pub fn qualified(rows: &Rows<'_>, ty: &Type) -> [Value; 3] {
 }
 
 /// `information_schema.domains` and `user_defined_types`, which lists the composite types.
-pub fn user_types(rows: &mut Rows<'_>) {
+pub fn user_types(rows: &mut SystemRows<'_>) {
     let facts = &rows.env.facts;
     let is_usable = |id| !facts.actor.rights_on(&facts.catalog, ObjectClass::Type, id).is_none();
     for known in facts.catalog.user_types(facts.database_id).filter(|it| is_usable(it.id)) {
@@ -173,7 +173,7 @@ pub fn user_types(rows: &mut Rows<'_>) {
     }
 }
 
-fn column_row(rows: &mut Rows<'_>, own: &Named<'_>, column: Option<(&Table, &Column)>, is_updatable: bool) {
+fn column_row(rows: &mut SystemRows<'_>, own: &Named<'_>, column: Option<(&Table, &Column)>, is_updatable: bool) {
     let domain = rows.env.facts.catalog.user_type(own.ty.oid()).filter(|it| it.domain_base().is_some());
     let [domain_catalog, domain_schema, domain_name] = domain.map(|it| qualified(rows, &it.ty)).unwrap_or_default();
     let [collation_catalog, collation_schema, collation_name] = collation(rows, own.ty);
@@ -184,8 +184,8 @@ fn column_row(rows: &mut Rows<'_>, own: &Named<'_>, column: Option<(&Table, &Col
     let identity = column.and_then(|(_, column)| column.identity);
     let generation = identity.map_or(Value::Null, |identity| {
         text(match identity {
-            Identity::Always => "ALWAYS",
-            Identity::ByDefault => "BY DEFAULT",
+            IdentityColumn::Always => "ALWAYS",
+            IdentityColumn::ByDefault => "BY DEFAULT",
         })
     });
     let owner = column.filter(|_| identity.is_some()).map(|(table, column)| (table.id, column.id));

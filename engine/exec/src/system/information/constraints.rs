@@ -3,24 +3,24 @@
 use super::super::classes::number;
 use super::super::indexes::referenced_index;
 use super::super::user_types::domain_condition;
-use super::super::{Rows, named_indexes, schema_name, text, yes_no};
+use super::super::{SystemRows, named_indexes, schema_name, text, yes_no};
 use super::privileges::relations;
 use super::{catalog, not_null_name};
 use crate::function::{check_columns, shown_check};
 use quorate_planner::catalog::acl::ObjectClass;
-use quorate_planner::catalog::{Check, ColumnId, Deferral, ForeignKey, ForeignKeyRule, Index, Table};
+use quorate_planner::catalog::{CheckConstraint, ColumnId, Deferrability, ForeignKey, ForeignKeyRule, Index, Table};
 use quorate_types::Value;
 
 /// The kind of a constraint.
 enum Kind<'a> {
     Key(&'a Index),
-    Check(&'a Check),
+    Check(&'a CheckConstraint),
     NotNull(ColumnId),
     Foreign(&'a ForeignKey),
 }
 
 /// Fills the view if this file provides it. Others stay empty.
-pub fn fill(rows: &mut Rows<'_>) {
+pub fn fill(rows: &mut SystemRows<'_>) {
     let row = match rows.name() {
         "table_constraints" => table_constraint,
         "key_column_usage" => key_columns,
@@ -55,7 +55,7 @@ pub fn fill(rows: &mut Rows<'_>) {
     }
 }
 
-fn table_constraint(rows: &mut Rows<'_>, table: &Table, name: &str, kind: &Kind<'_>) {
+fn table_constraint(rows: &mut SystemRows<'_>, table: &Table, name: &str, kind: &Kind<'_>) {
     let (shown, distinct) = match kind {
         Kind::Key(index) if table.is_primary_key(index) => ("PRIMARY KEY", Value::Null),
         Kind::Key(index) => ("UNIQUE", yes_no(!index.nulls_equal)),
@@ -65,7 +65,7 @@ fn table_constraint(rows: &mut Rows<'_>, table: &Table, name: &str, kind: &Kind<
     let deferral = match kind {
         Kind::Key(index) => index.deferral,
         Kind::Foreign(key) => key.deferral,
-        Kind::Check(_) | Kind::NotNull(_) => Deferral::Never,
+        Kind::Check(_) | Kind::NotNull(_) => Deferrability::Never,
     };
     rows.push([
         ("constraint_catalog", catalog(rows)),
@@ -76,7 +76,7 @@ fn table_constraint(rows: &mut Rows<'_>, table: &Table, name: &str, kind: &Kind<
         ("table_name", text(&table.name)),
         ("constraint_type", text(shown)),
         ("is_deferrable", yes_no(deferral.is_deferrable())),
-        ("initially_deferred", yes_no(deferral == Deferral::Deferred)),
+        ("initially_deferred", yes_no(deferral == Deferrability::Deferred)),
         ("enforced", yes_no(true)),
         ("nulls_distinct", distinct),
     ]);
@@ -86,7 +86,7 @@ fn column_name(table: &Table, id: ColumnId) -> Value {
     table.column(id).map_or(Value::Null, |column| text(&column.name))
 }
 
-fn key_columns(rows: &mut Rows<'_>, table: &Table, name: &str, kind: &Kind<'_>) {
+fn key_columns(rows: &mut SystemRows<'_>, table: &Table, name: &str, kind: &Kind<'_>) {
     let columns: Vec<ColumnId> = match kind {
         Kind::Key(index) => index.columns.iter().map(|key| key.column).collect(),
         Kind::Foreign(key) => key.columns.clone(),
@@ -113,7 +113,7 @@ fn key_columns(rows: &mut Rows<'_>, table: &Table, name: &str, kind: &Kind<'_>) 
     }
 }
 
-fn used_columns(rows: &mut Rows<'_>, table: &Table, name: &str, kind: &Kind<'_>) {
+fn used_columns(rows: &mut SystemRows<'_>, table: &Table, name: &str, kind: &Kind<'_>) {
     let parent = match kind {
         Kind::Foreign(key) => rows.env.facts.catalog.table(key.parent),
         _ => None,
@@ -138,7 +138,7 @@ fn used_columns(rows: &mut Rows<'_>, table: &Table, name: &str, kind: &Kind<'_>)
     }
 }
 
-fn used_table(rows: &mut Rows<'_>, table: &Table, name: &str, kind: &Kind<'_>) {
+fn used_table(rows: &mut SystemRows<'_>, table: &Table, name: &str, kind: &Kind<'_>) {
     let owner = match kind {
         Kind::Foreign(key) => rows.env.facts.catalog.table(key.parent).map_or(table, |parent| parent),
         Kind::Key(_) => table,
@@ -154,7 +154,7 @@ fn used_table(rows: &mut Rows<'_>, table: &Table, name: &str, kind: &Kind<'_>) {
     ]);
 }
 
-fn check(rows: &mut Rows<'_>, table: &Table, name: &str, kind: &Kind<'_>) {
+fn check(rows: &mut SystemRows<'_>, table: &Table, name: &str, kind: &Kind<'_>) {
     let clause = match kind {
         Kind::Check(check) => {
             rows.if_wanted("check_clause", || text(format!("({})", shown_check(rows.env, table, check, false))))
@@ -174,7 +174,7 @@ fn check(rows: &mut Rows<'_>, table: &Table, name: &str, kind: &Kind<'_>) {
 }
 
 /// The checks of the domains that the current role owns.
-fn domain_checks(rows: &mut Rows<'_>) {
+fn domain_checks(rows: &mut SystemRows<'_>) {
     let (env, facts) = (rows.env, &rows.env.facts);
     let domains = facts.catalog.user_types(facts.database_id);
     for domain in domains.filter(|domain| facts.actor.owns(&facts.catalog, ObjectClass::Type, domain.id)) {
@@ -200,7 +200,7 @@ fn rule(rule: ForeignKeyRule) -> Value {
     })
 }
 
-fn referential(rows: &mut Rows<'_>, table: &Table, name: &str, kind: &Kind<'_>) {
+fn referential(rows: &mut SystemRows<'_>, table: &Table, name: &str, kind: &Kind<'_>) {
     let Kind::Foreign(key) = kind else { return };
     let Some(parent) = rows.env.facts.catalog.table(key.parent) else { return };
     // An index without constraint has no name here.

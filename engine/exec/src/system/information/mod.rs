@@ -18,7 +18,7 @@ mod types;
 mod usage;
 
 use super::rights::owner_name;
-use super::{Rows, schema_name, text, yes_no};
+use super::{SystemRows, schema_name, text, yes_no};
 use crate::settings::table::SERVER_VERSION;
 use columns::numeric_facts;
 pub use columns::type_fact;
@@ -27,7 +27,7 @@ use quorate_planner::catalog::system;
 use quorate_types::Value;
 
 /// Fills the view if this file provides it. Others stay empty.
-pub fn fill(rows: &mut Rows<'_>) {
+pub fn fill(rows: &mut SystemRows<'_>) {
     match rows.name() {
         "tables" => tables(rows),
         "domains" | "user_defined_types" => columns::user_types(rows),
@@ -44,16 +44,16 @@ pub fn fill(rows: &mut Rows<'_>) {
 }
 
 /// The tables and views that the current role may know of.
-pub fn visible_tables(rows: &Rows<'_>) -> Vec<std::sync::Arc<quorate_planner::catalog::Table>> {
+pub fn visible_tables(rows: &SystemRows<'_>) -> Vec<std::sync::Arc<quorate_planner::catalog::Table>> {
     privileges::relations(rows, false).tables
 }
 
 /// The database, in which everything is.
-fn catalog(rows: &Rows<'_>) -> Value {
+fn catalog(rows: &SystemRows<'_>) -> Value {
     text(&rows.env.facts.database)
 }
 
-fn tables(rows: &mut Rows<'_>) {
+fn tables(rows: &mut SystemRows<'_>) {
     let relations = privileges::relations(rows, false);
     for table in relations.system {
         let kind = if table.is_view { "VIEW" } else { "BASE TABLE" };
@@ -72,7 +72,7 @@ fn tables(rows: &mut Rows<'_>) {
     }
 }
 
-fn table_row(rows: &mut Rows<'_>, [schema, name, kind]: [&str; 3], writable: bool) {
+fn table_row(rows: &mut SystemRows<'_>, [schema, name, kind]: [&str; 3], writable: bool) {
     rows.push([
         ("table_catalog", catalog(rows)),
         ("table_schema", text(schema)),
@@ -83,7 +83,7 @@ fn table_row(rows: &mut Rows<'_>, [schema, name, kind]: [&str; 3], writable: boo
     ]);
 }
 
-fn schemata(rows: &mut Rows<'_>) {
+fn schemata(rows: &mut SystemRows<'_>) {
     let (view, actor) = (rows.env.facts.catalog.clone(), rows.env.facts.actor.clone());
     let own = view.schemas(rows.env.facts.database_id).map(|schema| (schema.id, schema.name.as_str()));
     for (id, name) in system::schemas().iter().copied().chain(own) {
@@ -97,7 +97,7 @@ fn schemata(rows: &mut Rows<'_>) {
 }
 
 /// Sequences without those that belong to identity columns.
-fn sequences(rows: &mut Rows<'_>) {
+fn sequences(rows: &mut SystemRows<'_>) {
     for sequence in privileges::relations(rows, false).sequences {
         let owner = sequence.owned_by.and_then(|(table, column)| rows.env.facts.catalog.table(table)?.column(column));
         if owner.is_some_and(|column| column.identity.is_some()) {
@@ -122,7 +122,7 @@ fn sequences(rows: &mut Rows<'_>) {
     }
 }
 
-fn character_sets(rows: &mut Rows<'_>) {
+fn character_sets(rows: &mut SystemRows<'_>) {
     rows.push([
         ("character_set_name", text("UTF8")),
         ("character_repertoire", text("UCS")),
@@ -131,7 +131,7 @@ fn character_sets(rows: &mut Rows<'_>) {
     ]);
 }
 
-fn collations(rows: &mut Rows<'_>) {
+fn collations(rows: &mut SystemRows<'_>) {
     let facts = &rows.env.facts;
     let own = facts.catalog.user_collations(facts.database_id);
     let own = own.filter_map(|known| Some((facts.catalog.schema_name(known.schema)?, known.name.as_str())));
@@ -147,7 +147,7 @@ fn collations(rows: &mut Rows<'_>) {
 }
 
 /// The standard's numbers and names of the items, with PostgreSQL's codes for their values.
-fn implementation(rows: &mut Rows<'_>) {
+fn implementation(rows: &mut SystemRows<'_>) {
     let isolation = match rows.env.settings.get("default_transaction_isolation") {
         Some("serializable") => 8,
         Some("repeatable read") => 4,

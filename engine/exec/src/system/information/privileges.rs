@@ -2,9 +2,9 @@
 //!
 //! A role sees the rights that it has granted or received, those of PUBLIC, and the objects that it owns or has a right on.
 
-use super::super::asked::Relations;
+use super::super::asked::RelationList;
 use super::super::rights::{owner, role_name};
-use super::super::{Rows, schema_name, text, yes_no};
+use super::super::{SystemRows, schema_name, text, yes_no};
 use super::catalog;
 use quorate_planner::catalog::acl::{Acl, AclItem, ObjectClass, PUBLIC, Rights};
 use quorate_planner::catalog::{Role, RoleId, system};
@@ -12,7 +12,7 @@ use quorate_types::Value;
 use std::sync::Arc;
 
 /// Fills the view if this file provides it. Returns whether it did.
-pub fn fill(rows: &mut Rows<'_>) -> bool {
+pub fn fill(rows: &mut SystemRows<'_>) -> bool {
     match rows.name() {
         "table_privileges" | "role_table_grants" => table_privileges(rows),
         "column_privileges" | "role_column_grants" => column_privileges(rows),
@@ -35,7 +35,7 @@ pub fn fill(rows: &mut Rows<'_>) -> bool {
 
 /// The relations that the views about tables and columns show; `of_constraints`: those about constraints, for which SELECT is
 /// not enough.
-pub fn relations(rows: &Rows<'_>, of_constraints: bool) -> Relations {
+pub fn relations(rows: &SystemRows<'_>, of_constraints: bool) -> RelationList {
     let mut relations = rows.asked.relations(rows.env);
     // The standard has no materialized views.
     relations.tables.retain(|table| table.view.as_ref().is_none_or(|view| !view.materialized));
@@ -55,28 +55,28 @@ pub fn relations(rows: &Rows<'_>, of_constraints: bool) -> Relations {
 }
 
 /// A right is shown to its grantor and its grantee, and to all roles if it is granted to PUBLIC.
-fn is_shown(rows: &Rows<'_>, item: &AclItem) -> bool {
+fn is_shown(rows: &SystemRows<'_>, item: &AclItem) -> bool {
     let actor = &rows.env.facts.actor;
     let is_own = actor.holds(item.grantor) || item.grantee != PUBLIC && actor.holds(item.grantee);
     is_own || item.grantee == PUBLIC && !rows.name().starts_with("role_")
 }
 
-fn grantee(rows: &Rows<'_>, role: RoleId) -> Value {
+fn grantee(rows: &SystemRows<'_>, role: RoleId) -> Value {
     if role == PUBLIC { text("PUBLIC") } else { role_name(rows, role) }
 }
 
 /// Whether a right can be passed on: by the owner always.
-fn is_grantable(rows: &Rows<'_>, item: &AclItem, right: Rights, owner: RoleId) -> Value {
+fn is_grantable(rows: &SystemRows<'_>, item: &AclItem, right: Rights, owner: RoleId) -> Value {
     let facts = &rows.env.facts;
     let is_owner = item.grantee != PUBLIC && facts.catalog.holds(item.grantee, owner, facts.database_id);
     yes_no(is_owner || item.grantable.has(right))
 }
 
-fn shown_items(rows: &Rows<'_>, acl: &Acl) -> Vec<AclItem> {
+fn shown_items(rows: &SystemRows<'_>, acl: &Acl) -> Vec<AclItem> {
     acl.0.iter().filter(|item| is_shown(rows, item)).copied().collect()
 }
 
-fn table_privileges(rows: &mut Rows<'_>) {
+fn table_privileges(rows: &mut SystemRows<'_>) {
     for table in rows.asked.relations(rows.env).tables {
         let id = table.id.0;
         let (acl, owner) =
@@ -98,7 +98,7 @@ fn table_privileges(rows: &mut Rows<'_>) {
     }
 }
 
-fn column_privileges(rows: &mut Rows<'_>) {
+fn column_privileges(rows: &mut SystemRows<'_>) {
     for table in rows.asked.relations(rows.env).tables {
         let id = table.id.0;
         let view = rows.env.facts.catalog.clone();
@@ -128,12 +128,12 @@ fn column_privileges(rows: &mut Rows<'_>) {
 }
 
 /// A row for each shown grant of the only right that an object of its class has. `names` are the columns that name the object.
-fn grants(rows: &mut Rows<'_>, (class, id): (ObjectClass, u32), names: &[(&str, Value)]) {
+fn grants(rows: &mut SystemRows<'_>, (class, id): (ObjectClass, u32), names: &[(&str, Value)]) {
     let (acl, owner) = (rows.env.facts.catalog.acl(class, id).into_owned(), owner(rows, class, id));
     list_grants(rows, &acl, (class, owner), names);
 }
 
-fn list_grants(rows: &mut Rows<'_>, acl: &Acl, (class, owner): (ObjectClass, RoleId), names: &[(&str, Value)]) {
+fn list_grants(rows: &mut SystemRows<'_>, acl: &Acl, (class, owner): (ObjectClass, RoleId), names: &[(&str, Value)]) {
     for item in shown_items(rows, acl) {
         for (right, name) in item.rights.common(class.all()).each() {
             let grant = [
@@ -147,7 +147,7 @@ fn list_grants(rows: &mut Rows<'_>, acl: &Acl, (class, owner): (ObjectClass, Rol
     }
 }
 
-fn routine_privileges(rows: &mut Rows<'_>) {
+fn routine_privileges(rows: &mut SystemRows<'_>) {
     let facts = &rows.env.facts;
     for routine in facts.catalog.routines(facts.database_id) {
         let names = super::routines::names(rows, routine);
@@ -156,9 +156,9 @@ fn routine_privileges(rows: &mut Rows<'_>) {
 }
 
 /// The rights on composite types. The row type of a table has those that any type begins with.
-fn type_privileges(rows: &mut Rows<'_>) {
+fn type_privileges(rows: &mut SystemRows<'_>) {
     let facts = &rows.env.facts;
-    let named = |rows: &Rows<'_>, schema, name: &str| {
+    let named = |rows: &SystemRows<'_>, schema, name: &str| {
         [("udt_catalog", catalog(rows)), ("udt_schema", text(schema_name(rows.env, schema))), ("udt_name", text(name))]
     };
     for known in facts.catalog.user_types(facts.database_id).filter(|known| known.attributes().is_some()) {
@@ -172,7 +172,7 @@ fn type_privileges(rows: &mut Rows<'_>) {
 }
 
 /// USAGE on sequences and domains, and on collations, which PUBLIC may use.
-fn usage_privileges(rows: &mut Rows<'_>) {
+fn usage_privileges(rows: &mut SystemRows<'_>) {
     for sequence in rows.asked.relations(rows.env).sequences {
         let id = sequence.id.0;
         // PostgreSQL's view takes a table's default rights for those of a sequence, and they lack USAGE.
@@ -219,7 +219,7 @@ fn usage_privileges(rows: &mut Rows<'_>) {
 }
 
 /// The direct and indirect memberships of the current role.
-fn memberships(rows: &mut Rows<'_>) {
+fn memberships(rows: &mut SystemRows<'_>) {
     let actor = rows.env.facts.actor.clone();
     let admins_only = rows.name() == "administrable_role_authorizations";
     let roles: Vec<Arc<Role>> = rows.env.facts.catalog.roles().cloned().collect();

@@ -1,6 +1,6 @@
 //! `routines`, `parameters` and `triggers`, of the routines that users have made.
 
-use super::super::{Rows, schema_name, text, yes_no};
+use super::super::{SystemRows, schema_name, text, yes_no};
 use super::columns::{data_type, qualified};
 use super::{catalog, privileges};
 use crate::function::{parameter_default, trigger_action, trigger_condition};
@@ -12,7 +12,7 @@ use quorate_planner::plan::Volatility;
 use quorate_types::Value;
 
 /// Fills one of these views.
-pub fn fill(rows: &mut Rows<'_>) {
+pub fn fill(rows: &mut SystemRows<'_>) {
     if rows.name() == "triggers" {
         return privileges::relations(rows, true).tables.iter().for_each(|table| triggers(rows, table));
     }
@@ -27,14 +27,14 @@ pub fn fill(rows: &mut Rows<'_>) {
 }
 
 /// Whether the current role owns the routine or may call it.
-pub fn is_shown(rows: &Rows<'_>, routine: &Routine) -> bool {
+pub fn is_shown(rows: &SystemRows<'_>, routine: &Routine) -> bool {
     let (actor, view) = (&rows.env.facts.actor, &rows.env.facts.catalog);
     actor.owns(view, ObjectClass::Function, routine.id)
         || !actor.rights_on(view, ObjectClass::Function, routine.id).is_none()
 }
 
 /// The name of a type for the standard, and its database, schema and name.
-fn described(rows: &Rows<'_>, oid: u32) -> (Value, [Value; 3]) {
+fn described(rows: &SystemRows<'_>, oid: u32) -> (Value, [Value; 3]) {
     let facts = &rows.env.facts;
     match facts.catalog.type_by_oid(oid, -1) {
         Some(ty) => (data_type(&ty), qualified(rows, &ty)),
@@ -50,7 +50,7 @@ pub fn specific_name(routine: &Routine) -> Value {
 }
 
 /// The columns that name a routine in the views about its rights and its uses.
-pub fn names(rows: &Rows<'_>, routine: &Routine) -> [(&'static str, Value); 6] {
+pub fn names(rows: &SystemRows<'_>, routine: &Routine) -> [(&'static str, Value); 6] {
     let schema = text(schema_name(rows.env, routine.schema));
     [
         ("specific_catalog", catalog(rows)),
@@ -62,7 +62,7 @@ pub fn names(rows: &Rows<'_>, routine: &Routine) -> [(&'static str, Value); 6] {
     ]
 }
 
-fn routine_row(rows: &mut Rows<'_>, routine: &Routine, is_own: bool) {
+fn routine_row(rows: &mut SystemRows<'_>, routine: &Routine, is_own: bool) {
     let (schema, is_function) = (text(schema_name(rows.env, routine.schema)), !routine.is_procedure);
     let (ty, [database, of_type, name]) =
         if is_function { described(rows, routine.result) } else { Default::default() };
@@ -94,7 +94,7 @@ fn routine_row(rows: &mut Rows<'_>, routine: &Routine, is_own: bool) {
     ]);
 }
 
-fn parameters(rows: &mut Rows<'_>, routine: &Routine, is_own: bool) {
+fn parameters(rows: &mut SystemRows<'_>, routine: &Routine, is_own: bool) {
     for (position, parameter) in (1..).zip(&routine.parameters) {
         let (ty, [database, schema, name]) = described(rows, parameter.ty);
         let mode = match parameter.mode {
@@ -122,7 +122,7 @@ fn parameters(rows: &mut Rows<'_>, routine: &Routine, is_own: bool) {
 }
 
 /// One row for each trigger and event. The standard has no TRUNCATE.
-fn triggers(rows: &mut Rows<'_>, table: &Table) {
+fn triggers(rows: &mut SystemRows<'_>, table: &Table) {
     let schema = text(schema_name(rows.env, table.schema));
     let is_own = rows.env.facts.actor.owns(&rows.env.facts.catalog, ObjectClass::Table, table.id.0);
     for trigger in &table.triggers {

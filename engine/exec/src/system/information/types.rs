@@ -1,7 +1,7 @@
 //! The views of `information_schema` about the parts of types, and about the places where types are used.
 
 use super::super::classes::number;
-use super::super::{Rows, schema_name, text, yes_no};
+use super::super::{SystemRows, schema_name, text, yes_no};
 use super::columns::{collation, data_type, digits, lengths, numeric_facts, qualified};
 use super::routines::specific_name;
 use super::{catalog, privileges};
@@ -10,7 +10,7 @@ use quorate_planner::catalog::{SchemaId, UserType};
 use quorate_types::{Type, Value};
 
 /// Fills the view if this file provides it. Returns whether it did.
-pub fn fill(rows: &mut Rows<'_>) -> bool {
+pub fn fill(rows: &mut SystemRows<'_>) -> bool {
     match rows.name() {
         "attributes" => usable(rows).into_iter().for_each(|known| attributes(rows, known)),
         "domain_constraints" => usable(rows).into_iter().for_each(|known| domain_constraints(rows, known)),
@@ -24,7 +24,7 @@ pub fn fill(rows: &mut Rows<'_>) -> bool {
 }
 
 /// The types of users that the current role owns or may use.
-fn usable<'a>(rows: &Rows<'a>) -> Vec<&'a UserType> {
+fn usable<'a>(rows: &SystemRows<'a>) -> Vec<&'a UserType> {
     let facts = &rows.env.facts;
     let is_usable = |id| {
         facts.actor.owns(&facts.catalog, ObjectClass::Type, id)
@@ -34,12 +34,12 @@ fn usable<'a>(rows: &Rows<'a>) -> Vec<&'a UserType> {
 }
 
 /// Whether the current role owns a type. An array belongs to the owner of its elements, and built-in types to superusers.
-fn owns(rows: &Rows<'_>, ty: &Type) -> bool {
+fn owns(rows: &SystemRows<'_>, ty: &Type) -> bool {
     let (facts, ty) = (&rows.env.facts, if let Type::Array(element) = ty { element } else { ty });
     facts.actor.owns(&facts.catalog, ObjectClass::Type, ty.oid())
 }
 
-fn attributes(rows: &mut Rows<'_>, known: &UserType) {
+fn attributes(rows: &mut SystemRows<'_>, known: &UserType) {
     for ((name, ty), position) in known.attributes().unwrap_or_default().iter().zip(1..) {
         let [collation_catalog, collation_schema, collation_name] = collation(rows, ty);
         let (ty, base) = (ty.uncollated(), ty.base());
@@ -71,7 +71,7 @@ fn attributes(rows: &mut Rows<'_>, known: &UserType) {
     }
 }
 
-fn domain_constraints(rows: &mut Rows<'_>, domain: &UserType) {
+fn domain_constraints(rows: &mut SystemRows<'_>, domain: &UserType) {
     let schema = text(schema_name(rows.env, domain.schema));
     for check in &domain.checks {
         rows.push([
@@ -88,7 +88,7 @@ fn domain_constraints(rows: &mut Rows<'_>, domain: &UserType) {
 }
 
 /// The domains over the types that the current role owns.
-fn domain_bases(rows: &mut Rows<'_>) {
+fn domain_bases(rows: &mut SystemRows<'_>) {
     let facts = &rows.env.facts;
     for domain in facts.catalog.user_types(facts.database_id) {
         let Some(base) = domain.domain_base().map(Type::uncollated).filter(|base| owns(rows, base)) else { continue };
@@ -105,7 +105,7 @@ fn domain_bases(rows: &mut Rows<'_>) {
 }
 
 /// The columns of the domains, or of the types below any domain, that the current role owns.
-fn column_types(rows: &mut Rows<'_>) {
+fn column_types(rows: &mut SystemRows<'_>) {
     let (facts, of_domains) = (&rows.env.facts, rows.name() == "column_domain_usage");
     let tables = rows.asked.relations(rows.env).tables;
     for table in tables.iter().filter(|table| table.view.as_ref().is_none_or(|view| !view.materialized)) {
@@ -133,7 +133,7 @@ struct TypeDescriptor<'a> {
 }
 
 /// Calls `add` for each descriptor that the other views show to the current role.
-fn descriptors(rows: &mut Rows<'_>, add: fn(&mut Rows<'_>, &TypeDescriptor<'_>)) {
+fn descriptors(rows: &mut SystemRows<'_>, add: fn(&mut SystemRows<'_>, &TypeDescriptor<'_>)) {
     let facts = &rows.env.facts;
     for known in usable(rows) {
         let (schema, object) = (known.schema, &text(&known.name));
@@ -165,13 +165,13 @@ fn descriptors(rows: &mut Rows<'_>, add: fn(&mut Rows<'_>, &TypeDescriptor<'_>))
     }
 }
 
-fn privilege_row(rows: &mut Rows<'_>, own: &TypeDescriptor<'_>) {
+fn privilege_row(rows: &mut SystemRows<'_>, own: &TypeDescriptor<'_>) {
     let schema = text(schema_name(rows.env, own.schema));
     rows.push_whole(&[catalog(rows), schema, own.object.clone(), text(own.kind), text(own.id.to_string())]);
 }
 
 /// The elements of an array. Those of a domain over an array are listed only for the domain itself.
-fn element_row(rows: &mut Rows<'_>, own: &TypeDescriptor<'_>) {
+fn element_row(rows: &mut SystemRows<'_>, own: &TypeDescriptor<'_>) {
     let view = &rows.env.facts.catalog;
     let is_domain = |ty: &Type| view.user_type(ty.oid()).is_some_and(|known| known.domain_base().is_some());
     let Some(element) = own.ty.filter(|ty| !is_domain(ty)).and_then(Type::element) else { return };

@@ -2,20 +2,20 @@
 //!
 //! Invariant: as in the standard, a role sees the uses of the objects that it owns.
 
-use super::super::{Rows, schema_name, text};
+use super::super::{SystemRows, schema_name, text};
 use super::catalog;
 use super::routines::{names, specific_name};
 use quorate_planner::catalog::acl::{ObjectClass, Rights};
 use quorate_planner::catalog::routine::Routine;
-use quorate_planner::catalog::stored::Used;
-use quorate_planner::catalog::{Part, SchemaId, SequenceId, Stored, Table, TableId};
+use quorate_planner::catalog::stored::UsedObject;
+use quorate_planner::catalog::{ObjectPart, SchemaId, SequenceId, StoredSql, Table, TableId};
 use quorate_types::Value;
 use std::collections::BTreeSet;
 
 /// Fills the view if this file provides it. Returns whether it did.
-pub fn fill(rows: &mut Rows<'_>) -> bool {
+pub fn fill(rows: &mut SystemRows<'_>) -> bool {
     let facts = &rows.env.facts;
-    let of_table: fn(&mut Rows<'_>, &Table) = match rows.name() {
+    let of_table: fn(&mut SystemRows<'_>, &Table) = match rows.name() {
         "routine_table_usage" | "routine_column_usage" | "routine_sequence_usage" | "routine_routine_usage" => {
             facts.catalog.routines(facts.database_id).for_each(|routine| of_routine(rows, routine));
             return true;
@@ -39,19 +39,19 @@ pub fn fill(rows: &mut Rows<'_>) -> bool {
     true
 }
 
-fn owns(rows: &Rows<'_>, class: ObjectClass, id: u32) -> bool {
+fn owns(rows: &SystemRows<'_>, class: ObjectClass, id: u32) -> bool {
     rows.env.facts.actor.owns(&rows.env.facts.catalog, class, id)
 }
 
 /// The three columns that name an object.
-fn named(rows: &Rows<'_>, schema: SchemaId, name: Value) -> [Value; 3] {
+fn named(rows: &SystemRows<'_>, schema: SchemaId, name: Value) -> [Value; 3] {
     [catalog(rows), text(schema_name(rows.env, schema)), name]
 }
 
 /// The routines that the text of a view or a check calls.
-fn calls(rows: &mut Rows<'_>, (schema, name): (SchemaId, &str), sql: &Stored) {
+fn calls(rows: &mut SystemRows<'_>, (schema, name): (SchemaId, &str), sql: &StoredSql) {
     for used in BTreeSet::from_iter(sql.uses()) {
-        if let Used::Routine(id) = used
+        if let UsedObject::Routine(id) = used
             && let Some(routine) = rows.env.facts.catalog.routine(id).filter(|_| owns(rows, ObjectClass::Function, id))
         {
             let row = [named(rows, schema, text(name)), named(rows, routine.schema, specific_name(routine))].concat();
@@ -61,19 +61,19 @@ fn calls(rows: &mut Rows<'_>, (schema, name): (SchemaId, &str), sql: &Stored) {
 }
 
 /// The uses of a standard body and of the defaults of parameters. A body in a string has none that are known.
-fn of_routine(rows: &mut Rows<'_>, routine: &Routine) {
+fn of_routine(rows: &mut SystemRows<'_>, routine: &Routine) {
     let (view, own) = (&rows.env.facts.catalog, names(rows, routine).map(|(_, value)| value));
     let by_column = rows.name() == "routine_column_usage";
     let edges = view.uses_of(routine.id).iter();
-    let all: BTreeSet<(u32, Part)> =
-        edges.map(|it| (it.used.id, if by_column { it.used.part } else { Part::Whole })).collect();
+    let all: BTreeSet<(u32, ObjectPart)> =
+        edges.map(|it| (it.used.id, if by_column { it.used.part } else { ObjectPart::Whole })).collect();
     for (id, part) in all {
         let table = view.table(TableId(id)).filter(|_| owns(rows, ObjectClass::Table, id));
         let row = match (rows.name(), table, part) {
             ("routine_table_usage", Some(table), _) => {
                 [&own[..], &named(rows, table.schema, text(&table.name))].concat()
             }
-            ("routine_column_usage", Some(table), Part::Column(column)) => {
+            ("routine_column_usage", Some(table), ObjectPart::Column(column)) => {
                 let column = table.column(column).map(|column| column.name.as_str());
                 [&own[..], &named(rows, table.schema, text(&table.name)), &[column.into()]].concat()
             }
@@ -91,12 +91,12 @@ fn of_routine(rows: &mut Rows<'_>, routine: &Routine) {
     }
 }
 
-fn generated_columns(rows: &mut Rows<'_>, table: &Table) {
+fn generated_columns(rows: &mut SystemRows<'_>, table: &Table) {
     if !owns(rows, ObjectClass::Table, table.id.0) {
         return;
     }
     for (_, generated) in table.visible_columns().filter(|(_, column)| column.generated) {
-        for source in generated.default.iter().flat_map(Stored::columns).filter_map(|id| table.column(id)) {
+        for source in generated.default.iter().flat_map(StoredSql::columns).filter_map(|id| table.column(id)) {
             let row = [&named(rows, table.schema, text(&table.name))[..], &[text(&source.name), text(&generated.name)]]
                 .concat();
             rows.push_whole(&row);
@@ -105,7 +105,7 @@ fn generated_columns(rows: &mut Rows<'_>, table: &Table) {
 }
 
 /// The columns of UPDATE OF, as far as the current role owns the table or has another right on them than SELECT.
-fn trigger_columns(rows: &mut Rows<'_>, table: &Table) {
+fn trigger_columns(rows: &mut SystemRows<'_>, table: &Table) {
     let (actor, view, id) = (&rows.env.facts.actor, &rows.env.facts.catalog, table.id.0);
     let changes = Rights::INSERT.and(Rights::UPDATE).and(Rights::REFERENCES);
     for trigger in &table.triggers {

@@ -2,17 +2,17 @@
 
 use crate::Row;
 use crate::eval::Env;
-use crate::system::{Rows, oid, text};
+use crate::system::{SystemRows, oid, text};
 use quorate_types::error::{Error, Result};
 use quorate_types::{Type, Value};
 
-pub fn archiver(rows: &mut Rows<'_>, (): ()) {
+pub fn archiver(rows: &mut SystemRows<'_>, (): ()) {
     let since = Value::Timestamptz(rows.env.facts.started);
     rows.push([("archived_count", Value::Int8(0)), ("failed_count", Value::Int8(0)), ("stats_reset", since)]);
 }
 
 /// The only row of a view of counters and `stats_reset`.
-pub fn zeros(rows: &mut Rows<'_>, (): ()) {
+pub fn zeros(rows: &mut SystemRows<'_>, (): ()) {
     let zero = |(_, ty): &(&str, Type)| match ty {
         Type::Int4 => Value::Int4(0),
         Type::Int8 => Value::Int8(0),
@@ -24,7 +24,7 @@ pub fn zeros(rows: &mut Rows<'_>, (): ()) {
 }
 
 /// These are conflicts with the recovery of a standby.
-pub fn conflicts(rows: &mut Rows<'_>, (): ()) {
+pub fn conflicts(rows: &mut SystemRows<'_>, (): ()) {
     for database in rows.env.facts.catalog.databases() {
         let mut row = vec![oid(database.id.0), text(&database.name)];
         row.resize(rows.asked.table.columns.len(), Value::Int8(0));

@@ -1,13 +1,13 @@
 //! The counters of statements, databases, tables and indexes, added up over all nodes.
 
 use super::{HIDDEN, may_see, milliseconds, number};
-use crate::monitor::{SessionStatus, ShapeStatus, TableCounts, Tally, Work};
-use crate::system::{Rows, named_indexes, oid, schema_name, text, views};
+use crate::monitor::{DatabaseCounters, NodeCounters, SessionStatus, ShapeStatus, TableCounts};
+use crate::system::{SystemRows, named_indexes, oid, schema_name, text, views};
 use quorate_types::{Array, Type, Value};
 use std::collections::BTreeMap;
 use std::sync::Arc;
 
-pub fn statements(rows: &mut Rows<'_>, of_nodes: Vec<(u64, ShapeStatus)>) {
+pub fn statements(rows: &mut SystemRows<'_>, of_nodes: Vec<(u64, ShapeStatus)>) {
     let mut shapes = BTreeMap::<_, ShapeStatus>::new();
     for (_, shape) in of_nodes {
         shapes.entry(shape.key).and_modify(|known| known.counts.merge(&shape.counts)).or_insert(shape);
@@ -48,12 +48,13 @@ pub fn statements(rows: &mut Rows<'_>, of_nodes: Vec<(u64, ShapeStatus)>) {
 }
 
 /// The answers of the nodes for `pg_stat_database`.
-type OfDatabases = (BTreeMap<u32, Tally>, Vec<(u64, SessionStatus)>, Vec<(u64, Work)>);
+type OfDatabases = (BTreeMap<u32, DatabaseCounters>, Vec<(u64, SessionStatus)>, Vec<(u64, NodeCounters)>);
 
-pub fn databases(rows: &mut Rows<'_>, (mut tallies, sessions, of_nodes): OfDatabases) {
+pub fn databases(rows: &mut SystemRows<'_>, (mut tallies, sessions, of_nodes): OfDatabases) {
     // All databases share the blocks of a node, so these are counted in PostgreSQL's row for shared objects.
-    let blocks =
-        |count: fn(&Work) -> u64| of_nodes.iter().map(|(_, work)| count(work)).reduce(|sum, it| sum + it).map(number);
+    let blocks = |count: fn(&NodeCounters) -> u64| {
+        of_nodes.iter().map(|(_, work)| count(work)).reduce(|sum, it| sum + it).map(number)
+    };
     rows.push([
         ("datid", oid(0)),
         ("numbackends", 0_i32.into()),
@@ -61,7 +62,7 @@ pub fn databases(rows: &mut Rows<'_>, (mut tallies, sessions, of_nodes): OfDatab
         ("blks_hit", blocks(|work| work.blocks_cached).into()),
     ]);
     for database in rows.env.facts.catalog.databases() {
-        let Tally { counts, tables } = tallies.remove(&database.id.0).unwrap_or_default();
+        let DatabaseCounters { counts, tables } = tallies.remove(&database.id.0).unwrap_or_default();
         let all = tables.values().copied().fold(TableCounts::default(), TableCounts::and);
         let fetched = tables.iter().filter(|((_, index), _)| index.is_some()).map(|(_, counts)| counts.read).sum();
         let present = sessions.iter().filter(|(_, session)| session.database == database.id.0).count();
@@ -83,7 +84,7 @@ pub fn databases(rows: &mut Rows<'_>, (mut tallies, sessions, of_nodes): OfDatab
     }
 }
 
-pub fn tables(rows: &mut Rows<'_>, tally: Tally) {
+pub fn tables(rows: &mut SystemRows<'_>, tally: DatabaseCounters) {
     if rows.name() == "pg_stat_all_tables" {
         views::system_counters(rows);
     }
@@ -116,7 +117,7 @@ pub fn tables(rows: &mut Rows<'_>, tally: Tally) {
     }
 }
 
-pub fn indexes(rows: &mut Rows<'_>, tally: Tally) {
+pub fn indexes(rows: &mut SystemRows<'_>, tally: DatabaseCounters) {
     for table in rows.asked.relations(rows.env).tables {
         for index in named_indexes(&table) {
             let counts = tally.of(table.id.0, Some(index.id.0));
@@ -135,7 +136,7 @@ pub fn indexes(rows: &mut Rows<'_>, tally: Tally) {
 }
 
 /// `pg_stat_wal`: the Raft log of the session's node.
-pub fn log(rows: &mut Rows<'_>, of_nodes: Vec<(u64, Work)>) {
+pub fn log(rows: &mut SystemRows<'_>, of_nodes: Vec<(u64, NodeCounters)>) {
     let facts = &rows.env.facts;
     let own = of_nodes.iter().find(|(node, _)| *node == facts.cluster.node_id()).map(|(_, work)| work);
     rows.push([

@@ -1,14 +1,16 @@
 //! The rows of the system tables that show the recent history of the nodes.
 
 use super::{HIDDEN, may_see, milliseconds, number};
-use crate::cluster::{RangeStatus, Viewer};
+use crate::cluster::{KeyViewer, RangeStatus};
 use crate::eval::wall_to_pg;
-use crate::monitor::{CommitSample, Event, HeatBucket, MemoryPart, SERIES, Sample, ScrubStatus, SlowStatement, Work};
-use crate::system::{Rows, oid};
+use crate::monitor::{
+    CommitSample, HeatBucket, MemoryPart, MetricSample, MonitorEvent, NodeCounters, SERIES, ScrubStatus, SlowStatement,
+};
+use crate::system::{SystemRows, oid};
 use quorate_types::{Array, Type, Value};
 use std::sync::Arc;
 
-pub fn event(rows: &mut Rows<'_>, node: Value, event: Event) {
+pub fn event(rows: &mut SystemRows<'_>, node: Value, event: MonitorEvent) {
     rows.push([
         ("node_id", node),
         ("time", Value::Timestamptz(event.time)),
@@ -17,7 +19,7 @@ pub fn event(rows: &mut Rows<'_>, node: Value, event: Event) {
     ]);
 }
 
-pub fn scrubs(rows: &mut Rows<'_>, all: Vec<(u64, ScrubStatus)>) {
+pub fn scrubs(rows: &mut SystemRows<'_>, all: Vec<(u64, ScrubStatus)>) {
     let array = |of: Type, values: Vec<Value>| Value::Array(Arc::new(Array::new(of, values)));
     for (node, scrub) in all {
         rows.push([
@@ -31,7 +33,7 @@ pub fn scrubs(rows: &mut Rows<'_>, all: Vec<(u64, ScrubStatus)>) {
     }
 }
 
-pub fn memory(rows: &mut Rows<'_>, all: Vec<(u64, Vec<MemoryPart>)>) {
+pub fn memory(rows: &mut SystemRows<'_>, all: Vec<(u64, Vec<MemoryPart>)>) {
     for (node, parts) in all {
         for MemoryPart { name, bytes, share } in parts {
             let share = ("share_bytes", share.map(number).into());
@@ -40,7 +42,7 @@ pub fn memory(rows: &mut Rows<'_>, all: Vec<(u64, Vec<MemoryPart>)>) {
     }
 }
 
-pub fn work(rows: &mut Rows<'_>, all: Vec<(u64, Work)>) {
+pub fn work(rows: &mut SystemRows<'_>, all: Vec<(u64, NodeCounters)>) {
     for (node, work) in all {
         rows.push([
             ("node_id", number(node)),
@@ -57,7 +59,7 @@ pub fn work(rows: &mut Rows<'_>, all: Vec<(u64, Work)>) {
     }
 }
 
-pub fn slow_statement(rows: &mut Rows<'_>, node: Value, slow: SlowStatement) {
+pub fn slow_statement(rows: &mut SystemRows<'_>, node: Value, slow: SlowStatement) {
     let (commit_id, trace) = slow.commit.unzip();
     let (env, is_monitor) = (rows.env, rows.env.facts.actor.sees_others());
     let is_shown = is_monitor || env.facts.rights.role_named(&slow.user).is_some_and(|role| may_see(env, role.id.0));
@@ -79,7 +81,7 @@ pub fn slow_statement(rows: &mut Rows<'_>, node: Value, slow: SlowStatement) {
     ]);
 }
 
-pub fn commit(rows: &mut Rows<'_>, node: Value, commit: CommitSample) {
+pub fn commit(rows: &mut SystemRows<'_>, node: Value, commit: CommitSample) {
     rows.push([
         ("node_id", node),
         ("time", Value::Timestamptz(commit.time)),
@@ -93,7 +95,7 @@ pub fn commit(rows: &mut Rows<'_>, node: Value, commit: CommitSample) {
     ]);
 }
 
-pub fn commit_steps(rows: &mut Rows<'_>, _node: Value, commit: CommitSample) {
+pub fn commit_steps(rows: &mut SystemRows<'_>, _node: Value, commit: CommitSample) {
     let is_monitor = rows.env.facts.actor.sees_others();
     for step in commit.steps {
         let (range, key) = step.place.unzip();
@@ -109,7 +111,7 @@ pub fn commit_steps(rows: &mut Rows<'_>, _node: Value, commit: CommitSample) {
 }
 
 /// A bucket counts for the range that holds its first key now. The `ranges` are in the order of their keys.
-pub fn heat(rows: &mut Rows<'_>, (buckets, ranges): (Vec<(u64, HeatBucket)>, Vec<RangeStatus>)) {
+pub fn heat(rows: &mut SystemRows<'_>, (buckets, ranges): (Vec<(u64, HeatBucket)>, Vec<RangeStatus>)) {
     for (node, bucket) in buckets {
         let range = ranges.get(ranges.partition_point(|range| range.span.end <= bucket.first));
         let range = range.filter(|range| range.id != 0 && range.span.contains(&bucket.first));
@@ -117,8 +119,8 @@ pub fn heat(rows: &mut Rows<'_>, (buckets, ranges): (Vec<(u64, HeatBucket)>, Vec
     }
 }
 
-fn heat_bucket(rows: &mut Rows<'_>, node: Value, range: Value, bucket: &HeatBucket) {
-    let (view, viewer) = (&rows.env.facts.catalog, Viewer::of(&rows.env.facts));
+fn heat_bucket(rows: &mut SystemRows<'_>, node: Value, range: Value, bucket: &HeatBucket) {
+    let (view, viewer) = (&rows.env.facts.catalog, KeyViewer::of(&rows.env.facts));
     let bytes = |key: &[u8]| viewer.sees_values(key).then(|| Value::bytea(key)).into();
     let Some(table) = crate::catalog::table_of_key(view, &bucket.first) else { return };
     rows.push([
@@ -136,7 +138,7 @@ fn heat_bucket(rows: &mut Rows<'_>, node: Value, range: Value, bucket: &HeatBuck
     ]);
 }
 
-pub fn sample(rows: &mut Rows<'_>, node: Value, sample: Sample) {
+pub fn sample(rows: &mut SystemRows<'_>, node: Value, sample: MetricSample) {
     let values: [_; SERIES.len() + 2] = std::array::from_fn(|at| match at {
         0 => ("node_id", node.clone()),
         1 => ("time", Value::Timestamptz(sample.time)),

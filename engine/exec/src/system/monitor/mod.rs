@@ -15,11 +15,11 @@ mod history;
 pub(super) mod progress;
 mod sessions;
 
-use super::{Asked, Rows};
+use super::{SystemQuery, SystemRows};
 use crate::Row;
 use crate::eval::{Context, Env};
-use crate::monitor::waits::Waits;
-use crate::monitor::{HIDDEN, Question, ask, ask_all, tallies};
+use crate::monitor::waits::ClusterWaits;
+use crate::monitor::{HIDDEN, MonitorRequest, ask, ask_all, tallies};
 use futures::future::BoxFuture;
 use quorate_planner::catalog::{RoleId, system};
 use quorate_types::Value;
@@ -28,7 +28,7 @@ use std::collections::BTreeMap;
 use std::time::Duration;
 
 /// The rows of the table, if it is one of these.
-pub fn rows<'a>(asked: &'a Asked<'_>, context: &'a mut Context<'_>) -> BoxFuture<'a, Result<Option<Vec<Row>>>> {
+pub fn rows<'a>(asked: &'a SystemQuery<'_>, context: &'a mut Context<'_>) -> BoxFuture<'a, Result<Option<Vec<Row>>>> {
     Box::pin(async move {
         Ok(match (asked.table.schema, asked.table.name) {
             (system::PG_CATALOG_ID, "pg_stat_user_functions" | "pg_stat_xact_user_functions") => {
@@ -41,50 +41,50 @@ pub fn rows<'a>(asked: &'a Asked<'_>, context: &'a mut Context<'_>) -> BoxFuture
     })
 }
 
-async fn of_postgresql(asked: &Asked<'_>, env: &mut Env) -> Option<Vec<Row>> {
+async fn of_postgresql(asked: &SystemQuery<'_>, env: &mut Env) -> Option<Vec<Row>> {
     Some(match asked.table.name {
         "pg_stat_activity" => {
             let wants_waits = asked.wants("wait_event") || asked.wants("wait_event_type");
-            let waits = if wants_waits { Some(Waits::ask(env).await) } else { None };
+            let waits = if wants_waits { Some(ClusterWaits::ask(env).await) } else { None };
             let asks_delays = wants_waits && env.facts.state.client.version().has(quorate_storage::Feature::Health);
-            let delayed = if asks_delays { ask_all(env, Question::Delayed).await } else { Vec::new() };
-            let all = ask_all(env, Question::Sessions).await;
+            let delayed = if asks_delays { ask_all(env, MonitorRequest::Delayed).await } else { Vec::new() };
+            let all = ask_all(env, MonitorRequest::Sessions).await;
             filled(asked, env, (all, waits, delayed.into_iter().collect()), sessions::activity)
         }
         "pg_stat_ssl" => {
-            let all = ask_all(env, Question::Sessions).await;
+            let all = ask_all(env, MonitorRequest::Sessions).await;
             filled(asked, env, all, sessions::ssl)
         }
         "pg_stat_gssapi" => {
-            let all = ask_all(env, Question::Sessions).await;
+            let all = ask_all(env, MonitorRequest::Sessions).await;
             filled(asked, env, all, sessions::gssapi)
         }
         "pg_stat_progress_create_index" | "pg_stat_progress_copy" | "pg_stat_progress_analyze" => {
-            listed(asked, env, Question::Progress, progress::command).await
+            listed(asked, env, MonitorRequest::Progress, progress::command).await
         }
         "pg_stat_wal" => {
-            let all = ask(env, Question::Work).await;
+            let all = ask(env, MonitorRequest::Work).await;
             filled(asked, env, all, counters::log)
         }
         "pg_stat_archiver" => filled(asked, env, (), absent::archiver),
         "pg_stat_bgwriter" | "pg_stat_recovery_prefetch" => filled(asked, env, (), absent::zeros),
         "pg_stat_database_conflicts" => filled(asked, env, (), absent::conflicts),
         "pg_stat_replication" if env.facts.state.client.version().has(quorate_storage::Feature::Replication) => {
-            let all = (ask_all(env, Question::Slots).await, ask_all(env, Question::Sessions).await);
+            let all = (ask_all(env, MonitorRequest::Slots).await, ask_all(env, MonitorRequest::Sessions).await);
             filled(asked, env, all, sessions::replication)
         }
         "pg_locks" => {
-            let waits = Waits::ask(env).await;
+            let waits = ClusterWaits::ask(env).await;
             filled(asked, env, waits, sessions::locks)
         }
         "pg_stat_statements" => {
-            let all = ask_all(env, Question::Shapes).await;
+            let all = ask_all(env, MonitorRequest::Shapes).await;
             filled(asked, env, all, counters::statements)
         }
         "pg_stat_database" => {
             let wants_blocks = asked.wants("blks_read") || asked.wants("blks_hit");
-            let work = if wants_blocks { ask(env, Question::Work).await } else { Vec::new() };
-            let all = (tallies(env).await, ask_all(env, Question::Sessions).await, work);
+            let work = if wants_blocks { ask(env, MonitorRequest::Work).await } else { Vec::new() };
+            let all = (tallies(env).await, ask_all(env, MonitorRequest::Sessions).await, work);
             filled(asked, env, all, counters::databases)
         }
         name @ ("pg_stat_user_tables" | "pg_stat_all_tables" | "pg_stat_user_indexes" | "pg_stat_all_indexes") => {
@@ -95,51 +95,51 @@ async fn of_postgresql(asked: &Asked<'_>, env: &mut Env) -> Option<Vec<Row>> {
     })
 }
 
-async fn of_quorate(asked: &Asked<'_>, env: &mut Env) -> Option<Vec<Row>> {
+async fn of_quorate(asked: &SystemQuery<'_>, env: &mut Env) -> Option<Vec<Row>> {
     Some(match asked.table.name {
-        "events" => listed(asked, env, Question::Events, history::event).await,
-        "slow_statements" => listed(asked, env, Question::Slow, history::slow_statement).await,
-        "recent_commits" => listed(asked, env, Question::Commits, history::commit).await,
-        "commit_steps" => listed(asked, env, Question::Commits, history::commit_steps).await,
+        "events" => listed(asked, env, MonitorRequest::Events, history::event).await,
+        "slow_statements" => listed(asked, env, MonitorRequest::Slow, history::slow_statement).await,
+        "recent_commits" => listed(asked, env, MonitorRequest::Commits, history::commit).await,
+        "commit_steps" => listed(asked, env, MonitorRequest::Commits, history::commit_steps).await,
         "memory" => {
-            let all = ask(env, Question::Memory).await;
+            let all = ask(env, MonitorRequest::Memory).await;
             filled(asked, env, all, history::memory)
         }
         "scrubs" => {
-            let all = ask(env, Question::Scrubs).await;
+            let all = ask(env, MonitorRequest::Scrubs).await;
             filled(asked, env, all, history::scrubs)
         }
         "work" => {
-            let all = ask(env, Question::Work).await;
+            let all = ask(env, MonitorRequest::Work).await;
             filled(asked, env, all, history::work)
         }
         "heat" => {
             let (cluster, every_key) = (env.facts.cluster.clone(), crate::cluster::every_key());
             // The view needs no quorum, so without one it lacks only the ranges.
             let ranges = if asked.wants("range_id") { cluster.ranges(&every_key).await.ok() } else { None };
-            let all = ask_all(env, Question::Heat).await;
+            let all = ask_all(env, MonitorRequest::Heat).await;
             filled(asked, env, (all, ranges.unwrap_or_default()), history::heat)
         }
-        "metrics" => listed(asked, env, Question::Samples, history::sample).await,
+        "metrics" => listed(asked, env, MonitorRequest::Samples, history::sample).await,
         _ => return None,
     })
 }
 
-fn filled<T>(asked: &Asked<'_>, env: &Env, answers: T, fill: fn(&mut Rows<'_>, T)) -> Vec<Row> {
-    let mut rows = Rows::new(asked, env, BTreeMap::new());
+fn filled<T>(asked: &SystemQuery<'_>, env: &Env, answers: T, fill: fn(&mut SystemRows<'_>, T)) -> Vec<Row> {
+    let mut rows = SystemRows::new(asked, env, BTreeMap::new());
     fill(&mut rows, answers);
     rows.rows
 }
 
 /// The rows that `add` makes of each entry of the nodes' lists.
 async fn listed<T: bincode::Decode<()>>(
-    asked: &Asked<'_>,
+    asked: &SystemQuery<'_>,
     env: &mut Env,
-    question: Question,
-    add: fn(&mut Rows<'_>, Value, T),
+    question: MonitorRequest,
+    add: fn(&mut SystemRows<'_>, Value, T),
 ) -> Vec<Row> {
     let entries = ask_all::<T>(env, question).await;
-    let mut rows = Rows::new(asked, env, BTreeMap::new());
+    let mut rows = SystemRows::new(asked, env, BTreeMap::new());
     entries.into_iter().for_each(|(node, entry)| add(&mut rows, number(node), entry));
     rows.rows
 }

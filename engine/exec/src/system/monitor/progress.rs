@@ -3,20 +3,20 @@
 //! Invariant: of another role's command, a role without `pg_read_all_stats` sees only the session and the database.
 
 use super::{may_see, number};
-use crate::monitor::{Command, Phase, Progress};
-use crate::system::{Rows, oid, text};
+use crate::monitor::{CommandProgress, ProgressCommand, ProgressPhase};
+use crate::system::{SystemRows, oid, text};
 use quorate_planner::catalog::DatabaseId;
 use quorate_types::Value;
 
 /// Adds the command, if it belongs to the view.
-pub fn command(rows: &mut Rows<'_>, _node: Value, progress: Progress) {
+pub fn command(rows: &mut SystemRows<'_>, _node: Value, progress: CommandProgress) {
     let (view, mut values) = match progress.command {
-        Command::CreateIndex => index(&progress, "CREATE INDEX"),
-        Command::CreateIndexConcurrently => index(&progress, "CREATE INDEX CONCURRENTLY"),
-        Command::ReindexConcurrently => index(&progress, "REINDEX CONCURRENTLY"),
-        Command::CopyFrom => copy(&progress, "COPY FROM"),
-        Command::CopyTo => copy(&progress, "COPY TO"),
-        Command::Analyze => analysis(&progress),
+        ProgressCommand::CreateIndex => index(&progress, "CREATE INDEX"),
+        ProgressCommand::CreateIndexConcurrently => index(&progress, "CREATE INDEX CONCURRENTLY"),
+        ProgressCommand::ReindexConcurrently => index(&progress, "REINDEX CONCURRENTLY"),
+        ProgressCommand::CopyFrom => copy(&progress, "COPY FROM"),
+        ProgressCommand::CopyTo => copy(&progress, "COPY TO"),
+        ProgressCommand::Analyze => analysis(&progress),
     };
     if view != rows.name() {
         return;
@@ -34,11 +34,11 @@ pub fn command(rows: &mut Rows<'_>, _node: Value, progress: Progress) {
 /// The name of a view, and the values of its own columns.
 type Shown = (&'static str, Vec<(&'static str, Value)>);
 
-fn index(progress: &Progress, command: &str) -> Shown {
+fn index(progress: &CommandProgress, command: &str) -> Shown {
     let phase = match progress.phase {
-        Phase::Waiting => "waiting for writers before build",
-        Phase::Scanning => "building index: scanning table",
-        Phase::Finishing => "building index: loading tuples in tree",
+        ProgressPhase::Waiting => "waiting for writers before build",
+        ProgressPhase::Scanning => "building index: scanning table",
+        ProgressPhase::Finishing => "building index: loading tuples in tree",
     };
     let values = vec![
         ("index_relid", oid(progress.index)),
@@ -49,7 +49,7 @@ fn index(progress: &Progress, command: &str) -> Shown {
     ("pg_stat_progress_create_index", values)
 }
 
-fn copy(progress: &Progress, command: &str) -> Shown {
+fn copy(progress: &CommandProgress, command: &str) -> Shown {
     let values = vec![
         ("command", text(command)),
         ("type", text("PIPE")),
@@ -62,13 +62,14 @@ fn copy(progress: &Progress, command: &str) -> Shown {
     ("pg_stat_progress_copy", values)
 }
 
-fn analysis(progress: &Progress) -> Shown {
-    let phase = if progress.phase == Phase::Finishing { "computing statistics" } else { "acquiring sample rows" };
+fn analysis(progress: &CommandProgress) -> Shown {
+    let phase =
+        if progress.phase == ProgressPhase::Finishing { "computing statistics" } else { "acquiring sample rows" };
     ("pg_stat_progress_analyze", vec![("phase", text(phase))])
 }
 
 /// Adds a BACKUP of `user`. Its `ranges`, those done and all, stand in the columns of tablespaces.
-pub fn backup(rows: &mut Rows<'_>, user: &str, session: Option<i32>, ranges: Option<(u64, u64)>) {
+pub fn backup(rows: &mut SystemRows<'_>, user: &str, session: Option<i32>, ranges: Option<(u64, u64)>) {
     let role = rows.env.facts.catalog.role_named(user).map_or(0, |role| role.id.0);
     if !may_see(rows.env, role) {
         return rows.push([("pid", session.into())]);

@@ -1,28 +1,28 @@
 //! `pg_stat_activity`, `pg_stat_ssl`, `pg_stat_gssapi`, `pg_stat_replication` and `pg_locks`.
 
 use super::{HIDDEN, may_see, number};
-use crate::monitor::waits::Waits;
-use crate::monitor::{SessionStatus, SlotUse, State, address};
-use crate::system::{Rows, oid, text};
+use crate::monitor::waits::ClusterWaits;
+use crate::monitor::{ActivityState, SessionStatus, SlotUse, address};
+use crate::system::{SystemRows, oid, text};
 use quorate_planner::catalog::{DatabaseId, RoleId, TableId};
 use quorate_storage::keys::NAMED_PREFIX;
 use quorate_txn::LockMode;
-use quorate_txn::inspect::Locked;
+use quorate_txn::inspect::LockEntry;
 use quorate_types::Value;
 use quorate_types::named::base::lsn;
 use quorate_types::row::TableKey;
 use std::collections::{BTreeMap, BTreeSet};
 
 /// The sessions of all nodes, their locks, and those of them that wait for admission.
-type Sessions = (Vec<(u64, SessionStatus)>, Option<Waits>, BTreeSet<(u64, i32)>);
+type Sessions = (Vec<(u64, SessionStatus)>, Option<ClusterWaits>, BTreeSet<(u64, i32)>);
 
-pub fn activity(rows: &mut Rows<'_>, (sessions, waits, delayed): Sessions) {
+pub fn activity(rows: &mut SystemRows<'_>, (sessions, waits, delayed): Sessions) {
     let (env, awaited) = (rows.env, waits.as_ref().map(awaited_locks).unwrap_or_default());
     let time = |time: Option<i64>| time.map_or(Value::Null, Value::Timestamptz);
     for (node, session) in sessions {
         let is_shown = may_see(env, session.role);
         let shown = |value: Value| if is_shown { value } else { Value::Null };
-        let is_active = session.state == State::Active;
+        let is_active = session.state == ActivityState::Active;
         let wait = if !is_active {
             Some(("Client", "ClientRead"))
         } else if delayed.contains(&(node, session.pid)) {
@@ -55,7 +55,7 @@ pub fn activity(rows: &mut Rows<'_>, (sessions, waits, delayed): Sessions) {
     }
 }
 
-pub fn ssl(rows: &mut Rows<'_>, sessions: Vec<(u64, SessionStatus)>) {
+pub fn ssl(rows: &mut SystemRows<'_>, sessions: Vec<(u64, SessionStatus)>) {
     for (_, session) in sessions {
         let uses_tls = session.peer.map(|peer| peer.uses_tls).filter(|_| may_see(rows.env, session.role));
         if let Some(uses_tls) = uses_tls {
@@ -65,7 +65,7 @@ pub fn ssl(rows: &mut Rows<'_>, sessions: Vec<(u64, SessionStatus)>) {
 }
 
 /// No connection uses GSSAPI.
-pub fn gssapi(rows: &mut Rows<'_>, sessions: Vec<(u64, SessionStatus)>) {
+pub fn gssapi(rows: &mut SystemRows<'_>, sessions: Vec<(u64, SessionStatus)>) {
     for (_, session) in sessions {
         if session.peer.is_some() && may_see(rows.env, session.role) {
             rows.push([("pid", session.pid.into()), ("gss_authenticated", false.into()), ("encrypted", false.into())]);
@@ -73,7 +73,7 @@ pub fn gssapi(rows: &mut Rows<'_>, sessions: Vec<(u64, SessionStatus)>) {
     }
 }
 
-pub fn replication(rows: &mut Rows<'_>, (slots, sessions): (Vec<(u64, SlotUse)>, Vec<(u64, SessionStatus)>)) {
+pub fn replication(rows: &mut SystemRows<'_>, (slots, sessions): (Vec<(u64, SlotUse)>, Vec<(u64, SessionStatus)>)) {
     let env = rows.env;
     let streams: BTreeMap<i32, _> = slots.iter().filter_map(|(_, slot)| Some((slot.pid, slot.stream?))).collect();
     for (_, session) in sessions {
@@ -101,7 +101,7 @@ pub fn replication(rows: &mut Rows<'_>, (slots, sessions): (Vec<(u64, SlotUse)>,
 }
 
 /// The type of the lock that each waiting session asks for.
-fn awaited_locks(waits: &Waits) -> BTreeMap<i32, &'static str> {
+fn awaited_locks(waits: &ClusterWaits) -> BTreeMap<i32, &'static str> {
     // A session that waits at no range is closing the gate of a table.
     let at_gates = waits.all.waits.iter().map(|(waiter, _)| (*waiter, "relation"));
     let at_ranges = waits.all.locks.iter().filter(|lock| !lock.granted);
@@ -130,7 +130,7 @@ impl Target {
 }
 
 /// The object and the mode of a lock; `None` for the locks of the database's own bookkeeping.
-fn target(lock: &Locked) -> Option<(Target, &'static str)> {
+fn target(lock: &LockEntry) -> Option<(Target, &'static str)> {
     let is_shared = matches!(lock.mode, Some(LockMode::Share | LockMode::KeyShare));
     let plain = if is_shared { "ShareLock" } else { "ExclusiveLock" };
     let [NAMED_PREFIX, b'l', kind, name @ ..] = lock.key.as_slice() else {
@@ -152,7 +152,7 @@ fn target(lock: &Locked) -> Option<(Target, &'static str)> {
     }
 }
 
-pub fn locks(rows: &mut Rows<'_>, waits: Waits) {
+pub fn locks(rows: &mut SystemRows<'_>, waits: ClusterWaits) {
     for (pid, gate) in &waits.all.gates {
         let mode = ["AccessShareLock", "RowShareLock"].get(usize::from(gate.level)).unwrap_or(&"RowExclusiveLock");
         if rows.env.facts.catalog.table(TableId(gate.object)).is_some() {
@@ -166,7 +166,7 @@ pub fn locks(rows: &mut Rows<'_>, waits: Waits) {
     }
 }
 
-fn lock(rows: &mut Rows<'_>, (target, mode): (Target, &str), pid: Option<i32>, granted: bool) {
+fn lock(rows: &mut SystemRows<'_>, (target, mode): (Target, &str), pid: Option<i32>, granted: bool) {
     let view = &rows.env.facts.catalog;
     let database_of = |table| Some(view.schema(view.table(TableId(table))?.schema)?.database.0);
     let (database, relation, key) = match target {

@@ -5,7 +5,7 @@ mod metaphone;
 
 use crate::Volatility::Immutable;
 use crate::{Builtin, Call, builtin};
-use quorate_types::budget::Budget;
+use quorate_types::budget::ValueBudget;
 use quorate_types::error::{Error, Result, SqlState};
 use quorate_types::{Value, interrupt};
 
@@ -61,12 +61,12 @@ struct Letters {
     bytes: Vec<u8>,
     /// Without the blanks.
     length: isize,
-    _budget: Budget,
+    _budget: ValueBudget,
 }
 
 impl Letters {
     fn of(text: &str) -> Result<Letters> {
-        let budget = Budget::of(text.len())?;
+        let budget = ValueBudget::of(text.len())?;
         let mut bytes = Vec::with_capacity(text.len() + BLANKS.len());
         for piece in text.as_bytes().chunks(4 << 10).chain([BLANKS]) {
             interrupt::spend(piece.len() / 4)?;

@@ -15,7 +15,7 @@ use super::{generated, not_null};
 use crate::binder::Binder;
 use crate::binder::access::owner_spec;
 use crate::binder::scope::{ident, name_parts, name_span};
-use crate::catalog::trigger::Firing;
+use crate::catalog::trigger::FiringMode;
 use crate::catalog::{Relation, Table};
 use crate::parser::TableAction;
 use crate::plan::Ddl;
@@ -211,10 +211,10 @@ impl Binder<'_> {
             }
             Op::RenameConstraint { old_name, new_name } => self.rename_constraint(table, old_name, new_name)?,
             Op::ValidateConstraint { name } => return self.validate(table, name),
-            Op::DisableTrigger { name } => return self.switch_triggers(table, name, Firing::Disabled),
-            Op::EnableTrigger { name } => return self.switch_triggers(table, name, Firing::Origin),
-            Op::EnableAlwaysTrigger { name } => return self.switch_triggers(table, name, Firing::Always),
-            Op::EnableReplicaTrigger { name } => return self.switch_triggers(table, name, Firing::Replica),
+            Op::DisableTrigger { name } => return self.switch_triggers(table, name, FiringMode::Disabled),
+            Op::EnableTrigger { name } => return self.switch_triggers(table, name, FiringMode::Origin),
+            Op::EnableAlwaysTrigger { name } => return self.switch_triggers(table, name, FiringMode::Always),
+            Op::EnableReplicaTrigger { name } => return self.switch_triggers(table, name, FiringMode::Replica),
             Op::OwnerTo { new_owner } => AlterAction::SetOwner(owner_spec(new_owner)),
             Op::ReplicaIdentity { identity } => self.replica_identity(table, identity)?,
             Op::EnableRowLevelSecurity => AlterAction::EnableRowSecurity(true),
@@ -345,7 +345,7 @@ impl Binder<'_> {
         }
     }
 
-    fn add_key(&self, table: &Table, key: super::key::Key, taken: &mut Vec<String>) -> Result<AlterAction> {
+    fn add_key(&self, table: &Table, key: super::key::DeclaredKey, taken: &mut Vec<String>) -> Result<AlterAction> {
         let (span, is_primary) = (key.span, key.kind == super::key::KeyKind::Primary);
         if is_primary && table.primary_key().is_some() {
             let message = format!("multiple primary keys for table \"{}\" are not allowed", table.name);

@@ -4,11 +4,11 @@
 use crate::binder::Binder;
 use crate::binder::deparse::ShownExpression;
 use crate::binder::scope::ident;
-use crate::binder::stored::Names;
-use crate::catalog::stored::Name;
-use crate::catalog::{CatalogView, Column, ColumnId, DatabaseId, Object, Stored, Table};
+use crate::binder::stored::NameResolution;
+use crate::catalog::stored::NameTarget;
+use crate::catalog::{CatalogView, Column, ColumnId, DatabaseId, Object, StoredSql, Table};
 use crate::parser::SequenceClauses;
-use crate::plan::ddl::{AlterAction, Conversion};
+use crate::plan::ddl::{AlterAction, ColumnConversion};
 use crate::plan::rules::may_refer;
 use crate::plan::{Expr, TableCheck};
 use quorate_function::extension::declaring;
@@ -70,7 +70,7 @@ impl Binder<'_> {
         let texts = self.texts_after(table, &after, &converted).map_err(|error| self.at(error, name.span))?;
         after.replace_texts(&texts);
         let convert = self.constraints_after(&after, &places, name)?;
-        let convert = (!values.is_empty()).then_some(Conversion { values, texts, ..convert });
+        let convert = (!values.is_empty()).then_some(ColumnConversion { values, texts, ..convert });
         // A self-referencing foreign key is checked once both of its ends have their new values.
         for key in table.foreign_keys.iter().filter(|key| key.parent == table.id && key.validated && convert.is_some())
         {
@@ -110,14 +110,19 @@ impl Binder<'_> {
 
     /// The texts of the checks and indexes that read a converted column. As in PostgreSQL, they are written out with the types that
     /// their constants and conversions have had, and bound again.
-    fn texts_after(&mut self, table: &Table, after: &Table, converted: &[ColumnId]) -> Result<Vec<(u32, Vec<Stored>)>> {
+    fn texts_after(
+        &mut self,
+        table: &Table,
+        after: &Table,
+        converted: &[ColumnId],
+    ) -> Result<Vec<(u32, Vec<StoredSql>)>> {
         let checks = table.checks.iter().map(|check| (check.id, vec![&check.expression]));
         let indexes = table.indexes.iter().map(|index| (index.id.0, index.texts().collect()));
         let is_retyped = |id: &ColumnId| {
             let types = table.column(*id).zip(after.column(*id));
             converted.contains(id) && types.is_some_and(|(old, new)| !old.ty.same_base(&new.ty))
         };
-        let reads = |text: &Stored| text.columns().iter().any(is_retyped);
+        let reads = |text: &StoredSql| text.columns().iter().any(is_retyped);
         let (catalog, path, mut all) = (self.context.catalog, self.context.path, Vec::new());
         for (id, texts) in checks.chain(indexes).filter(|(_, texts)| texts.iter().any(|text| reads(text))) {
             let mut own = Vec::with_capacity(texts.len());
@@ -127,7 +132,7 @@ impl Binder<'_> {
                 let bind =
                     |binder: &mut Self, tree: &ast::Expr| binder.row_expr(after, tree, "expressions of the catalog");
                 let (Ok(text) | Err(text)) = shown.deparsed(catalog, path, &self.types);
-                let new = self.resolved_expr(&text, Names::Path, &bind)?;
+                let new = self.resolved_expr(&text, NameResolution::Path, &bind)?;
                 refuse_capture(catalog, path.database, old, &new)?;
                 own.push(new);
             }
@@ -138,7 +143,7 @@ impl Binder<'_> {
 
     /// The default of a column with an explicit cast to its old type, if it is a string that `ty` would parse
     /// differently. The checks of a domain are not kept.
-    fn typed_default(&mut self, column: &Column, ty: &Type) -> Result<Option<Stored>> {
+    fn typed_default(&mut self, column: &Column, ty: &Type) -> Result<Option<StoredSql>> {
         let Some(default) = column.shown_default().filter(|_| !column.generated && !column.ty.same_base(ty)) else {
             return Ok(None);
         };
@@ -159,7 +164,7 @@ impl Binder<'_> {
 
     /// The constraints to check on a table with new types at the positions `places`. Fails if they do not fit those
     /// types.
-    fn constraints_after(&mut self, after: &Table, places: &[usize], name: &ast::Ident) -> Result<Conversion> {
+    fn constraints_after(&mut self, after: &Table, places: &[usize], name: &ast::Ident) -> Result<ColumnConversion> {
         let checks = self.checks(after).map_err(|error| match self.places.span(name.span) {
             Some((start, end)) => error.with_span(start, end),
             None => error,
@@ -187,7 +192,7 @@ impl Binder<'_> {
         let foreign_keys =
             foreign_keys.into_iter().filter(|check| check.key.validated && check.parent.id != after.id).collect();
         referenced_by.retain(|link| link.child.id != after.id);
-        Ok(Conversion { values: Vec::new(), checks, foreign_keys, referenced_by, texts: Vec::new() })
+        Ok(ColumnConversion { values: Vec::new(), checks, foreign_keys, referenced_by, texts: Vec::new() })
     }
 
     /// How stored values become values of the new type; `None` if they stay as they are.
@@ -212,7 +217,7 @@ impl Binder<'_> {
         }
         if column.is_virtual {
             // No stored value changes, but a conversion checks the constraints on the new values.
-            let is_checked = |check: &crate::catalog::Check| check.expression.columns().contains(&column.id);
+            let is_checked = |check: &crate::catalog::CheckConstraint| check.expression.columns().contains(&column.id);
             return Ok((!column.nullable || table.checks.iter().any(is_checked)).then(|| Expr::null(ty.clone())));
         }
         if let Some(using) = using {
@@ -249,9 +254,10 @@ fn is_wider(from: &Type, to: &Type) -> bool {
 
 /// Fails if a user's function has taken the place of an extension's in a text that was bound again. That function would run with the
 /// rights of the table's writers.
-fn refuse_capture(catalog: &CatalogView, database: DatabaseId, old: &Stored, new: &Stored) -> Result<()> {
-    let called = |text: &Stored| {
-        let ids = text.places().iter().filter_map(|it| if let Name::Routine(id) = it.name { Some(id) } else { None });
+fn refuse_capture(catalog: &CatalogView, database: DatabaseId, old: &StoredSql, new: &StoredSql) -> Result<()> {
+    let called = |text: &StoredSql| {
+        let ids =
+            text.places().iter().filter_map(|it| if let NameTarget::Routine(id) = it.name { Some(id) } else { None });
         Vec::from_iter(ids.filter_map(|id| catalog.routine(id)).map(|it| (it.schema, it.name.clone())))
     };
     let is_of_extension =

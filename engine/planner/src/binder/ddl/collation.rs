@@ -5,10 +5,10 @@ use crate::binder::expr::collation::{builtin_locale, usable};
 use crate::binder::scope::{ident, name_span};
 use crate::catalog::acl::{ObjectClass, Rights};
 use crate::catalog::{SchemaId, UserCollation};
-use crate::parser::{Change, CollationStatement, Options};
-use crate::plan::{Ddl, Need};
+use crate::parser::{CollationStatement, ObjectChange, ViewOptions};
+use crate::plan::{Ddl, RequiredPrivilege};
 use quorate_types::Collation;
-use quorate_types::collation::Rules;
+use quorate_types::collation::CollationRules;
 use quorate_types::error::{Error, Result, SqlState};
 use sqlparser::ast;
 use std::sync::Arc;
@@ -56,7 +56,7 @@ impl Binder<'_> {
                         },
                     }
                 }
-                ids.iter().for_each(|id| self.need(Need::DropType(*id)));
+                ids.iter().for_each(|id| self.need(RequiredPrivilege::DropType(*id)));
                 Ok(super::drop::dropping(ids, *cascade))
             }
         }
@@ -73,7 +73,7 @@ impl Binder<'_> {
 
     /// The collation of this name, which the current role must own.
     pub(super) fn owned_collation(&self, name: &ast::ObjectName) -> Result<Arc<UserCollation>> {
-        self.user_collation(name).inspect(|known| self.need(Need::Owner(ObjectClass::Collation, known.id)))
+        self.user_collation(name).inspect(|known| self.need(RequiredPrivilege::Owner(ObjectClass::Collation, known.id)))
     }
 
     fn refuse_taken_collation(&self, schema: SchemaId, name: &str) -> Result<()> {
@@ -99,20 +99,20 @@ impl Binder<'_> {
         Ok(UserCollation { icu, libc, rules: source.rules().0, ..UserCollation::default() })
     }
 
-    fn alter_collation(&mut self, known: &UserCollation, change: Option<&Change>) -> Result<Ddl> {
+    fn alter_collation(&mut self, known: &UserCollation, change: Option<&ObjectChange>) -> Result<Ddl> {
         match change {
             // Each index records the version of its own keys.
             None => {
                 self.notices.push((SqlState::SUCCESSFUL_COMPLETION, "version has not changed".to_owned()));
                 Ok(Ddl::Nothing)
             }
-            Some(Change::Owner(owner)) => Ok(self.set_owner(ObjectClass::Collation, known.id, owner)),
-            Some(Change::Rename(new)) => {
+            Some(ObjectChange::Owner(owner)) => Ok(self.set_owner(ObjectClass::Collation, known.id, owner)),
+            Some(ObjectChange::Rename(new)) => {
                 self.need_on_schema(known.schema, Rights::CREATE);
                 self.refuse_taken_collation(known.schema, &ident(new))?;
                 Ok(Ddl::Rename { id: known.id, name: ident(new) })
             }
-            Some(Change::SetSchema(new)) => {
+            Some(ObjectChange::SetSchema(new)) => {
                 let schema = self.destination_schema(new)?;
                 if schema == known.schema {
                     return Ok(Ddl::Nothing);
@@ -130,7 +130,7 @@ fn invalid_definition(message: impl Into<String>) -> Error {
 }
 
 /// The options of CREATE COLLATION by name, each with its value.
-fn named_options<const N: usize>(options: &Options, names: [&str; N]) -> Result<[Option<String>; N]> {
+fn named_options<const N: usize>(options: &ViewOptions, names: [&str; N]) -> Result<[Option<String>; N]> {
     let mut values = [const { None }; N];
     for (name, value) in options {
         let problem = match (names.iter().position(|known| known == name), value) {
@@ -157,7 +157,7 @@ fn named_options<const N: usize>(options: &Options, names: [&str; N]) -> Result<
 }
 
 /// A collation without a name.
-fn with_options(options: &Options) -> Result<UserCollation> {
+fn with_options(options: &ViewOptions) -> Result<UserCollation> {
     let [provider, locale, collate, ctype, deterministic, from] =
         named_options(options, ["provider", "locale", "lc_collate", "lc_ctype", "deterministic", "from"])?;
     if from.is_some() || locale.is_some() && (collate.is_some() || ctype.is_some()) {
@@ -174,7 +174,7 @@ fn with_options(options: &Options) -> Result<UserCollation> {
     match provider.map(|value| value.to_lowercase()).as_deref() {
         Some("icu") => {
             let locale = given(None, "locale")?;
-            let rules = Rules::of_locale(&locale)?.with_determinism(is_deterministic).0;
+            let rules = CollationRules::of_locale(&locale)?.with_determinism(is_deterministic).0;
             Ok(UserCollation { icu: Some(locale), rules, ..UserCollation::default() })
         }
         None | Some("libc") => {

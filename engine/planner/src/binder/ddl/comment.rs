@@ -4,17 +4,17 @@ use crate::binder::Binder;
 use crate::binder::scope::{ident, name_span};
 use crate::catalog::acl::ObjectClass;
 use crate::catalog::{OF_CONSTRAINT, Relation, Table};
-use crate::parser::Commented;
-use crate::plan::{Ddl, Need};
+use crate::parser::CommentTarget;
+use crate::plan::{Ddl, RequiredPrivilege};
 use quorate_types::error::{Result, SqlState};
 use sqlparser::ast;
 
 impl Binder<'_> {
-    pub(in crate::binder) fn comment(&mut self, object: &Commented, text: Option<&str>) -> Result<Ddl> {
+    pub(in crate::binder) fn comment(&mut self, object: &CommentTarget, text: Option<&str>) -> Result<Ddl> {
         self.tag = "COMMENT";
         let catalog = self.context.catalog;
         let (object, column) = match object {
-            Commented::Relation(kind, name) => {
+            CommentTarget::Relation(kind, name) => {
                 let relation = self.relation(name)?;
                 self.need_relation(&relation, false);
                 if relation.kind() != *kind {
@@ -24,46 +24,46 @@ impl Binder<'_> {
                 }
                 (relation.oid(), 0)
             }
-            Commented::Column(name) => {
+            CommentTarget::Column(name) => {
                 let mut parts = name.0.clone();
                 let (Some(ast::ObjectNamePart::Identifier(column)), false) = (parts.pop(), parts.is_empty()) else {
                     let message = "column name must be qualified".to_string();
                     return self.fail(SqlState::SYNTAX_ERROR, message, name_span(name));
                 };
                 let table = self.table_or_view(&ast::ObjectName(parts))?;
-                self.need(Need::Column(table.id.0));
+                self.need(RequiredPrivilege::Column(table.id.0));
                 let place = self.target_column(&table, &ident(&column), column.span)?;
                 (table.id.0, table.columns[place].id.0)
             }
-            Commented::Constraint(name, table) => {
+            CommentTarget::Constraint(name, table) => {
                 let table = self.table_named(table)?;
                 self.need_relation(&Relation::Table(table.clone()), false);
                 self.constraint_id(&table, name)?
             }
-            Commented::Policy(name, table) => (self.commented_policy(name, table)?, 0),
-            Commented::Type(name, is_domain) => {
+            CommentTarget::Policy(name, table) => (self.commented_policy(name, table)?, 0),
+            CommentTarget::Type(name, is_domain) => {
                 let known = self.user_type(name, *is_domain)?;
-                self.need(Need::Owner(ObjectClass::Type, known.id));
+                self.need(RequiredPrivilege::Owner(ObjectClass::Type, known.id));
                 (known.id, 0)
             }
-            Commented::DomainConstraint(name, domain) => {
+            CommentTarget::DomainConstraint(name, domain) => {
                 let domain = self.user_type(domain, true)?;
-                self.need(Need::Owner(ObjectClass::Type, domain.id));
+                self.need(RequiredPrivilege::Owner(ObjectClass::Type, domain.id));
                 (domain.checks[super::domain::place_of(&domain, name)?].id, 0)
             }
-            Commented::Collation(name) => (self.owned_collation(name)?.id, 0),
-            Commented::Statistics(name) => (self.owned_statistics(name)?.id, 0),
-            Commented::Publication(name) => (self.owned_publication(name)?.id, 0),
-            Commented::Routine(name) => (self.owned_routine(name)?.id, 0),
-            Commented::Trigger(name, table) => {
+            CommentTarget::Collation(name) => (self.owned_collation(name)?.id, 0),
+            CommentTarget::Statistics(name) => (self.owned_statistics(name)?.id, 0),
+            CommentTarget::Publication(name) => (self.owned_publication(name)?.id, 0),
+            CommentTarget::Routine(name) => (self.owned_routine(name)?.id, 0),
+            CommentTarget::Trigger(name, table) => {
                 let (table, at) = self.owned_trigger(name, table)?;
                 (table.triggers[at].id, 0)
             }
-            Commented::Schema(name) => {
+            CommentTarget::Schema(name) => {
                 let wanted = ident(name);
                 match catalog.schema_named(self.context.path.database, &wanted) {
                     Some(schema) => {
-                        self.need(Need::Owner(ObjectClass::Schema, schema.0));
+                        self.need(RequiredPrivilege::Owner(ObjectClass::Schema, schema.0));
                         (schema.0, 0)
                     }
                     None => {
@@ -72,11 +72,11 @@ impl Binder<'_> {
                     }
                 }
             }
-            Commented::Database(name) => {
+            CommentTarget::Database(name) => {
                 let wanted = ident(name);
                 match catalog.database_named(&wanted) {
                     Some(database) => {
-                        self.need(Need::Owner(ObjectClass::Database, database.id.0));
+                        self.need(RequiredPrivilege::Owner(ObjectClass::Database, database.id.0));
                         (database.id.0, 0)
                     }
                     None => {
@@ -85,8 +85,8 @@ impl Binder<'_> {
                     }
                 }
             }
-            Commented::Extension(name) => return self.comment_on_extension(name, text),
-            Commented::Role(name) => {
+            CommentTarget::Extension(name) => return self.comment_on_extension(name, text),
+            CommentTarget::Role(name) => {
                 let wanted = ident(name);
                 let Some(role) = catalog.role_named(&wanted) else {
                     return self.fail(
@@ -95,7 +95,7 @@ impl Binder<'_> {
                         name.span,
                     );
                 };
-                self.need(Need::Comment(role.id));
+                self.need(RequiredPrivilege::Comment(role.id));
                 (role.id.0, 0)
             }
         };

@@ -2,11 +2,11 @@
 
 use crate::binder::Binder;
 use crate::binder::dml::conflict::slots;
-use crate::binder::scope::{Level, Scope, ident, name_span};
-use crate::binder::stored::Names;
+use crate::binder::scope::{QueryLevel, Scope, ident, name_span};
+use crate::binder::stored::NameResolution;
 use crate::catalog::acl::Rights;
-use crate::catalog::{ColumnId, ForeignKeyRule, Stored, Table, quote_ident};
-use crate::parser::{self, Places};
+use crate::catalog::{ColumnId, ForeignKeyRule, StoredSql, Table, quote_ident};
+use crate::parser::{self, SourceText};
 use crate::plan::Expr;
 use crate::plan::ddl::{NewCheck, NewForeignKey, NewIndex};
 use crate::plan::dml::TableCheck;
@@ -49,7 +49,7 @@ impl Binder<'_> {
         let first = self.seen.len();
         let tree = parse_expr(text)?;
         self.row_condition(table, &tree)?;
-        let places = Places::new(text);
+        let places = SourceText::new(text);
         let named = self.seen[first..].iter().filter_map(|(col, span)| {
             let (_, column) = self.facts.get(col)?.origin?;
             Some((column, places.span(*span)?))
@@ -64,13 +64,13 @@ impl Binder<'_> {
     pub(in crate::binder) fn names_column(
         &mut self,
         table: &Table,
-        condition: &Stored,
+        condition: &StoredSql,
         column: ColumnId,
     ) -> Result<bool> {
         if !condition.is_bare() {
             return Ok(condition.columns().contains(&column));
         }
-        let named = self.apart(Names::of(condition), |binder| binder.named_in(table, condition.written()))?;
+        let named = self.apart(NameResolution::of(condition), |binder| binder.named_in(table, condition.written()))?;
         Ok(named.iter().any(|(named, _)| *named == column))
     }
 
@@ -79,7 +79,7 @@ impl Binder<'_> {
         let mut checks = Vec::with_capacity(table.checks.len());
         for check in table.checks.iter().filter(|check| check.expression.is_bare()) {
             let mut text = check.expression.written().to_owned();
-            let named = self.apart(Names::of(&check.expression), |binder| binder.named_in(table, &text))?;
+            let named = self.apart(NameResolution::of(&check.expression), |binder| binder.named_in(table, &text))?;
             for (column, (start, end)) in named.into_iter().rev() {
                 let column = renamed.column(column).ok_or_else(|| Error::internal("a check names no column"))?;
                 text.replace_range(start..end, &quote_ident(&column.name));
@@ -106,7 +106,7 @@ impl Binder<'_> {
         let row = self.own_scope(table, &table.name, None);
         let slots = slots(row.cols.iter());
         let outer = std::mem::take(&mut self.levels);
-        self.levels.push(Level::with_scope(clause, Scope::of_table(row.table)));
+        self.levels.push(QueryLevel::with_scope(clause, Scope::of_table(row.table)));
         let of_catalog = std::mem::replace(&mut self.of_catalog, true);
         let bound = self.expr(tree);
         self.of_catalog = of_catalog;

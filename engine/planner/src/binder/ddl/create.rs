@@ -4,12 +4,12 @@
 //! The executor assigns its ids.
 
 use super::generated;
-use super::key::{Key, KeyKind};
+use super::key::{DeclaredKey, KeyKind};
 use crate::binder::expr::data_type;
 use crate::binder::scope::{ident, name_span};
-use crate::binder::{Binder, Bound};
-use crate::catalog::{Column, ColumnId, Identity, Index, SequenceOptions, Stored, Table, TableId};
-use crate::parser::{Like, Mark};
+use crate::binder::{Binder, BoundPlan};
+use crate::catalog::{Column, ColumnId, IdentityColumn, Index, SequenceOptions, StoredSql, Table, TableId};
+use crate::parser::{ClauseMark, LikeClause};
 use crate::plan::Ddl;
 use crate::plan::ddl::{CreateTable, NewIndex};
 use crate::plan::logical::Query;
@@ -20,7 +20,7 @@ use sqlparser::ast::{self, Spanned};
 use sqlparser::tokenizer::Span;
 
 /// A sequence to be made for a column: name and options.
-pub(super) type Serial = (String, SequenceOptions);
+pub(super) type SerialSequence = (String, SequenceOptions);
 
 /// The options that a column has declared so far.
 #[derive(Default)]
@@ -30,7 +30,7 @@ struct Declared {
 }
 
 impl Binder<'_> {
-    pub(super) fn create_table(&mut self, create: &ast::CreateTable, likes: &[Like]) -> Result<Bound> {
+    pub(super) fn create_table(&mut self, create: &ast::CreateTable, likes: &[LikeClause]) -> Result<BoundPlan> {
         self.tag = "CREATE TABLE";
         let span = name_span(&create.name);
         self.refuse_create(create)?;
@@ -38,7 +38,7 @@ impl Binder<'_> {
         if self.context.catalog.relation_in(schema, &name).is_some() {
             let message = format!("relation \"{name}\" already exists");
             if create.if_not_exists {
-                return Ok(Bound::Ddl(Box::new(self.skip(SqlState::DUPLICATE_TABLE, message)), None));
+                return Ok(BoundPlan::Ddl(Box::new(self.skip(SqlState::DUPLICATE_TABLE, message)), None));
             }
             return self.fail(SqlState::DUPLICATE_TABLE, message, span);
         }
@@ -58,7 +58,7 @@ impl Binder<'_> {
         made.foreign_keys.iter().try_for_each(|key| generated::refuse_actions(&table, key))?;
         table.all_indexes().try_for_each(|key| generated::refuse_virtual(&table, "keys", &key.used_columns()))?;
         made.columns = table.columns;
-        Ok(Bound::Ddl(Box::new(Ddl::CreateTable(Box::new(made))), None))
+        Ok(BoundPlan::Ddl(Box::new(Ddl::CreateTable(Box::new(made))), None))
     }
 
     /// Adds the columns that are declared, and those that LIKE copies, in the order in which they stand.
@@ -66,10 +66,10 @@ impl Binder<'_> {
         &mut self,
         table: &mut Table,
         create: &ast::CreateTable,
-        likes: &'l [Like],
+        likes: &'l [LikeClause],
         made: &mut CreateTable,
         taken: &mut Vec<String>,
-    ) -> Result<Vec<super::like::Copy<'l>>> {
+    ) -> Result<Vec<super::like::LikeSource<'l>>> {
         refuse_width(create.columns.len())?;
         let (mut likes, mut copies, mut generated) = (likes.iter().peekable(), Vec::new(), Vec::new());
         for definition in &create.columns {
@@ -214,7 +214,7 @@ impl Binder<'_> {
         table: &Table,
         definition: &ast::ColumnDef,
         taken: &mut Vec<String>,
-    ) -> Result<(Column, Option<Serial>)> {
+    ) -> Result<(Column, Option<SerialSequence>)> {
         let ast::ColumnDef { name, data_type, options } = definition;
         let (name, span) = (ident(name), name.span);
         if table.place_of_name(&name).is_some() {
@@ -237,7 +237,7 @@ impl Binder<'_> {
             self.column_option(table, &mut column, &mut declared, &mut sequence, option, span)?;
             match (name, option) {
                 (Some(name), ast::ColumnOption::NotNull) => column.not_null_name = ident(name),
-                (Some(name), _) => column.is_virtual |= Mark::of_name(&name.value) == Some(Mark::Virtual),
+                (Some(name), _) => column.is_virtual |= ClauseMark::of_name(&name.value) == Some(ClauseMark::Virtual),
                 (None, _) => {}
             }
         }
@@ -306,7 +306,7 @@ impl Binder<'_> {
                 }
                 self.refuse_identity_type(&column.ty)?;
                 let is_always = matches!(generated_as, ast::GeneratedAs::Always);
-                column.identity = Some(if is_always { Identity::Always } else { Identity::ByDefault });
+                column.identity = Some(if is_always { IdentityColumn::Always } else { IdentityColumn::ByDefault });
                 let options = sequence_options.as_deref().unwrap_or(&[]);
                 let (options, _) =
                     self.sequence_options(options, &SequenceOptions::ascending(column.ty.clone()), true)?;
@@ -335,7 +335,7 @@ impl Binder<'_> {
     }
 
     /// The text under which the catalog keeps a default; fails if it does not fit the column.
-    pub(in crate::binder) fn default_text(&mut self, column: &Column, expr: &ast::Expr) -> Result<Stored> {
+    pub(in crate::binder) fn default_text(&mut self, column: &Column, expr: &ast::Expr) -> Result<StoredSql> {
         self.check_default(column, expr)?;
         self.store(expr, &|binder, tree| binder.column_value(None, column, tree))
     }
@@ -378,7 +378,7 @@ impl Binder<'_> {
         made: &mut CreateTable,
         taken: &mut Vec<String>,
     ) -> Result<()> {
-        let mut declared: Vec<Key> = Vec::new();
+        let mut declared: Vec<DeclaredKey> = Vec::new();
         for definition in &create.columns {
             for option in &definition.options {
                 declared.extend(self.column_key(table, &definition.name, option)?);
@@ -388,7 +388,7 @@ impl Binder<'_> {
             declared.extend(self.table_key(table, constraint)?);
         }
         declared.indirect_sort_by_key(|key| key.kind != KeyKind::Primary);
-        let mut keys: Vec<Key> = Vec::with_capacity(declared.len());
+        let mut keys: Vec<DeclaredKey> = Vec::with_capacity(declared.len());
         for key in declared {
             match keys.iter_mut().find(|known| key.kind != KeyKind::Primary && known.is_same(&key)) {
                 Some(known) => known.name = known.name.take().or(key.name),
@@ -475,7 +475,7 @@ impl Binder<'_> {
         Ok(())
     }
 
-    fn create_as(&mut self, table: Table, create: &ast::CreateTable, query: &ast::Query) -> Result<Bound> {
+    fn create_as(&mut self, table: Table, create: &ast::CreateTable, query: &ast::Query) -> Result<BoundPlan> {
         let has_data = match &create.with_data {
             None => true,
             Some(ast::WithData { data, statistics }) => {
@@ -505,7 +505,7 @@ impl Binder<'_> {
             let message = format!("column \"{}\" would hold whole rows, which is not supported", column.name);
             return Err(self.at(Error::unsupported(message, "Store their fields, or to_jsonb() of them."), span));
         }
-        Ok(Bound::Ddl(Box::new(Ddl::CreateTable(Box::new(made))), has_data.then_some(query)))
+        Ok(BoundPlan::Ddl(Box::new(Ddl::CreateTable(Box::new(made))), has_data.then_some(query)))
     }
 
     /// The columns of a table or view that shows the rows of a query.

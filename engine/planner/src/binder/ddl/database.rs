@@ -6,9 +6,9 @@ use crate::binder::expr::collation::database_locale;
 use crate::binder::scope::ident;
 use crate::catalog::acl::ObjectClass;
 use crate::catalog::{DEFAULT_TEMPLATE, Database};
-use crate::parser::{Access, Change, Commented, Definition, GrantedOn, StatementKind};
+use crate::parser::{AccessStatement, CommentTarget, DdlStatement, GrantedOn, ObjectChange, StatementKind};
 use crate::plan::ddl::NewDatabase;
-use crate::plan::{Ddl, Need};
+use crate::plan::{Ddl, RequiredPrivilege};
 use quorate_types::error::{Error, Result, SqlState};
 use quorate_types::{Type, TypeContext, Value};
 use sqlparser::ast;
@@ -21,11 +21,11 @@ const EMPTY_TEMPLATES: [&str; 2] = ["template0", DEFAULT_TEMPLATE];
 pub fn changes_default_template(kind: &StatementKind) -> bool {
     let StatementKind::Definition(definition) = kind else { return false };
     match &**definition {
-        Definition::AlterDatabase { name, .. }
-        | Definition::DatabaseOptions { name, .. }
-        | Definition::Comment { object: Commented::Database(name), .. } => ident(name) == DEFAULT_TEMPLATE,
-        Definition::Access(Access::Settings { database: Some(name), .. }) => name == DEFAULT_TEMPLATE,
-        Definition::Rights(_, GrantedOn::Databases(names)) => names.iter().any(|name| name == DEFAULT_TEMPLATE),
+        DdlStatement::AlterDatabase { name, .. }
+        | DdlStatement::DatabaseOptions { name, .. }
+        | DdlStatement::Comment { object: CommentTarget::Database(name), .. } => ident(name) == DEFAULT_TEMPLATE,
+        DdlStatement::Access(AccessStatement::Settings { database: Some(name), .. }) => name == DEFAULT_TEMPLATE,
+        DdlStatement::Rights(_, GrantedOn::Databases(names)) => names.iter().any(|name| name == DEFAULT_TEMPLATE),
         _ => false,
     }
 }
@@ -38,7 +38,7 @@ impl Binder<'_> {
         options: &[(String, Option<String>)],
     ) -> Result<Ddl> {
         self.tag = "CREATE DATABASE";
-        self.need(Need::CreateDatabases("permission denied to create database"));
+        self.need(RequiredPrivilege::CreateDatabases("permission denied to create database"));
         let catalog = self.context.catalog;
         let mut template = catalog.database_named(DEFAULT_TEMPLATE).filter(|it| it.is_template).cloned();
         let (mut owner, mut is_template) = (None, false);
@@ -99,7 +99,7 @@ impl Binder<'_> {
                 name.span,
             );
         };
-        self.need(Need::Owner(ObjectClass::Database, database.id.0));
+        self.need(RequiredPrivilege::Owner(ObjectClass::Database, database.id.0));
         Ok(database)
     }
 
@@ -121,26 +121,28 @@ impl Binder<'_> {
         Ok(is_template.map_or(Ddl::Nothing, |is_template| Ddl::SetTemplate { database, is_template }))
     }
 
-    pub(super) fn alter_database(&mut self, name: &ast::Ident, change: &Change) -> Result<Ddl> {
+    pub(super) fn alter_database(&mut self, name: &ast::Ident, change: &ObjectChange) -> Result<Ddl> {
         let database = self.altered_database(name)?;
         match change {
-            Change::Owner(owner) => {
-                self.need(Need::CreateDatabases("permission denied to change owner of database"));
+            ObjectChange::Owner(owner) => {
+                self.need(RequiredPrivilege::CreateDatabases("permission denied to change owner of database"));
                 Ok(self.set_owner(ObjectClass::Database, database.id.0, owner))
             }
-            Change::Rename(_) if database.id == self.context.path.database => {
+            ObjectChange::Rename(_) if database.id == self.context.path.database => {
                 Err(Error::unsupported("current database cannot be renamed", "Connect to another one."))
             }
-            Change::Rename(new) => {
+            ObjectChange::Rename(new) => {
                 let new_name = ident(new);
-                self.need(Need::CreateDatabases("permission denied to rename database"));
+                self.need(RequiredPrivilege::CreateDatabases("permission denied to rename database"));
                 if self.context.catalog.database_named(&new_name).is_some() {
                     let message = format!("database \"{new_name}\" already exists");
                     return self.fail(SqlState::DUPLICATE_DATABASE, message, new.span);
                 }
                 Ok(Ddl::Rename { id: database.id.0, name: new_name })
             }
-            Change::SetSchema(new) => self.fail(SqlState::SYNTAX_ERROR, "a database has no schema".into(), new.span),
+            ObjectChange::SetSchema(new) => {
+                self.fail(SqlState::SYNTAX_ERROR, "a database has no schema".into(), new.span)
+            }
         }
     }
 }

@@ -9,11 +9,11 @@ use crate::binder::scope::ident;
 use crate::catalog::acl::{ObjectClass, Rights};
 use crate::catalog::{Column, DomainCheck, UserType};
 use crate::parser::{Attribute, DomainClause};
-use crate::plan::{Ddl, Expr, Need, TypeChange, Validation, ValueRule};
+use crate::plan::{Ddl, DomainValidation, Expr, RequiredPrivilege, TypeChange, ValueRule};
 use quorate_sort::IndirectSort;
 use quorate_types::Type;
 use quorate_types::error::{Error, Result, SqlState};
-use quorate_types::named::Form;
+use quorate_types::named::NamedKind;
 use sqlparser::ast;
 
 /// Maximum nesting of domains whose constraints are being bound.
@@ -67,7 +67,7 @@ impl Binder<'_> {
     fn domain_rules(&mut self, oid: u32) -> Result<Vec<ValueRule>> {
         let Some(domain) = self.context.catalog.user_type(oid).cloned() else { return Ok(Vec::new()) };
         // Needs no right, but makes the plan rely on the constraints.
-        self.needs.borrow_mut().add(Need::Object {
+        self.needs.borrow_mut().add(RequiredPrivilege::Object {
             class: ObjectClass::Type,
             id: oid,
             rights: Rights::NONE,
@@ -115,7 +115,7 @@ impl Binder<'_> {
         })?;
         refuse_conflicting(clauses)?;
         let default = self.context.catalog.user_type(base.oid()).and_then(|below| below.shown_default().cloned());
-        let mut domain = UserType { default, ..self.new_type(name, UserType::unnamed(Form::Domain(base)))? };
+        let mut domain = UserType { default, ..self.new_type(name, UserType::unnamed(NamedKind::Domain(base)))? };
         for clause in clauses {
             self.add_clause(&mut domain, clause)?;
         }
@@ -181,7 +181,7 @@ impl Binder<'_> {
         let mut validate = Vec::new();
         for (table, place) in self.columns_holding(after.id) {
             let mut own = |oid| Ok(if oid == after.id { vec![rule.clone()] } else { Vec::new() });
-            validate.push(Validation {
+            validate.push(DomainValidation {
                 table: table.id,
                 place,
                 rules: rules_within(&table.columns[place].ty, &mut own)?,
@@ -195,7 +195,7 @@ impl Binder<'_> {
 fn rules_within(ty: &Type, of_domain: &mut dyn FnMut(u32) -> Result<Vec<ValueRule>>) -> Result<Vec<ValueRule>> {
     let mut rules = Vec::new();
     match (ty, ty.form()) {
-        (_, Some(Form::Domain(base))) => {
+        (_, Some(NamedKind::Domain(base))) => {
             rules = rules_within(base, of_domain)?;
             rules.extend(of_domain(ty.oid())?);
             // Errors name the outermost domain, also for the constraints of those below it.
@@ -205,7 +205,7 @@ fn rules_within(ty: &Type, of_domain: &mut dyn FnMut(u32) -> Result<Vec<ValueRul
                 }
             }
         }
-        (_, Some(Form::Collated(base, _))) => rules = rules_within(base, of_domain)?,
+        (_, Some(NamedKind::Collated(base, _))) => rules = rules_within(base, of_domain)?,
         (Type::Array(element), _) if element.has_domain() => {
             rules.push(ValueRule::Elements(rules_within(element, of_domain)?));
         }

@@ -4,14 +4,14 @@ use crate::binder::Binder;
 use crate::binder::scope::{name_parts, name_span};
 use crate::catalog::acl::{ObjectClass, Rights};
 use crate::catalog::{IndexId, Object, Relation, Table, system};
-use crate::plan::{Ddl, Need};
+use crate::plan::{Ddl, RequiredPrivilege};
 use quorate_types::error::{Error, Result, SqlState};
 use sqlparser::ast;
 use sqlparser::tokenizer::Span;
 use std::sync::Arc;
 
 /// DROP, as far as it is the same for all kinds of objects.
-pub(in crate::binder) struct Drop<'d> {
+pub(in crate::binder) struct DropRequest<'d> {
     pub(in crate::binder) kind: ast::ObjectType,
     pub(in crate::binder) if_exists: bool,
     pub(in crate::binder) names: &'d [ast::ObjectName],
@@ -28,8 +28,8 @@ pub(in crate::binder) fn dropping(ids: Vec<u32>, cascade: bool) -> Ddl {
 }
 
 impl Binder<'_> {
-    pub(in crate::binder) fn drop(&mut self, drop: &Drop<'_>) -> Result<Ddl> {
-        let Drop { kind, if_exists, names, cascade } = *drop;
+    pub(in crate::binder) fn drop(&mut self, drop: &DropRequest<'_>) -> Result<Ddl> {
+        let DropRequest { kind, if_exists, names, cascade } = *drop;
         let noun;
         (self.tag, noun) = match kind {
             ast::ObjectType::Table => ("DROP TABLE", "table"),
@@ -122,7 +122,7 @@ impl Binder<'_> {
             }
             let id = binder.context.catalog.schema_named(database, &bare);
             if let Some(id) = id {
-                binder.need(Need::Owner(ObjectClass::Schema, id.0));
+                binder.need(RequiredPrivilege::Owner(ObjectClass::Schema, id.0));
             }
             Ok(id.map(|id| id.0))
         })?;
@@ -136,7 +136,7 @@ impl Binder<'_> {
             Ok(binder.context.catalog.database_named(&bare).cloned())
         })?;
         let Some(database) = found.pop() else { return Ok(Ddl::Nothing) };
-        self.need(Need::Owner(ObjectClass::Database, database.id.0));
+        self.need(RequiredPrivilege::Owner(ObjectClass::Database, database.id.0));
         if database.id == self.context.path.database {
             return Err(Error::new(SqlState::OBJECT_IN_USE, "cannot drop the currently open database"));
         }
@@ -150,7 +150,7 @@ impl Binder<'_> {
         for ast::TruncateTableTarget { name, only, has_asterisk: _ } in table_names {
             let table = self.table_named(name)?;
             let (class, id) = (ObjectClass::Table, table.id.0);
-            self.need(Need::Object { class, id, rights: Rights::TRUNCATE, any: false });
+            self.need(RequiredPrivilege::Object { class, id, rights: Rights::TRUNCATE, any: false });
             if *only && table.partitioning.is_some() {
                 return self.fail(
                     SqlState::WRONG_OBJECT_TYPE,

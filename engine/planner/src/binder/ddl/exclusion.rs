@@ -2,19 +2,24 @@
 
 use super::index::refuse_beyond_method;
 use super::index_keys::lacking;
-use super::key::{Key, KeyKind};
+use super::key::{DeclaredKey, KeyKind};
 use crate::binder::Binder;
 use crate::binder::scope::ident;
-use crate::catalog::{Clash, IndexColumn, IndexMethod, Table};
+use crate::catalog::{ExclusionOperator, IndexColumn, IndexMethod, Table};
 use crate::parser;
 use crate::plan::ddl::NewIndex;
-use quorate_function::inverted::Class;
+use quorate_function::inverted::TermClass;
 use quorate_types::error::{Error, Result, SqlState};
 use sqlparser::ast::{self, Spanned};
 use sqlparser::tokenizer::Span;
 
 impl Binder<'_> {
-    pub(super) fn exclusion_key(&mut self, table: &Table, key: &ast::ExcludeConstraint, span: Span) -> Result<Key> {
+    pub(super) fn exclusion_key(
+        &mut self,
+        table: &Table,
+        key: &ast::ExcludeConstraint,
+        span: Span,
+    ) -> Result<DeclaredKey> {
         let ast::ExcludeConstraint { name, index_method: using, elements, include, where_clause, characteristics } =
             key;
         let method = using.as_ref().map_or(Ok(IndexMethod::Btree), |name| self.method_named(&ident(name), span))?;
@@ -34,15 +39,16 @@ impl Binder<'_> {
                 ast::ExcludeConstraintOperator::Token(symbol) => symbol.as_str(),
                 ast::ExcludeConstraintOperator::PGOperator(parts) => parts.last().map_or("", String::as_str),
             };
-            let is_served = |clash: &Clash| index.columns.last().is_some_and(|key| serves(method, key, *clash));
-            match Clash::of_symbol(symbol).filter(is_served) {
+            let is_served =
+                |clash: &ExclusionOperator| index.columns.last().is_some_and(|key| serves(method, key, *clash));
+            match ExclusionOperator::of_symbol(symbol).filter(is_served) {
                 Some(clash) => index.exclusion.push(clash),
                 None => return Err(self.unfit_operator(table, &column.column.expr, symbol, method)),
             }
         }
         refuse_beyond_method(&index)?;
         self.fit_keys(table, &mut index, span)?;
-        Ok(Key { kind: KeyKind::Exclusion, name: name.as_ref().map(ident), index, span })
+        Ok(DeclaredKey { kind: KeyKind::Exclusion, name: name.as_ref().map(ident), index, span })
     }
 
     /// The reason why an operator cannot compare the values of a key with each other.
@@ -59,7 +65,7 @@ impl Binder<'_> {
                 "similarity in an exclusion constraint is not supported",
                 "Its threshold is a setting. Check it in a trigger.",
             ),
-            Ok(_) if Clash::of_symbol(symbol).is_some() => not_served(method, symbol),
+            Ok(_) if ExclusionOperator::of_symbol(symbol).is_some() => not_served(method, symbol),
             Ok(_) => Error::new(SqlState::WRONG_OBJECT_TYPE, format!("operator {symbol} cannot exclude rows"))
                 .with_hint("An exclusion constraint takes commutative operators: =, <>, && and -|-."),
         };
@@ -77,12 +83,16 @@ impl Binder<'_> {
 }
 
 /// Whether PostgreSQL's operator class of a key has an operator.
-fn serves(method: IndexMethod, key: &IndexColumn, clash: Clash) -> bool {
+fn serves(method: IndexMethod, key: &IndexColumn, clash: ExclusionOperator) -> bool {
     match (key.terms(), clash) {
-        (None | Some(Class::Plain | Class::Trigram | Class::Path | Class::Range | Class::Network), Clash::Equal)
-        | (Some(Class::Network), Clash::Unequal | Clash::Overlapping)
-        | (Some(Class::Range), Clash::Overlapping | Clash::Adjacent) => true,
-        (Some(Class::Plain), Clash::Unequal) => method == IndexMethod::Gist,
+        (
+            None
+            | Some(TermClass::Plain | TermClass::Trigram | TermClass::Path | TermClass::Range | TermClass::Network),
+            ExclusionOperator::Equal,
+        )
+        | (Some(TermClass::Network), ExclusionOperator::Unequal | ExclusionOperator::Overlapping)
+        | (Some(TermClass::Range), ExclusionOperator::Overlapping | ExclusionOperator::Adjacent) => true,
+        (Some(TermClass::Plain), ExclusionOperator::Unequal) => method == IndexMethod::Gist,
         _ => false,
     }
 }

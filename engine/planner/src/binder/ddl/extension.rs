@@ -11,8 +11,8 @@ use crate::catalog::extension::{duplicates, flags_of, overloading};
 use crate::catalog::routine::Routine;
 use crate::catalog::{Extension, SchemaId, system};
 use crate::parser::ExtensionStatement;
-use crate::plan::{Ddl, Expr, Need, Operator};
-use quorate_function::extension::{self, AVAILABLE, Available};
+use crate::plan::{Ddl, Expr, Operator, RequiredPrivilege};
+use quorate_function::extension::{self, AVAILABLE, AvailableExtension};
 use quorate_types::error::{Error, Result, SqlState};
 use quorate_types::named::base::citext::CITEXT;
 use quorate_types::named::base::{OF_EXTENSIONS, of_extension};
@@ -41,7 +41,7 @@ impl Binder<'_> {
             ExtensionStatement::Update { name, version } => {
                 self.tag = "ALTER EXTENSION";
                 self.installed(name)?;
-                let Available { name, version, comment: _ } = self.available(name, version.as_deref())?;
+                let AvailableExtension { name, version, comment: _ } = self.available(name, version.as_deref())?;
                 let message = format!("version \"{version}\" of extension \"{name}\" is already installed");
                 self.notices.push((SqlState::SUCCESSFUL_COMPLETION, message));
                 Ok(Ddl::Nothing)
@@ -56,14 +56,16 @@ impl Binder<'_> {
                         return Err(Error::new(SqlState::DEPENDENT_OBJECTS_STILL_EXIST, message));
                     }
                     let found = binder.context.catalog.extension(database, &bare);
-                    Ok(found.inspect(|_| binder.need(Need::Owner(ObjectClass::Database, database.0))).map(|it| it.id))
+                    Ok(found
+                        .inspect(|_| binder.need(RequiredPrivilege::Owner(ObjectClass::Database, database.0)))
+                        .map(|it| it.id))
                 })?;
                 Ok(super::drop::dropping(ids, *cascade))
             }
         }
     }
 
-    fn available(&self, name: &ast::Ident, version: Option<&str>) -> Result<&'static Available> {
+    fn available(&self, name: &ast::Ident, version: Option<&str>) -> Result<&'static AvailableExtension> {
         let wanted = ident(name);
         let Some(available) = extension::named(&wanted) else {
             let names: Vec<&str> = AVAILABLE.iter().map(|known| known.name).collect();
@@ -82,7 +84,7 @@ impl Binder<'_> {
         }
     }
 
-    fn create_extension(&mut self, available: &Available, schema: Option<&str>, span: Span) -> Result<Ddl> {
+    fn create_extension(&mut self, available: &AvailableExtension, schema: Option<&str>, span: Span) -> Result<Ddl> {
         let (catalog, database) = (self.context.catalog, self.context.path.database);
         let found =
             schema.map_or_else(|| catalog.current_schema(self.context.path), |it| catalog.schema_named(database, it));

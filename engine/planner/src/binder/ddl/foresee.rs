@@ -1,6 +1,6 @@
 //! The effect of an action of ALTER TABLE on the binder's copy of the table.
 
-use crate::catalog::{Check, Column, ColumnId, Index, IndexColumn, Table};
+use crate::catalog::{CheckConstraint, Column, ColumnId, Index, IndexColumn, Table};
 use crate::plan::ddl::AlterAction;
 use quorate_types::Value;
 
@@ -37,7 +37,13 @@ pub(in crate::binder) fn foresee(table: &mut Table, action: &AlterAction) {
         AlterAction::AddUnique(key) => table.indexes.push(key.clone()),
         AlterAction::AddCheck { check, not_valid } => {
             let (name, expression) = (check.name.clone(), check.expression.clone());
-            table.checks.push(Check { id: 0, name, expression, validated: !not_valid, is_not_null: check.is_not_null });
+            table.checks.push(CheckConstraint {
+                id: 0,
+                name,
+                expression,
+                validated: !not_valid,
+                is_not_null: check.is_not_null,
+            });
         }
         AlterAction::AddForeignKey { key, not_valid } => table.foreign_keys.push(key.descriptor(table.id, !not_valid)),
         AlterAction::DropConstraint { name, cascade: _ } if table.primary.name == *name => lose_primary_key(table),

@@ -4,9 +4,9 @@
 //! (`WriteRules::generated`). A virtual one is computed where it is read (`binder/virtual_columns.rs`).
 
 use crate::binder::Binder;
-use crate::catalog::stored::Used;
+use crate::catalog::stored::UsedObject;
 use crate::catalog::user_type::definer;
-use crate::catalog::{Column, ColumnId, ForeignKeyRule, Stored, Table};
+use crate::catalog::{Column, ColumnId, ForeignKeyRule, StoredSql, Table};
 use crate::plan::Expr;
 use crate::plan::ddl::{AlterAction, NewForeignKey};
 use quorate_types::error::{Error, Result, SqlState};
@@ -38,7 +38,7 @@ pub(in crate::binder) fn not_insertable(column: &Column) -> Error {
 
 impl Binder<'_> {
     /// The expression of the generated column at position `place`, in stored form.
-    pub(super) fn store_generation(&mut self, table: &Table, place: usize, tree: &ast::Expr) -> Result<Stored> {
+    pub(super) fn store_generation(&mut self, table: &Table, place: usize, tree: &ast::Expr) -> Result<StoredSql> {
         let column = &table.columns[place];
         let bound = self.row_expr(table, tree, "column generation expressions")?;
         let mut used = None;
@@ -108,7 +108,7 @@ impl Binder<'_> {
 /// maintained.
 pub(in crate::binder) fn add_changed(table: &Table, set: &mut Vec<(usize, Expr)>) {
     for (place, column) in table.visible_columns().filter(|(_, column)| column.generated) {
-        let inputs = column.default.as_ref().map(Stored::columns).unwrap_or_default();
+        let inputs = column.default.as_ref().map(StoredSql::columns).unwrap_or_default();
         let follows = set.iter().any(|(changed, _)| inputs.contains(&table.columns[*changed].id));
         if follows && set.iter().all(|(changed, _)| *changed != place) {
             set.push((place, Expr::null(column.ty.clone())));
@@ -117,15 +117,15 @@ pub(in crate::binder) fn add_changed(table: &Table, set: &mut Vec<(usize, Expr)>
 }
 
 /// A virtual column is computed for whichever role reads it, so it must run no code of the table's owner.
-pub(super) fn refuse_users_code(table: &Table, column: &Column, expression: &Stored) -> Result<()> {
+pub(super) fn refuse_users_code(table: &Table, column: &Column, expression: &StoredSql) -> Result<()> {
     if !column.is_virtual {
         return Ok(());
     }
     let (used, inputs) = (expression.uses(), expression.columns());
     let mut columns = inputs.iter().filter_map(|id| table.column(*id)).chain([column]);
-    let what = if used.iter().any(|it| matches!(it, Used::Routine(_))) {
+    let what = if used.iter().any(|it| matches!(it, UsedObject::Routine(_))) {
         "function"
-    } else if used.iter().any(|it| matches!(it, Used::Type(_)))
+    } else if used.iter().any(|it| matches!(it, UsedObject::Type(_)))
         || columns.any(|it| it.ty.any_part(&|part| definer(part.oid()).is_some()))
     {
         "type"

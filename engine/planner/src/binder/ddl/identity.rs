@@ -2,7 +2,7 @@
 
 use crate::binder::Binder;
 use crate::binder::scope::{ident, name_span};
-use crate::catalog::{Identity, SequenceOptions, Table};
+use crate::catalog::{IdentityColumn, SequenceOptions, Table};
 use crate::parser::SequenceClauses;
 use crate::plan::ddl::AlterAction;
 use quorate_types::error::{Result, SqlState};
@@ -114,6 +114,6 @@ impl Binder<'_> {
     }
 }
 
-fn identity_of(always: bool) -> Identity {
-    if always { Identity::Always } else { Identity::ByDefault }
+fn identity_of(always: bool) -> IdentityColumn {
+    if always { IdentityColumn::Always } else { IdentityColumn::ByDefault }
 }

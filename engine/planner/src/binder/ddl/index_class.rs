@@ -9,7 +9,7 @@ use crate::catalog::{
 };
 use crate::plan::ddl::AlterAction;
 use crate::plan::partition::PartitionDdl;
-use crate::plan::{Ddl, Expr, Need};
+use crate::plan::{Ddl, Expr, RequiredPrivilege};
 use quorate_types::error::{Error, Result, SqlState};
 use quorate_types::{Collation, Type, collation, interrupt};
 use sqlparser::ast::{self, Spanned};
@@ -110,7 +110,7 @@ impl Binder<'_> {
         index_vector::check_options(index)?;
         let compares = bound.keys.iter().chain(&bound.predicate).any(|it| it.any(&mut Expr::is_sort_key));
         index.key_version = match index.method {
-            method if method.is_inverted() => quorate_function::inverted::VERSION,
+            method if method.is_inverted() => quorate_function::inverted::TERMS_VERSION,
             method if method.is_vector() => quorate_vector::INDEX_VERSION,
             _ if compares || index.is_collated() => collation::KEY_VERSION,
             _ => 0,
@@ -138,7 +138,7 @@ impl Binder<'_> {
     pub(super) fn reindex(&mut self, name: &ast::ObjectName, of_table: bool) -> Result<Ddl> {
         self.tag = "REINDEX";
         let relation = self.relation(name)?;
-        self.need(Need::Maintain(relation.oid()));
+        self.need(RequiredPrivilege::Maintain(relation.oid()));
         let (table, only) = match relation {
             Relation::Table(table) if of_table && table.plain_view().is_none() => (table, None),
             Relation::Index(table, id) if !of_table => (table, Some(id)),

@@ -6,7 +6,7 @@ use crate::binder::query::column_name::name_of;
 use crate::binder::scope::{ident, name_parts};
 use crate::binder::{BindContext, Binder};
 use crate::catalog::{
-    CatalogView, ColumnId, DatabaseId, Index, IndexColumn, IndexMethod, KeyExpression, SearchPath, Stored, Table,
+    CatalogView, ColumnId, DatabaseId, Index, IndexColumn, IndexMethod, KeyExpression, SearchPath, StoredSql, Table,
     TableId, system,
 };
 use crate::plan::{BoundIndex, Expr};
@@ -88,7 +88,7 @@ impl Binder<'_> {
     }
 
     /// The predicate of a partial index.
-    pub(super) fn index_predicate(&mut self, table: &Table, tree: &ast::Expr) -> Result<Stored> {
+    pub(super) fn index_predicate(&mut self, table: &Table, tree: &ast::Expr) -> Result<StoredSql> {
         let (sql, bound) = self.store_condition(table, tree, "index predicates")?;
         self.immutable(&bound, "predicate", tree.span())?;
         self.names_its_columns(table, &sql, &bound, tree.span())?;
@@ -197,7 +197,7 @@ impl Binder<'_> {
     }
 
     /// Entries are updated when the columns that the text names change, so it may read no others.
-    fn names_its_columns(&self, table: &Table, sql: &Stored, bound: &Expr, span: Span) -> Result<()> {
+    fn names_its_columns(&self, table: &Table, sql: &StoredSql, bound: &Expr, span: Span) -> Result<()> {
         let named = sql.columns();
         let is_unnamed =
             &mut |part: &Expr| matches!(part, Expr::Column { slot, .. } if !named.contains(&table.columns[*slot].id));

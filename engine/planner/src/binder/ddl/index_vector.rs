@@ -2,13 +2,13 @@
 //! change nothing here; `cell_size`, which it lacks, does.
 
 use crate::catalog::{Index, IndexMethod, StorageOptions, VectorKey, integer_option};
-use crate::parser::Options;
+use crate::parser::ViewOptions;
 use quorate_types::Type;
 use quorate_types::error::{Error, Result, SqlState};
 use quorate_vector::Precision;
 
 /// The greatest size of an indexed vector: 2,000 singles or 4,000 halves.
-const MOST_BYTES: usize = 8_000;
+const MAX_BYTES: usize = 8_000;
 
 /// Each option with its method unless both have it, and its least and greatest value.
 const OPTIONS: [(&str, Option<IndexMethod>, (i32, i32)); 4] = [
@@ -37,7 +37,7 @@ pub(super) fn refuse_lacking_class(method: IndexMethod, name: Option<&str>) -> R
 
 /// The dimensions that the type of a key declares.
 pub(super) fn dimensions(method: IndexMethod, ty: &Type) -> Result<u32> {
-    let most = MOST_BYTES / ty.vector_precision().map_or(1, Precision::width);
+    let most = MAX_BYTES / ty.vector_precision().map_or(1, Precision::width);
     match u32::try_from(ty.typmod()) {
         Ok(dimensions) if dimensions as usize <= most => Ok(dimensions),
         Ok(_) => {
@@ -52,7 +52,7 @@ pub(super) fn dimensions(method: IndexMethod, ty: &Type) -> Result<u32> {
 /// The options of an index after WITH or SET (`given`).
 pub(super) fn with_options(
     mut options: StorageOptions,
-    given: &Options,
+    given: &ViewOptions,
     method: IndexMethod,
 ) -> Result<StorageOptions> {
     let mut seen = Vec::new();

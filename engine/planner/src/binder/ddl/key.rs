@@ -21,7 +21,7 @@ pub(in crate::binder) enum KeyKind {
 }
 
 /// A PRIMARY KEY, UNIQUE or EXCLUDE as declared, before it has a name.
-pub(in crate::binder) struct Key {
+pub(in crate::binder) struct DeclaredKey {
     pub(in crate::binder) kind: KeyKind,
     pub(in crate::binder) name: Option<String>,
     /// The index, still unnamed.
@@ -29,9 +29,9 @@ pub(in crate::binder) struct Key {
     pub(in crate::binder) span: Span,
 }
 
-impl Key {
+impl DeclaredKey {
     /// Whether PostgreSQL makes one index of both.
-    pub(in crate::binder) fn is_same(&self, other: &Key) -> bool {
+    pub(in crate::binder) fn is_same(&self, other: &DeclaredKey) -> bool {
         self.index == other.index
     }
 }
@@ -43,7 +43,7 @@ impl Binder<'_> {
         table: &Table,
         column: &ast::Ident,
         option: &ast::ColumnOptionDef,
-    ) -> Result<Option<Key>> {
+    ) -> Result<Option<DeclaredKey>> {
         let ast::ColumnOptionDef { name, option } = option;
         let own = [plain_key(column)];
         let mut key = match option {
@@ -57,7 +57,11 @@ impl Binder<'_> {
     }
 
     /// A constraint of a table: `PRIMARY KEY (a, b)`.
-    pub(super) fn table_key(&mut self, table: &Table, constraint: &ast::TableConstraint) -> Result<Option<Key>> {
+    pub(super) fn table_key(
+        &mut self,
+        table: &Table,
+        constraint: &ast::TableConstraint,
+    ) -> Result<Option<DeclaredKey>> {
         let mut key = match constraint {
             ast::TableConstraint::PrimaryKey(key) => self.primary_key(table, key, None, constraint.span())?,
             ast::TableConstraint::Unique(key) => self.unique_key(table, key, None, constraint.span())?,
@@ -74,7 +78,7 @@ impl Binder<'_> {
         key: &ast::PrimaryKeyConstraint,
         own: Option<&[ast::IndexColumn]>,
         span: Span,
-    ) -> Result<Key> {
+    ) -> Result<DeclaredKey> {
         let ast::PrimaryKeyConstraint {
             name,
             index_name,
@@ -88,7 +92,7 @@ impl Binder<'_> {
         self.refuse_foreign("PRIMARY KEY", &foreign, span)?;
         self.refuse(!index_options.is_empty(), "an index option", "Leave it out.", span)?;
         let index = self.key_index(table, own.unwrap_or(columns), include, characteristics, KeyKind::Primary)?;
-        Ok(Key { kind: KeyKind::Primary, name: name.as_ref().map(ident), index, span })
+        Ok(DeclaredKey { kind: KeyKind::Primary, name: name.as_ref().map(ident), index, span })
     }
 
     fn unique_key(
@@ -97,7 +101,7 @@ impl Binder<'_> {
         key: &ast::UniqueConstraint,
         own: Option<&[ast::IndexColumn]>,
         span: Span,
-    ) -> Result<Key> {
+    ) -> Result<DeclaredKey> {
         let ast::UniqueConstraint {
             name,
             index_name,
@@ -118,12 +122,12 @@ impl Binder<'_> {
         self.refuse(!index_options.is_empty(), "an index option", "Leave it out.", span)?;
         let mut index = self.key_index(table, own.unwrap_or(columns), include, characteristics, KeyKind::Unique)?;
         index.nulls_equal = *nulls_distinct == ast::NullsDistinctOption::NotDistinct;
-        Ok(Key { kind: KeyKind::Unique, name: name.as_ref().map(ident), index, span })
+        Ok(DeclaredKey { kind: KeyKind::Unique, name: name.as_ref().map(ident), index, span })
     }
 
     /// The index of a PRIMARY KEY or UNIQUE, under the name given or chosen.
-    pub(super) fn new_key(&self, table: &Table, key: Key, taken: &mut Vec<String>) -> NewIndex {
-        let Key { kind, name, index, span: _ } = key;
+    pub(super) fn new_key(&self, table: &Table, key: DeclaredKey, taken: &mut Vec<String>) -> NewIndex {
+        let DeclaredKey { kind, name, index, span: _ } = key;
         let name = name.unwrap_or_else(|| {
             let columns = index_column_names(table, &index);
             match kind {

@@ -3,8 +3,8 @@
 use super::key::has_constraint;
 use crate::binder::Binder;
 use crate::binder::scope::ident;
-use crate::catalog::trigger::Firing;
-use crate::catalog::{Deferral, Index, Relation, Table};
+use crate::catalog::trigger::FiringMode;
+use crate::catalog::{Deferrability, Index, Relation, Table};
 use crate::plan::ddl::{AlterAction, KeyChange};
 use quorate_types::error::{Error, Result, SqlState};
 use sqlparser::ast;
@@ -15,18 +15,18 @@ impl Binder<'_> {
     pub(in crate::binder) fn deferral(
         &self,
         characteristics: Option<&ast::ConstraintCharacteristics>,
-    ) -> Result<Deferral> {
+    ) -> Result<Deferrability> {
         let Some(ast::ConstraintCharacteristics { deferrable, initially, enforced }) = characteristics else {
-            return Ok(Deferral::Never);
+            return Ok(Deferrability::Never);
         };
         self.refuse(*enforced == Some(false), "NOT ENFORCED", "Leave the constraint out.", Span::empty())?;
         match (deferrable, initially) {
             (Some(false), Some(ast::DeferrableInitial::Deferred)) => {
                 Err(Error::new(SqlState::SYNTAX_ERROR, "constraint declared INITIALLY DEFERRED must be DEFERRABLE"))
             }
-            (_, Some(ast::DeferrableInitial::Deferred)) => Ok(Deferral::Deferred),
-            (Some(true), _) => Ok(Deferral::Immediate),
-            _ => Ok(Deferral::Never),
+            (_, Some(ast::DeferrableInitial::Deferred)) => Ok(Deferrability::Deferred),
+            (Some(true), _) => Ok(Deferrability::Immediate),
+            _ => Ok(Deferrability::Never),
         }
     }
 
@@ -54,10 +54,10 @@ impl Binder<'_> {
         &self,
         table: &Table,
         name: &ast::Ident,
-        firing: Firing,
+        firing: FiringMode,
     ) -> Result<Option<AlterAction>> {
         match (ident(name).as_str(), name.quote_style) {
-            ("all", None) => Ok(Some(AlterAction::Keys(KeyChange::Suspend(firing == Firing::Disabled)))),
+            ("all", None) => Ok(Some(AlterAction::Keys(KeyChange::Suspend(firing == FiringMode::Disabled)))),
             ("user", None) => Ok(Some(AlterAction::Keys(KeyChange::Triggers(None, firing)))),
             _ => {
                 let mut inherited = self.context.catalog.inherited_triggers(table).into_iter();

@@ -6,8 +6,8 @@ use crate::binder::Binder;
 use crate::binder::scope::name_span;
 use crate::catalog::acl::{ObjectClass, Rights};
 use crate::catalog::{Column, ColumnId, Index, OF_CONSTRAINT, Relation, StatisticsObject, Table};
-use crate::parser::Like;
-use crate::plan::Need;
+use crate::parser::LikeClause;
+use crate::plan::RequiredPrivilege;
 use crate::plan::ddl::{CommentOn, CreateTable, NewCheck};
 use quorate_types::Type;
 use quorate_types::error::{Result, SqlState};
@@ -15,14 +15,14 @@ use std::collections::BTreeMap;
 use std::sync::Arc;
 
 /// A relation whose columns were copied.
-pub(in crate::binder) struct Copy<'l> {
-    like: &'l Like,
+pub(in crate::binder) struct LikeSource<'l> {
+    like: &'l LikeClause,
     source: Arc<Table>,
     /// The ids of its columns in the new table.
     ids: BTreeMap<ColumnId, ColumnId>,
 }
 
-impl Copy<'_> {
+impl LikeSource<'_> {
     fn id_of(&self, id: ColumnId) -> ColumnId {
         self.ids.get(&id).copied().unwrap_or(id)
     }
@@ -41,16 +41,16 @@ impl Binder<'_> {
     /// Adds the columns of the source to the new table.
     pub(super) fn copy_columns_of<'l>(
         &mut self,
-        like: &'l Like,
+        like: &'l LikeClause,
         table: &mut Table,
         made: &mut CreateTable,
         taken: &mut Vec<String>,
-    ) -> Result<Copy<'l>> {
+    ) -> Result<LikeSource<'l>> {
         let (source, span) = (self.like_source(like)?, name_span(&like.source));
         super::create::refuse_width(table.columns.len() + source.visible_columns().count())?;
         let ids =
             source.visible_columns().map(|(_, column)| column.id).zip((table.next_column..).map(ColumnId)).collect();
-        let copy = Copy { like, source: source.clone(), ids };
+        let copy = LikeSource { like, source: source.clone(), ids };
         for (_, old) in source.visible_columns() {
             if table.place_of_name(&old.name).is_some() {
                 return self.fail(
@@ -80,7 +80,7 @@ impl Binder<'_> {
         Ok(copy)
     }
 
-    fn like_source(&self, like: &Like) -> Result<Arc<Table>> {
+    fn like_source(&self, like: &LikeClause) -> Result<Arc<Table>> {
         let as_type = sqlparser::ast::DataType::Custom(like.source.clone(), Vec::new());
         if self.find_relation(&like.source)?.is_none()
             && let Ok(ty) = self.data_type(&as_type)
@@ -90,7 +90,12 @@ impl Binder<'_> {
             return Ok(of_columns(row.fields.iter().map(|(name, ty)| Column::new(name, ty.clone()))));
         }
         let relation = self.relation(&like.source)?;
-        self.need(Need::Object { class: ObjectClass::Table, id: relation.oid(), rights: Rights::SELECT, any: false });
+        self.need(RequiredPrivilege::Object {
+            class: ObjectClass::Table,
+            id: relation.oid(),
+            rights: Rights::SELECT,
+            any: false,
+        });
         match relation {
             Relation::Table(table) => Ok(table),
             Relation::Virtual(system) => {
@@ -106,7 +111,7 @@ impl Binder<'_> {
     /// Copies the indexes of the source, under names of the new table.
     pub(super) fn copy_indexes(
         &mut self,
-        copy: &Copy<'_>,
+        copy: &LikeSource<'_>,
         table: &mut Table,
         made: &mut CreateTable,
         taken: &mut Vec<String>,
@@ -149,7 +154,7 @@ impl Binder<'_> {
     }
 
     /// Copies the CHECK constraints of the source, with their names.
-    pub(super) fn copy_checks(&mut self, copy: &Copy<'_>, table: &Table, made: &mut CreateTable) -> Result<()> {
+    pub(super) fn copy_checks(&mut self, copy: &LikeSource<'_>, table: &Table, made: &mut CreateTable) -> Result<()> {
         for check in copy.source.checks.iter().filter(|check| copy.like.includes("constraints") && !check.is_not_null) {
             let name = check.name.clone();
             if has_constraint(table, &name) || made.checks.iter().any(|known| known.name == name) {
@@ -165,7 +170,7 @@ impl Binder<'_> {
     }
 
     /// Copies the statistics objects of the source, under names of the new table.
-    pub(super) fn copy_statistics(&self, copy: &Copy<'_>, table: &Table, made: &mut CreateTable) {
+    pub(super) fn copy_statistics(&self, copy: &LikeSource<'_>, table: &Table, made: &mut CreateTable) {
         let (catalog, copied) = (self.context.catalog, &mut made.copied.statistics);
         for old in catalog.statistics_objects_of(copy.source.id).filter(|_| copy.like.includes("statistics")) {
             let names = old.columns.iter().filter_map(|id| Some(copy.source.column(*id)?.name.as_str()));
@@ -185,7 +190,7 @@ impl Binder<'_> {
         }
     }
 
-    fn copy_comment(&self, copy: &Copy<'_>, (object, part): (u32, u32), on: CommentOn, made: &mut CreateTable) {
+    fn copy_comment(&self, copy: &LikeSource<'_>, (object, part): (u32, u32), on: CommentOn, made: &mut CreateTable) {
         let comment = self.context.catalog.comment(object, part).filter(|_| copy.like.includes("comments"));
         made.copied.comments.extend(comment.map(|comment| (on, comment.to_owned())));
     }

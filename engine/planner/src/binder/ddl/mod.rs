@@ -54,18 +54,18 @@ mod user_type;
 
 use super::access::role_spec;
 use super::scope::{ident, name_span};
-use super::{Binder, Bound};
+use super::{Binder, BoundPlan};
 use crate::catalog::acl::{ObjectClass, Rights};
 use crate::catalog::{Relation, SchemaId, system};
-use crate::parser::{Change, Definition, RoleSpec};
-use crate::plan::{Ddl, Need};
-use drop::Drop;
+use crate::parser::{DdlStatement, ObjectChange, RoleSpec};
+use crate::plan::{Ddl, RequiredPrivilege};
+use drop::DropRequest;
 use quorate_types::error::{Error, Result, SqlState};
 use sqlparser::ast::{self, Statement as S};
 use sqlparser::tokenizer::Span;
 
 impl Binder<'_> {
-    pub(super) fn ddl(&mut self, statement: &ast::Statement) -> Result<Bound> {
+    pub(super) fn ddl(&mut self, statement: &ast::Statement) -> Result<BoundPlan> {
         let ddl = match statement {
             S::CreateTable(create) => return self.create_any_table(create, &[]),
             S::CreateIndex(create) => super::partition::index_of_all(self.create_index(create)?)?,
@@ -87,7 +87,7 @@ impl Binder<'_> {
                 let span = names.first().map_or(Span::empty(), name_span);
                 self.refuse(*temporary, "DROP TEMPORARY", "Leave TEMPORARY out.", span)?;
                 self.refuse_foreign("DROP", &[(*purge, "PURGE"), (table.is_some(), "ON")], span)?;
-                self.drop(&Drop { kind: *object_type, if_exists: *if_exists, names, cascade: *cascade })?
+                self.drop(&DropRequest { kind: *object_type, if_exists: *if_exists, names, cascade: *cascade })?
             }
             S::Truncate(truncate) => self.truncate(truncate)?,
             _ => {
@@ -97,15 +97,15 @@ impl Binder<'_> {
                 ));
             }
         };
-        Ok(Bound::Ddl(Box::new(ddl), None))
+        Ok(BoundPlan::Ddl(Box::new(ddl), None))
     }
 
     /// DDL that our own parser has read.
-    pub(super) fn definition(&mut self, definition: &Definition) -> Result<Bound> {
+    pub(super) fn definition(&mut self, definition: &DdlStatement) -> Result<BoundPlan> {
         let ddl = match definition {
-            Definition::CreateTable { create, likes } => return self.create_any_table(create, likes),
-            Definition::CreateSchema { schema, elements } => match self.ddl(schema)? {
-                Bound::Ddl(schema, None) if !matches!(*schema, Ddl::Nothing) => {
+            DdlStatement::CreateTable { create, likes } => return self.create_any_table(create, likes),
+            DdlStatement::CreateSchema { schema, elements } => match self.ddl(schema)? {
+                BoundPlan::Ddl(schema, None) if !matches!(*schema, Ddl::Nothing) => {
                     Ddl::SchemaWith { schema, elements: elements.clone() }
                 }
                 _ => {
@@ -113,45 +113,47 @@ impl Binder<'_> {
                     return Err(Error::new(SqlState::FEATURE_NOT_SUPPORTED, message));
                 }
             },
-            Definition::Routine(statement) => return self.routine_statement(statement),
-            Definition::CreateView(create) => return self.create_view(create),
-            Definition::Refresh(refresh) => return self.refresh(refresh),
-            Definition::Partition(statement) => self.partition_statement(statement)?,
-            Definition::AlterTable { kind, name, if_exists, only, actions } => {
+            DdlStatement::Routine(statement) => return self.routine_statement(statement),
+            DdlStatement::CreateView(create) => return self.create_view(create),
+            DdlStatement::Refresh(refresh) => return self.refresh(refresh),
+            DdlStatement::Partition(statement) => self.partition_statement(statement)?,
+            DdlStatement::AlterTable { kind, name, if_exists, only, actions } => {
                 let ddl = self.alter_table(kind, name, *if_exists, actions)?;
                 self.alter_partitions(ddl, actions, *only)?
             }
-            Definition::AlterSequence { name, if_exists, clauses } => self.alter_sequence(name, *if_exists, clauses)?,
-            Definition::AlterRelation { kind, name, if_exists, change } => {
+            DdlStatement::AlterSequence { name, if_exists, clauses } => {
+                self.alter_sequence(name, *if_exists, clauses)?
+            }
+            DdlStatement::AlterRelation { kind, name, if_exists, change } => {
                 self.alter_relation(kind, name, *if_exists, change)?
             }
-            Definition::AlterDatabase { name, change } => self.alter_database(name, change)?,
-            Definition::DatabaseOptions { name, options } => self.alter_database_options(name, options)?,
-            Definition::CreateDatabase { name, if_not_exists, options } => {
+            DdlStatement::AlterDatabase { name, change } => self.alter_database(name, change)?,
+            DdlStatement::DatabaseOptions { name, options } => self.alter_database_options(name, options)?,
+            DdlStatement::CreateDatabase { name, if_not_exists, options } => {
                 self.create_database(name, *if_not_exists, options)?
             }
-            Definition::Type(statement) => self.type_statement(statement)?,
-            Definition::Policy(statement) => self.policy_statement(statement)?,
-            Definition::DropDatabase { name, if_exists, force } => self.drop_database(name, *if_exists, *force)?,
-            Definition::Undo { id, skip_changed } => self.undo(id.as_deref(), *skip_changed)?,
-            Definition::Undrop { name, new_name } => self.undrop(name, new_name.as_ref())?,
-            Definition::Collation(statement) => self.collation_statement(statement)?,
-            Definition::Extension(statement) => self.extension_statement(statement)?,
-            Definition::Publication(statement) => self.publication_statement(statement)?,
-            Definition::Reindex { name, of_table, concurrently } => {
+            DdlStatement::Type(statement) => self.type_statement(statement)?,
+            DdlStatement::Policy(statement) => self.policy_statement(statement)?,
+            DdlStatement::DropDatabase { name, if_exists, force } => self.drop_database(name, *if_exists, *force)?,
+            DdlStatement::Undo { id, skip_changed } => self.undo(id.as_deref(), *skip_changed)?,
+            DdlStatement::Undrop { name, new_name } => self.undrop(name, new_name.as_ref())?,
+            DdlStatement::Collation(statement) => self.collation_statement(statement)?,
+            DdlStatement::Extension(statement) => self.extension_statement(statement)?,
+            DdlStatement::Publication(statement) => self.publication_statement(statement)?,
+            DdlStatement::Reindex { name, of_table, concurrently } => {
                 let ddl = self.reindex(name, *of_table)?;
                 if *concurrently { self.beside_writers(ddl, *of_table)? } else { ddl }
             }
-            Definition::ReindexAll(scope) => self.reindex_all(scope)?,
-            Definition::Statistics(statement) => self.statistics_statement(statement)?,
-            Definition::Cluster { table, index } => return self.cluster(table.as_ref(), index.as_deref()),
-            Definition::Checkpoint => return Ok(self.checkpoint()),
-            Definition::DropAbsent(statement) => self.drop_absent(statement)?,
-            Definition::Access(statement) => self.access(statement),
-            Definition::Rights(grant, on) => self.grant_rights(grant, on)?,
-            Definition::Comment { object, text } => self.comment(object, text.as_deref())?,
+            DdlStatement::ReindexAll(scope) => self.reindex_all(scope)?,
+            DdlStatement::Statistics(statement) => self.statistics_statement(statement)?,
+            DdlStatement::Cluster { table, index } => return self.cluster(table.as_ref(), index.as_deref()),
+            DdlStatement::Checkpoint => return Ok(self.checkpoint()),
+            DdlStatement::DropAbsent(statement) => self.drop_absent(statement)?,
+            DdlStatement::Access(statement) => self.access(statement),
+            DdlStatement::Rights(grant, on) => self.grant_rights(grant, on)?,
+            DdlStatement::Comment { object, text } => self.comment(object, text.as_deref())?,
         };
-        Ok(Bound::Ddl(Box::new(ddl), None))
+        Ok(BoundPlan::Ddl(Box::new(ddl), None))
     }
 
     /// Skips the statement with a notice to the client.
@@ -185,7 +187,13 @@ impl Binder<'_> {
     }
 
     /// RENAME TO, SET SCHEMA and OWNER TO of tables, indexes and sequences.
-    fn alter_relation(&mut self, kind: &str, name: &ast::ObjectName, if_exists: bool, change: &Change) -> Result<Ddl> {
+    fn alter_relation(
+        &mut self,
+        kind: &str,
+        name: &ast::ObjectName,
+        if_exists: bool,
+        change: &ObjectChange,
+    ) -> Result<Ddl> {
         self.tag = alter::tag_of(kind);
         let Some(relation) = self.relation_to_alter(name, if_exists)? else { return Ok(Ddl::Nothing) };
         // ALTER TABLE accepts every kind of relation.
@@ -199,12 +207,12 @@ impl Binder<'_> {
             return self.fail(SqlState::WRONG_OBJECT_TYPE, message, name_span(name));
         }
         match change {
-            Change::Owner(owner) => {
+            ObjectChange::Owner(owner) => {
                 let is_sequence = matches!(relation, Relation::Sequence(_));
                 let class = if is_sequence { ObjectClass::Sequence } else { ObjectClass::Table };
                 Ok(self.set_owner(class, relation.oid(), owner))
             }
-            Change::Rename(new) => {
+            ObjectChange::Rename(new) => {
                 let bare = ident(new);
                 self.need_on_schema(relation.schema(), Rights::CREATE);
                 self.refuse_taken(relation.schema(), &bare, new.span)?;
@@ -215,7 +223,7 @@ impl Binder<'_> {
                 };
                 Ok(Ddl::RenameRelation { relation, name: bare, checks })
             }
-            Change::SetSchema(new) => {
+            ObjectChange::SetSchema(new) => {
                 if let Relation::Index(..) = relation {
                     let hint = "An index is in the schema of its table.";
                     return Err(Error::unsupported("SET SCHEMA of an index is not supported", hint));
@@ -297,7 +305,7 @@ impl Binder<'_> {
             let message = format!("schema \"{wanted}\" does not exist");
             return self.fail(SqlState::INVALID_SCHEMA_NAME, message, name_span(name));
         };
-        self.need(Need::Owner(ObjectClass::Schema, schema.id.0));
+        self.need(RequiredPrivilege::Owner(ObjectClass::Schema, schema.id.0));
         self.need_to_create();
         match operations.as_slice() {
             [ast::AlterSchemaOperation::OwnerTo { owner }] => {

@@ -3,9 +3,9 @@
 
 use crate::binder::Binder;
 use crate::binder::scope::ident;
-use crate::binder::stored::Names;
+use crate::binder::stored::NameResolution;
 use crate::catalog::{Column, Index, Table, quote_ident};
-use crate::parser::Mark;
+use crate::parser::ClauseMark;
 use crate::plan::ddl::{AlterAction, NewCheck};
 use quorate_types::error::{Result, SqlState};
 use sqlparser::ast;
@@ -16,7 +16,7 @@ pub(in crate::binder) fn declared(constraint: &ast::TableConstraint) -> Option<(
     let ast::TableConstraint::Check(check) = constraint else { return None };
     let ast::Expr::CompoundIdentifier(parts) = &*check.expr else { return None };
     let [mark, column] = parts.as_slice() else { return None };
-    (Mark::of_name(&mark.value) == Some(Mark::NotNull)).then_some((check.name.as_ref(), column))
+    (ClauseMark::of_name(&mark.value) == Some(ClauseMark::NotNull)).then_some((check.name.as_ref(), column))
 }
 
 /// The column whose NOT NULL a DROP CONSTRAINT removes. IF EXISTS passes over a name that the constraint was not given, since
@@ -61,7 +61,8 @@ impl Binder<'_> {
         // For a row, IS NOT NULL would ask for its fields.
         let test = if column.ty.base().is_row() { "IS DISTINCT FROM NULL" } else { "IS NOT NULL" };
         let text = format!("{} {test}", quote_ident(&column.name));
-        let expression = self.resolved_expr(&text, Names::Path, &|binder, tree| binder.row_condition(table, tree))?;
+        let expression =
+            self.resolved_expr(&text, NameResolution::Path, &|binder, tree| binder.row_condition(table, tree))?;
         let condition = self.stored_condition(table, &expression)?;
         Ok(Some(AlterAction::AddCheck {
             check: NewCheck { name, expression, condition, is_not_null: true },

@@ -1,13 +1,13 @@
 //! CREATE, ALTER and DROP PUBLICATION. `publication_entry.rs` binds the tables and schemas that they list.
 
-use super::publication_entry::Entries;
+use super::publication_entry::PublicationEntries;
 use crate::binder::Binder;
 use crate::binder::scope::ident;
 use crate::catalog::acl::ObjectClass;
-use crate::catalog::publication::{Operation, Publication};
+use crate::catalog::publication::{Publication, PublishedOperation};
 use crate::catalog::{SchemaId, TableId, parse_qualified};
-use crate::parser::{Change, Options, PublicationAction, PublicationStatement, PublishedObject};
-use crate::plan::{Ddl, Need};
+use crate::parser::{ObjectChange, PublicationAction, PublicationStatement, PublishedObject, ViewOptions};
+use crate::plan::{Ddl, RequiredPrivilege};
 use quorate_types::error::{Error, Result, SqlState};
 use quorate_types::{Type, TypeContext, Value};
 use std::sync::Arc;
@@ -21,14 +21,14 @@ impl Binder<'_> {
                 self.tag = "CREATE PUBLICATION";
                 self.need_to_create();
                 if *all_tables {
-                    self.need(Need::Superuser("must be superuser to create FOR ALL TABLES publication"));
+                    self.need(RequiredPrivilege::Superuser("must be superuser to create FOR ALL TABLES publication"));
                 }
                 self.refuse_taken_publication(name)?;
                 let mut publication = Publication {
                     database: self.context.path.database,
                     name: name.clone(),
                     all_tables: *all_tables,
-                    operations: Operation::ALL.to_vec(),
+                    operations: PublishedOperation::ALL.to_vec(),
                     ..Publication::default()
                 };
                 set_options(&mut publication, options)?;
@@ -63,7 +63,10 @@ impl Binder<'_> {
     pub(super) fn owned_publication(&self, name: &str) -> Result<Arc<Publication>> {
         let known = self.context.catalog.publication(self.context.path.database, name);
         let missing = || Error::new(SqlState::UNDEFINED_OBJECT, format!("publication \"{name}\" does not exist"));
-        known.cloned().ok_or_else(missing).inspect(|known| self.need(Need::Owner(ObjectClass::Publication, known.id)))
+        known
+            .cloned()
+            .ok_or_else(missing)
+            .inspect(|known| self.need(RequiredPrivilege::Owner(ObjectClass::Publication, known.id)))
     }
 
     fn refuse_taken_publication(&self, name: &str) -> Result<()> {
@@ -76,22 +79,22 @@ impl Binder<'_> {
     /// A schema brings the tables of all roles with it, future ones too.
     fn need_for_schemas(&self, objects: &[PublishedObject], refusal: &'static str) {
         if objects.iter().any(|object| matches!(object, PublishedObject::Schema(_))) {
-            self.need(Need::Superuser(refusal));
+            self.need(RequiredPrivilege::Superuser(refusal));
         }
     }
 
     fn alter_publication(&mut self, known: &Publication, action: &PublicationAction) -> Result<Ddl> {
         let mut changed = known.clone();
         match action {
-            PublicationAction::Change(Change::Owner(owner)) => {
+            PublicationAction::Change(ObjectChange::Owner(owner)) => {
                 return Ok(self.set_owner(ObjectClass::Publication, known.id, owner));
             }
-            PublicationAction::Change(Change::Rename(new)) => {
+            PublicationAction::Change(ObjectChange::Rename(new)) => {
                 return self
                     .refuse_taken_publication(&ident(new))
                     .map(|()| Ddl::Rename { id: known.id, name: ident(new) });
             }
-            PublicationAction::Change(Change::SetSchema(_)) => {
+            PublicationAction::Change(ObjectChange::SetSchema(_)) => {
                 return Err(Error::new(SqlState::SYNTAX_ERROR, "a publication is in no schema"));
             }
             PublicationAction::Options(options) => set_options(&mut changed, options)?,
@@ -112,7 +115,11 @@ impl Binder<'_> {
         self.checked_publication(changed)
     }
 
-    fn add_entries(&self, publication: &mut Publication, Entries { tables, schemas }: Entries) -> Result<()> {
+    fn add_entries(
+        &self,
+        publication: &mut Publication,
+        PublicationEntries { tables, schemas }: PublicationEntries,
+    ) -> Result<()> {
         let table = tables.iter().find(|entry| publication.entry_of(entry.table).is_some());
         let table = table.map(|entry| format!("relation \"{}\"", self.name_of_table(entry.table)));
         let schema = schemas.iter().find(|entry| publication.has_schema(entry.schema));
@@ -188,7 +195,7 @@ fn refuse_all_tables(publication: &Publication) -> Result<()> {
         .with_detail("It has no list of tables and schemas that could be changed."))
 }
 
-fn set_options(publication: &mut Publication, options: &Options) -> Result<()> {
+fn set_options(publication: &mut Publication, options: &ViewOptions) -> Result<()> {
     let invalid = |message: String| Error::new(SqlState::SYNTAX_ERROR, message);
     for (at, (name, value)) in options.iter().enumerate() {
         if options[..at].iter().any(|(earlier, _)| earlier == name) {
@@ -212,13 +219,13 @@ fn set_options(publication: &mut Publication, options: &Options) -> Result<()> {
 }
 
 /// The operations in the value of `publish`, or a message.
-fn operations(list: &str) -> Result<Vec<Operation>, String> {
+fn operations(list: &str) -> Result<Vec<PublishedOperation>, String> {
     let mut named = Vec::new();
     for word in list.split(',').filter(|_| !list.trim().is_empty()) {
         let name = parse_qualified(word).unwrap_or_default();
-        let operation = Operation::ALL.into_iter().find(|operation| name == [operation.name()]);
+        let operation = PublishedOperation::ALL.into_iter().find(|operation| name == [operation.name()]);
         let unknown = || format!("unrecognized value for publication option \"publish\": \"{}\"", word.trim());
         named.push(operation.ok_or_else(unknown)?);
     }
-    Ok(Operation::ALL.into_iter().filter(|operation| named.contains(operation)).collect())
+    Ok(PublishedOperation::ALL.into_iter().filter(|operation| named.contains(operation)).collect())
 }

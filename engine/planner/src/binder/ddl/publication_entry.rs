@@ -4,7 +4,7 @@ use crate::binder::Binder;
 use crate::binder::scope::{ident, name_span};
 use crate::catalog::definition::names_object;
 use crate::catalog::publication::{ListedSchema, ListedTable};
-use crate::catalog::{ColumnId, FIRST_USER_OID, Relation, SchemaId, Stored, Table, system};
+use crate::catalog::{ColumnId, FIRST_USER_OID, Relation, SchemaId, StoredSql, Table, system};
 use crate::parser::{Outline, PublishedObject, PublishedTable};
 use crate::plan::Expr;
 use quorate_types::error::{Error, Result, SqlState};
@@ -14,14 +14,14 @@ use std::sync::Arc;
 
 /// New entries, without ids. No table or schema is among them twice.
 #[derive(Default)]
-pub(super) struct Entries {
+pub(super) struct PublicationEntries {
     pub tables: Vec<ListedTable>,
     pub schemas: Vec<ListedSchema>,
 }
 
 impl Binder<'_> {
-    pub(super) fn publication_entries(&mut self, objects: &[PublishedObject]) -> Result<Entries> {
-        let mut entries = Entries::default();
+    pub(super) fn publication_entries(&mut self, objects: &[PublishedObject]) -> Result<PublicationEntries> {
+        let mut entries = PublicationEntries::default();
         for object in objects {
             meter::step(1 + entries.tables.len() / 16);
             match object {
@@ -114,7 +114,7 @@ impl Binder<'_> {
 
     /// The stream evaluates a filter long after the write, and for another role. So it may depend on the row alone, and
     /// run no code of a user.
-    fn row_filter(&mut self, table: &Table, tree: &ast::Expr) -> Result<Stored> {
+    fn row_filter(&mut self, table: &Table, tree: &ast::Expr) -> Result<StoredSql> {
         let (stored, bound) = self.store_condition(table, tree, "publication WHERE expressions")?;
         let is_foreign = |ty: &Type| {
             ty.oid() >= FIRST_USER_OID || ty.extension().is_some() || names_object(ty.element().unwrap_or(ty))
@@ -143,7 +143,7 @@ impl Binder<'_> {
 }
 
 /// `tableoid` is bound as a constant, so only the text shows it.
-fn names_table_oid(table: &Table, filter: &Stored) -> bool {
+fn names_table_oid(table: &Table, filter: &StoredSql) -> bool {
     let outline = Outline::of(filter.written());
     let mut names = (0..outline.pieces.len()).filter_map(|at| outline.name(at));
     table.place_of_name("tableoid").is_none() && names.any(|name| name == "tableoid")

@@ -5,7 +5,7 @@ use crate::binder::Binder;
 use crate::catalog::SchemaId;
 use crate::catalog::acl::ObjectClass;
 use crate::parser::ReindexScope;
-use crate::plan::{Ddl, Need};
+use crate::plan::{Ddl, RequiredPrivilege};
 use quorate_types::error::{Error, Result, SqlState};
 use quorate_types::interrupt;
 use sqlparser::tokenizer::Span;
@@ -49,7 +49,7 @@ impl Binder<'_> {
     fn reindexed_schema(&self, name: &str) -> Result<SchemaId> {
         let missing = || Error::new(SqlState::INVALID_SCHEMA_NAME, format!("schema \"{name}\" does not exist"));
         let schema = self.context.catalog.schema_named(self.context.path.database, name).ok_or_else(missing)?;
-        self.need(Need::Owner(ObjectClass::Schema, schema.0));
+        self.need(RequiredPrivilege::Owner(ObjectClass::Schema, schema.0));
         Ok(schema)
     }
 
@@ -58,7 +58,7 @@ impl Binder<'_> {
         if name.is_some_and(|name| self.context.catalog.database_named(name).is_none_or(|it| it.id != current)) {
             return Err(Error::unsupported("can only reindex the currently open database", "Connect to it."));
         }
-        self.need(Need::Owner(ObjectClass::Database, current.0));
+        self.need(RequiredPrivilege::Owner(ObjectClass::Database, current.0));
         Ok(())
     }
 }

@@ -1,7 +1,7 @@
 //! SPLIT AT and UNSPLIT, of the rows of a table or the entries of an index.
 
 use super::super::scope::name_span;
-use super::super::{Binder, Bound};
+use super::super::{Binder, BoundPlan};
 use crate::catalog::{Index, Relation, Table};
 use crate::plan::Ddl;
 use quorate_types::Type;
@@ -15,7 +15,7 @@ impl Binder<'_> {
         (name, is_index): (&ast::ObjectName, bool),
         rows: &[Vec<ast::Expr>],
         unpins: bool,
-    ) -> Result<Bound> {
+    ) -> Result<BoundPlan> {
         self.tag = if is_index { "ALTER INDEX" } else { "ALTER TABLE" };
         let (table, named) = if is_index {
             self.owned_index(name).map(|(table, index)| (table, Some(index)))?
@@ -46,7 +46,7 @@ impl Binder<'_> {
             }
             bound.push(values);
         }
-        Ok(Bound::Ddl(Box::new(Ddl::SplitAt { table, index: named, rows: bound, unpins }), None))
+        Ok(BoundPlan::Ddl(Box::new(Ddl::SplitAt { table, index: named, rows: bound, unpins }), None))
     }
 
     fn key_types(&self, table: &Table, index: &Index) -> Result<Vec<Type>> {

@@ -6,8 +6,8 @@ use crate::binder::scope::{ident, name_parts, name_span};
 use crate::catalog::acl::{ObjectClass, Rights};
 use crate::catalog::statistics_object::KINDS;
 use crate::catalog::{Relation, SchemaId, StatisticsObject, Table};
-use crate::parser::{Change, CreateStatistics, StatisticsStatement};
-use crate::plan::{Ddl, Need};
+use crate::parser::{CreateStatistics, ObjectChange, StatisticsStatement};
+use crate::plan::{Ddl, RequiredPrivilege};
 use quorate_types::Type;
 use quorate_types::error::{Error, Result, SqlState};
 use sqlparser::ast::{self, Spanned};
@@ -29,7 +29,7 @@ impl Binder<'_> {
                 for name in names {
                     ids.extend(self.statistics_if_any(name, *if_exists)?.map(|known| known.id));
                 }
-                ids.iter().for_each(|id| self.need(Need::DropType(*id)));
+                ids.iter().for_each(|id| self.need(RequiredPrivilege::DropType(*id)));
                 Ok(super::drop::dropping(ids, false))
             }
         }
@@ -101,17 +101,17 @@ impl Binder<'_> {
         Ok(())
     }
 
-    fn alter_statistics(&mut self, name: &ast::ObjectName, change: &Change) -> Result<Ddl> {
+    fn alter_statistics(&mut self, name: &ast::ObjectName, change: &ObjectChange) -> Result<Ddl> {
         self.tag = "ALTER STATISTICS";
         let known = self.owned_statistics(name)?;
         match change {
-            Change::Owner(owner) => Ok(self.set_owner(ObjectClass::Statistics, known.id, owner)),
-            Change::Rename(new) => {
+            ObjectChange::Owner(owner) => Ok(self.set_owner(ObjectClass::Statistics, known.id, owner)),
+            ObjectChange::Rename(new) => {
                 self.need_on_schema(known.schema, Rights::CREATE);
                 self.refuse_taken_statistics(known.schema, &ident(new))?;
                 Ok(Ddl::Rename { id: known.id, name: ident(new) })
             }
-            Change::SetSchema(new) => {
+            ObjectChange::SetSchema(new) => {
                 let schema = self.destination_schema(new)?;
                 if schema == known.schema {
                     return Ok(Ddl::Nothing);
@@ -134,14 +134,15 @@ impl Binder<'_> {
             self.notices.push((SqlState::INVALID_PARAMETER_VALUE, message));
         }
         let Some(known) = self.statistics_if_any(name, if_exists)? else { return Ok(Ddl::Nothing) };
-        self.need(Need::Owner(ObjectClass::Statistics, known.id));
+        self.need(RequiredPrivilege::Owner(ObjectClass::Statistics, known.id));
         let target = u16::try_from(target.min(MAX_TARGET.into())).ok();
         Ok(Ddl::Statistics(Box::new(StatisticsObject { target, ..StatisticsObject::clone(&known) })))
     }
 
     /// The object of this name, which the current role must own.
     pub(super) fn owned_statistics(&self, name: &ast::ObjectName) -> Result<Arc<StatisticsObject>> {
-        self.statistics_object(name).inspect(|known| self.need(Need::Owner(ObjectClass::Statistics, known.id)))
+        self.statistics_object(name)
+            .inspect(|known| self.need(RequiredPrivilege::Owner(ObjectClass::Statistics, known.id)))
     }
 
     /// The object of this name; `None`, with a notice, if it may be missing.

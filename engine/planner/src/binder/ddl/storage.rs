@@ -9,7 +9,7 @@ use crate::binder::Binder;
 use crate::binder::scope::{ident, name_parts};
 use crate::catalog::row_stamp::XMIN;
 use crate::catalog::{Index, IndexMethod, StorageOptions, Table};
-use crate::parser::Options;
+use crate::parser::ViewOptions;
 use crate::plan::ddl::AlterAction;
 use quorate_types::error::{Error, Result, SqlState};
 use quorate_types::{Type, Value};
@@ -74,14 +74,14 @@ impl Binder<'_> {
     pub(in crate::binder) fn table_options(
         &mut self,
         known: StorageOptions,
-        given: &Options,
+        given: &ViewOptions,
         is_partitioned: bool,
     ) -> Result<StorageOptions> {
         self.with_options(known, given, if is_partitioned { "" } else { "heap" })
     }
 
     /// The value of `xmin` among the options of a table, if it is there.
-    pub(super) fn stamps_option(&self, given: &Options, resets: bool) -> Result<Option<bool>> {
+    pub(super) fn stamps_option(&self, given: &ViewOptions, resets: bool) -> Result<Option<bool>> {
         let Some((_, value)) = given.iter().rfind(|(name, _)| name == XMIN) else { return Ok(None) };
         let text = if resets { "false" } else { value.as_deref().unwrap_or("true") };
         let message = || format!("invalid value for boolean option \"{XMIN}\": {text}");
@@ -89,14 +89,14 @@ impl Binder<'_> {
         value.map(|value| value.as_bool()).map_err(|_| Error::new(SqlState::INVALID_PARAMETER_VALUE, message()))
     }
 
-    pub(super) fn index_options(&mut self, method: IndexMethod, given: &Options) -> Result<StorageOptions> {
+    pub(super) fn index_options(&mut self, method: IndexMethod, given: &ViewOptions) -> Result<StorageOptions> {
         self.with_index_options(Vec::new(), given, method)
     }
 
     fn with_index_options(
         &mut self,
         known: StorageOptions,
-        given: &Options,
+        given: &ViewOptions,
         method: IndexMethod,
     ) -> Result<StorageOptions> {
         match method.is_vector() {
@@ -118,7 +118,7 @@ impl Binder<'_> {
     pub(in crate::binder) fn alter_storage(
         &mut self,
         (table, index): (&Table, Option<&Index>),
-        given: &Options,
+        given: &ViewOptions,
         resets: bool,
     ) -> Result<AlterAction> {
         let mut options = index.map_or(&table.options, |index| &index.options).clone();
@@ -131,7 +131,12 @@ impl Binder<'_> {
         Ok(AlterAction::SetOptions { index: index.map(|index| index.id), options })
     }
 
-    fn with_options(&mut self, mut options: StorageOptions, given: &Options, method: &str) -> Result<StorageOptions> {
+    fn with_options(
+        &mut self,
+        mut options: StorageOptions,
+        given: &ViewOptions,
+        method: &str,
+    ) -> Result<StorageOptions> {
         // Long values are not stored apart, so there is no table that `toast.` could mean.
         for (name, value) in given.iter().filter(|(name, _)| name != "oids" && !name.starts_with("toast.")) {
             let (value, described) = (value.as_deref().unwrap_or("true").trim(), described(name));
@@ -170,7 +175,7 @@ impl Binder<'_> {
     }
 
     /// The options after WITH in CREATE INDEX.
-    pub(super) fn written_options(&self, written: &[ast::Expr]) -> Result<Options> {
+    pub(super) fn written_options(&self, written: &[ast::Expr]) -> Result<ViewOptions> {
         let option = |option: &ast::Expr| {
             let (name, value) = match option {
                 ast::Expr::BinaryOp { left, op: ast::BinaryOperator::Eq, right } => (&**left, Some(text_of(right))),
@@ -185,7 +190,7 @@ impl Binder<'_> {
     }
 
     /// The options of CREATE TABLE, among which sqlparser counts TABLESPACE.
-    pub(super) fn options_of_create(&self, written: &ast::CreateTableOptions, span: Span) -> Result<Options> {
+    pub(super) fn options_of_create(&self, written: &ast::CreateTableOptions, span: Span) -> Result<ViewOptions> {
         let hint = "Use WITH (fillfactor = n).";
         let written = match written {
             ast::CreateTableOptions::None => return Ok(Vec::new()),
@@ -212,7 +217,7 @@ impl Binder<'_> {
     }
 }
 
-pub(super) fn without_xmin(given: &Options) -> Options {
+pub(super) fn without_xmin(given: &ViewOptions) -> ViewOptions {
     given.iter().filter(|(name, _)| name != XMIN).cloned().collect()
 }
 

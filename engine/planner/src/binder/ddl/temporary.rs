@@ -1,12 +1,12 @@
 //! The schema of a new relation, which may be the session's temporary one; ON COMMIT and UNLOGGED.
 
 use crate::binder::scope::name_span;
-use crate::binder::{Binder, Bound};
+use crate::binder::{Binder, BoundPlan};
 use crate::catalog::acl::{ObjectClass, Rights};
-use crate::catalog::{Persistence, Relation, SchemaId, Stored, TEMPORARY_SCHEMA};
-use crate::parser::Like;
+use crate::catalog::{Persistence, Relation, SchemaId, StoredSql, TEMPORARY_SCHEMA};
+use crate::parser::LikeClause;
 use crate::plan::needs::denied_object;
-use crate::plan::{Ddl, Need};
+use crate::plan::{Ddl, RequiredPrivilege};
 use quorate_types::error::{Error, Result, SqlState};
 use sqlparser::ast;
 
@@ -41,15 +41,19 @@ impl Binder<'_> {
             return self.fail(SqlState::INVALID_TABLE_DEFINITION, message.to_owned(), name_span(name));
         }
         let (class, id) = (ObjectClass::Database, path.database.0);
-        self.need(Need::Object { class, id, rights: Rights::TEMPORARY, any: false });
+        self.need(RequiredPrivilege::Object { class, id, rights: Rights::TEMPORARY, any: false });
         Ok((own.unwrap_or(SchemaId::TEMPORARY), bare))
     }
 
     /// CREATE TABLE in any of its forms, with ON COMMIT and UNLOGGED.
-    pub(in crate::binder) fn create_any_table(&mut self, create: &ast::CreateTable, likes: &[Like]) -> Result<Bound> {
+    pub(in crate::binder) fn create_any_table(
+        &mut self,
+        create: &ast::CreateTable,
+        likes: &[LikeClause],
+    ) -> Result<BoundPlan> {
         let options = self.options_of_create(&create.table_options, crate::binder::scope::name_span(&create.name))?;
         let mut bound = self.create_table(create, likes)?;
-        let Bound::Ddl(ddl, _) = &mut bound else { return Ok(bound) };
+        let BoundPlan::Ddl(ddl, _) = &mut bound else { return Ok(bound) };
         let Ddl::CreateTable(made) = &mut **ddl else { return Ok(bound) };
         made.has_stamps = self.stamps_option(&options, false)?;
         made.options = self.table_options(Vec::new(), &super::storage::without_xmin(&options), false)?;
@@ -66,7 +70,7 @@ impl Binder<'_> {
     }
 
     /// Whether stored SQL names a temporary relation.
-    pub(in crate::binder) fn uses_temporary(&self, stored: &Stored) -> bool {
+    pub(in crate::binder) fn uses_temporary(&self, stored: &StoredSql) -> bool {
         let catalog = self.context.catalog;
         let mut relations = stored.uses().into_iter().filter_map(|used| catalog.relation(used.id()));
         relations.any(|relation| catalog.is_temporary(relation.schema()))

@@ -3,29 +3,29 @@
 //! marked, so that a dump has it.
 
 use crate::binder::scope::name_span;
-use crate::binder::{Binder, Bound};
+use crate::binder::{Binder, BoundPlan};
 use crate::catalog::rights::CHECKPOINTER;
 use crate::catalog::{Index, IndexMethod, Relation, Table};
 use crate::plan::ddl::AlterAction;
-use crate::plan::{Ddl, Need, PlanBody};
+use crate::plan::{Ddl, PlanBody, RequiredPrivilege};
 use quorate_types::error::{Error, Result, SqlState};
 use sqlparser::ast;
 
 const NOT_CLUSTERED: &str = "no rows are moved: a table is always stored in the order of its primary key";
 
 impl Binder<'_> {
-    pub(super) fn checkpoint(&mut self) -> Bound {
+    pub(super) fn checkpoint(&mut self) -> BoundPlan {
         self.tag = "CHECKPOINT";
         let refusal = "must be superuser or have privileges of pg_checkpoint to do CHECKPOINT";
-        self.need(Need::Member(CHECKPOINTER, refusal));
+        self.need(RequiredPrivilege::Member(CHECKPOINTER, refusal));
         self.left_undone(
             "no checkpoint is taken: commits are already durable, and each node shortens its log by itself",
         );
-        Bound::Body(PlanBody::Nothing)
+        BoundPlan::Body(PlanBody::Nothing)
     }
 
     /// VACUUM and ANALYZE of these relations, or of all tables. Only the statistics are work, if `collects` asks for them.
-    pub(in crate::binder) fn vacuum(&mut self, names: &[ast::ObjectName], collects: bool) -> Result<Bound> {
+    pub(in crate::binder) fn vacuum(&mut self, names: &[ast::ObjectName], collects: bool) -> Result<BoundPlan> {
         let mut tables = Vec::with_capacity(names.len());
         for name in names {
             match self.relation(name)? {
@@ -36,15 +36,15 @@ impl Binder<'_> {
             }
         }
         let has_work = collects && (names.is_empty() || !tables.is_empty());
-        Ok(Bound::Body(if has_work { PlanBody::Analyze(tables) } else { PlanBody::Nothing }))
+        Ok(BoundPlan::Body(if has_work { PlanBody::Analyze(tables) } else { PlanBody::Nothing }))
     }
 
-    pub(super) fn cluster(&mut self, name: Option<&ast::ObjectName>, index: Option<&str>) -> Result<Bound> {
+    pub(super) fn cluster(&mut self, name: Option<&ast::ObjectName>, index: Option<&str>) -> Result<BoundPlan> {
         self.tag = "CLUSTER";
         let mut body = PlanBody::Nothing;
         if let Some(name) = name {
             let relation = self.relation(name)?;
-            self.need(Need::Maintain(relation.oid()));
+            self.need(RequiredPrivilege::Maintain(relation.oid()));
             match &relation {
                 Relation::Table(table) if table.plain_view().is_none() => {
                     index.map_or(Ok(()), |index| self.check_clusterable(table, index))?;
@@ -59,7 +59,7 @@ impl Binder<'_> {
             }
         }
         self.left_undone(NOT_CLUSTERED);
-        Ok(Bound::Body(body))
+        Ok(BoundPlan::Body(body))
     }
 
     /// ALTER TABLE ... CLUSTER ON, or SET WITHOUT CLUSTER.

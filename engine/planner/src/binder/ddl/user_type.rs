@@ -4,11 +4,11 @@ use crate::binder::Binder;
 use crate::binder::scope::{ident, name_span};
 use crate::catalog::acl::{ObjectClass, Rights};
 use crate::catalog::{Object, SchemaId, Table, UserType};
-use crate::parser::{Attribute, AttributeAction, Change, TypeAction, TypeStatement};
-use crate::plan::{Ddl, Need, TypeChange};
+use crate::parser::{Attribute, AttributeAction, ObjectChange, TypeAction, TypeStatement};
+use crate::plan::{Ddl, RequiredPrivilege, TypeChange};
 use quorate_types::Type;
 use quorate_types::error::{Error, Result, SqlState};
-use quorate_types::named::{Form, Labels};
+use quorate_types::named::{EnumLabels, NamedKind};
 use sqlparser::ast;
 use sqlparser::tokenizer::Span;
 use std::sync::Arc;
@@ -32,7 +32,7 @@ impl Binder<'_> {
             TypeStatement::Alter { is_domain, name, action } => {
                 self.tag = if *is_domain { "ALTER DOMAIN" } else { "ALTER TYPE" };
                 let known = self.user_type(name, *is_domain)?;
-                self.need(Need::Owner(ObjectClass::Type, known.id));
+                self.need(RequiredPrivilege::Owner(ObjectClass::Type, known.id));
                 self.alter_user_type(known.as_ref().clone(), action)
             }
             TypeStatement::Drop { is_domain, if_exists, names, cascade } => {
@@ -86,7 +86,7 @@ impl Binder<'_> {
         for name in names {
             match self.user_type(name, is_domain) {
                 Ok(known) => {
-                    self.need(Need::DropType(known.id));
+                    self.need(RequiredPrivilege::DropType(known.id));
                     objects.push(Object::whole(known.id));
                 }
                 Err(error) => match error.sqlstate() {
@@ -111,7 +111,7 @@ impl Binder<'_> {
                 let at = place_of(&labels, label)?;
                 check_label(&labels, to)?;
                 labels.rename(at, to.clone());
-                Ok(redefined(known, UserType::unnamed(Form::Enum(labels))))
+                Ok(redefined(known, UserType::unnamed(NamedKind::Enum(labels))))
             }
             TypeAction::Attributes(actions) => self.alter_attributes(known, actions),
             TypeAction::Domain(clause) => self.alter_domain(known, clause),
@@ -122,15 +122,15 @@ impl Binder<'_> {
     }
 
     /// RENAME TO, SET SCHEMA and OWNER TO.
-    fn move_type(&mut self, known: &UserType, change: &Change) -> Result<Ddl> {
+    fn move_type(&mut self, known: &UserType, change: &ObjectChange) -> Result<Ddl> {
         match change {
-            Change::Owner(owner) => Ok(self.set_owner(ObjectClass::Type, known.id, owner)),
-            Change::Rename(new) => {
+            ObjectChange::Owner(owner) => Ok(self.set_owner(ObjectClass::Type, known.id, owner)),
+            ObjectChange::Rename(new) => {
                 self.need_on_schema(known.schema, Rights::CREATE);
                 self.refuse_taken_type(known.schema, &ident(new))?;
                 Ok(Ddl::Rename { id: known.id, name: ident(new) })
             }
-            Change::SetSchema(new) => {
+            ObjectChange::SetSchema(new) => {
                 let schema = self.destination_schema(new)?;
                 if schema == known.schema {
                     return Ok(Ddl::Nothing);
@@ -143,12 +143,12 @@ impl Binder<'_> {
     }
 
     fn create_enum(&self, name: &ast::ObjectName, texts: &[String]) -> Result<Ddl> {
-        let mut labels = Labels::default();
+        let mut labels = EnumLabels::default();
         for text in texts {
             check_label(&labels, text)?;
             labels.insert(labels.all().len(), 0, text.clone());
         }
-        Ok(changed(self.new_type(name, UserType::unnamed(Form::Enum(labels)))?))
+        Ok(changed(self.new_type(name, UserType::unnamed(NamedKind::Enum(labels)))?))
     }
 
     fn add_value(
@@ -168,7 +168,7 @@ impl Binder<'_> {
             None => labels.all().len(),
         };
         labels.insert(at, 0, label.to_owned());
-        Ok(redefined(known, UserType::unnamed(Form::Enum(labels))))
+        Ok(redefined(known, UserType::unnamed(NamedKind::Enum(labels))))
     }
 
     /// The type of an attribute, or the base type of a domain.
@@ -283,21 +283,21 @@ fn refuse_attribute(fields: &[(String, Type)], name: &str) -> Result<()> {
     Ok(())
 }
 
-fn labels_of(known: &UserType) -> Result<Labels> {
+fn labels_of(known: &UserType) -> Result<EnumLabels> {
     match known.ty.form() {
-        Some(Form::Enum(labels)) => Ok(labels.clone()),
+        Some(NamedKind::Enum(labels)) => Ok(labels.clone()),
         _ => Err(Error::new(SqlState::WRONG_OBJECT_TYPE, format!("{} is not an enum", known.ty))),
     }
 }
 
-fn place_of(labels: &Labels, text: &str) -> Result<usize> {
+fn place_of(labels: &EnumLabels, text: &str) -> Result<usize> {
     labels.all().iter().position(|label| label.text == text).ok_or_else(|| {
         Error::new(SqlState::INVALID_PARAMETER_VALUE, format!("\"{text}\" is not an existing enum label"))
     })
 }
 
 /// Fails unless the enum can get this label.
-fn check_label(labels: &Labels, text: &str) -> Result<()> {
+fn check_label(labels: &EnumLabels, text: &str) -> Result<()> {
     if text.len() > LABEL_BYTES {
         let error = Error::new(SqlState::INVALID_NAME, format!("invalid enum label \"{text}\""));
         return Err(error.with_detail(format!("Labels must be {LABEL_BYTES} bytes or less.")));
@@ -305,8 +305,8 @@ fn check_label(labels: &Labels, text: &str) -> Result<()> {
     if labels.find(text).is_some() {
         return Err(Error::new(SqlState::DUPLICATE_OBJECT, format!("enum label \"{text}\" already exists")));
     }
-    if labels.all().len() >= Labels::MOST {
-        let message = format!("an enum can have at most {} labels", Labels::MOST);
+    if labels.all().len() >= EnumLabels::MOST {
+        let message = format!("an enum can have at most {} labels", EnumLabels::MOST);
         return Err(Error::new(SqlState::PROGRAM_LIMIT_EXCEEDED, message));
     }
     Ok(())

@@ -1,6 +1,6 @@
 //! Casts and constants as PostgreSQL writes them.
 
-use super::tree::{Tree, Typed, strip};
+use super::tree::{DeparseTree, TypedTree, strip};
 use crate::binder::Binder;
 use quorate_types::error::Result;
 use quorate_types::{Type, Value, is_binary_coercible};
@@ -8,14 +8,14 @@ use sqlparser::ast;
 
 impl Binder<'_> {
     /// Converts a tree to the type `to`: literals are read as that type, and other values get a cast.
-    pub(super) fn as_type(&self, (tree, from): Typed, to: &Type) -> Tree {
+    pub(super) fn as_type(&self, (tree, from): TypedTree, to: &Type) -> DeparseTree {
         let to = to.without_modifiers();
         match tree {
-            Tree::Null => {
+            DeparseTree::Null => {
                 let to = if to == Type::Unknown { Type::Text } else { to };
-                Tree::Constant { text: "NULL".to_owned(), label: Some(self.spelled(&to)), ty: to }
+                DeparseTree::Constant { text: "NULL".to_owned(), label: Some(self.spelled(&to)), ty: to }
             }
-            Tree::Constant { text, ty: Type::Unknown, .. } => {
+            DeparseTree::Constant { text, ty: Type::Unknown, .. } => {
                 let to = if to == Type::Unknown { Type::Text } else { to };
                 constant(&self.canonical(&text, &to), &to, self.spelled(&to))
             }
@@ -25,7 +25,7 @@ impl Binder<'_> {
     }
 
     /// Like [`Self::as_type`], for an operand or argument: there a value of a domain shows the cast to its base type.
-    pub(super) fn as_operand(&mut self, written: &ast::Expr, (tree, from): Typed, to: &Type) -> Tree {
+    pub(super) fn as_operand(&mut self, written: &ast::Expr, (tree, from): TypedTree, to: &Type) -> DeparseTree {
         let base = to.without_modifiers();
         match self.leaves_domain(written, &from, &base) {
             Ok(true) => cast(tree, &from, &base, self.spelled(&base)),
@@ -34,7 +34,7 @@ impl Binder<'_> {
     }
 
     /// Like [`Self::as_operand`], for an argument as the call has it.
-    pub(super) fn as_argument(&mut self, written: &ast::FunctionArg, shown: Typed, to: &Type) -> Tree {
+    pub(super) fn as_argument(&mut self, written: &ast::FunctionArg, shown: TypedTree, to: &Type) -> DeparseTree {
         match written {
             ast::FunctionArg::Unnamed(ast::FunctionArgExpr::Expr(value)) => self.as_operand(value, shown, to),
             _ => self.as_type(shown, to),
@@ -56,15 +56,15 @@ impl Binder<'_> {
     }
 
     /// An explicit cast.
-    pub(super) fn cast_to(&self, (tree, from): Typed, to: &Type) -> Tree {
+    pub(super) fn cast_to(&self, (tree, from): TypedTree, to: &Type) -> DeparseTree {
         let plain = to.without_modifiers();
-        let literal = matches!(tree, Tree::Null)
-            || matches!(&tree, Tree::Constant { ty, .. } if *ty == Type::Unknown || ty.same_base(to));
+        let literal = matches!(tree, DeparseTree::Null)
+            || matches!(&tree, DeparseTree::Constant { ty, .. } if *ty == Type::Unknown || ty.same_base(to));
         if literal {
             let read = self.as_type((tree, from), &plain);
             return match read {
-                Tree::Constant { text, ty, .. } if *to != plain => {
-                    Tree::Constant { text, label: Some(self.spelled(to)), ty }
+                DeparseTree::Constant { text, ty, .. } if *to != plain => {
+                    DeparseTree::Constant { text, label: Some(self.spelled(to)), ty }
                 }
                 read => read,
             };
@@ -72,12 +72,12 @@ impl Binder<'_> {
         if from.same_base(to) && (*to == plain || from == *to) { tree } else { cast(tree, &from, to, self.spelled(to)) }
     }
 
-    pub(super) fn shown_cast(&mut self, input: &ast::Expr, data_type: &ast::DataType) -> Result<Typed> {
+    pub(super) fn shown_cast(&mut self, input: &ast::Expr, data_type: &ast::DataType) -> Result<TypedTree> {
         let ty = self.data_type(data_type)?;
         if let (ast::Expr::Array(array), Type::Array(_)) = (strip(input), &ty) {
             let tree = self.shown_array(&array.elem, &ty)?;
             return match array.elem.is_empty() {
-                true => Ok((Tree::Word(format!("ARRAY[]::{}", self.spelled(&ty))), ty)),
+                true => Ok((DeparseTree::Word(format!("ARRAY[]::{}", self.spelled(&ty))), ty)),
                 false => Ok((tree, ty)),
             };
         }
@@ -91,7 +91,7 @@ impl Binder<'_> {
         Ok((self.cast_to((tree, from), &ty), ty))
     }
 
-    pub(super) fn shown_array(&mut self, elements: &[ast::Expr], ty: &Type) -> Result<Tree> {
+    pub(super) fn shown_array(&mut self, elements: &[ast::Expr], ty: &Type) -> Result<DeparseTree> {
         let element = ty.element().cloned().unwrap_or(Type::Unknown);
         let mut trees = Vec::with_capacity(elements.len());
         for expr in elements {
@@ -106,7 +106,7 @@ impl Binder<'_> {
                 }
             });
         }
-        Ok(Tree::Array(trees))
+        Ok(DeparseTree::Array(trees))
     }
 
     /// Whether a value of a domain is cast to its base type. That changes no value, but it changes the operators that
@@ -122,25 +122,25 @@ impl Binder<'_> {
     }
 }
 
-fn cast(tree: Tree, from: &Type, to: &Type, spelled: String) -> Tree {
+fn cast(tree: DeparseTree, from: &Type, to: &Type, spelled: String) -> DeparseTree {
     let relabels = is_binary_coercible(from, to) || to.is_string() != from.is_string();
-    Tree::Cast { input: Box::new(tree), ty: spelled, relabels }
+    DeparseTree::Cast { input: Box::new(tree), ty: spelled, relabels }
 }
 
 /// A value of a known type as text: quoted and labelled unless it would be read as that type anyway.
-pub(super) fn constant(text: &str, ty: &Type, spelled: String) -> Tree {
+pub(super) fn constant(text: &str, ty: &Type, spelled: String) -> DeparseTree {
     let bare = match ty {
         Type::Bool => {
             let text = if text == "t" { "true" } else { "false" };
-            return Tree::Constant { text: text.to_owned(), label: None, ty: ty.clone() };
+            return DeparseTree::Constant { text: text.to_owned(), label: None, ty: ty.clone() };
         }
         Type::Int4 => !text.starts_with('-'),
         Type::Numeric(_) => text.starts_with(|c: char| c.is_ascii_digit()) && text.contains(['e', 'E', '.']),
         _ => false,
     };
     if bare {
-        return Tree::Constant { text: text.to_owned(), label: None, ty: ty.clone() };
+        return DeparseTree::Constant { text: text.to_owned(), label: None, ty: ty.clone() };
     }
     let quoted = format!("'{}'", text.replace('\'', "''"));
-    Tree::Constant { text: quoted, label: Some(spelled), ty: ty.clone() }
+    DeparseTree::Constant { text: quoted, label: Some(spelled), ty: ty.clone() }
 }

@@ -1,11 +1,11 @@
 //! Deparses the FROM clause of a query.
 
-use super::layout::{Layout, Part};
-use super::query::{Output, column_list};
+use super::layout::{LayoutBuilder, LayoutPart};
+use super::query::{OutputColumns, column_list};
 use super::without_form;
 use crate::binder::Binder;
 use crate::binder::expr::arguments;
-use crate::binder::query::refuse::Alias;
+use crate::binder::query::refuse::FromAlias;
 use crate::binder::scope::{Scope, name_parts};
 use crate::catalog::quote_ident;
 use crate::plan::logical::columns_of;
@@ -36,20 +36,20 @@ impl Binder<'_> {
         found.map(|(_, shown)| quote_ident(shown)).ok_or_else(without_form)
     }
 
-    pub(super) fn shown_from(&mut self, from: &[ast::TableWithJoins], out: &mut Layout) -> Result<()> {
+    pub(super) fn shown_from(&mut self, from: &[ast::TableWithJoins], out: &mut LayoutBuilder) -> Result<()> {
         if !from.is_empty() {
             out.clause(" FROM ", 2);
         }
         for (place, joined) in from.iter().enumerate() {
-            let mut item = Layout::default();
+            let mut item = LayoutBuilder::default();
             self.shown_joins(joined, &mut item)?;
             out.item(place, item);
         }
         Ok(())
     }
 
-    fn shown_joins(&mut self, joined: &ast::TableWithJoins, out: &mut Layout) -> Result<()> {
-        let plain = |text| Part::Styled { text, pretty: false };
+    fn shown_joins(&mut self, joined: &ast::TableWithJoins, out: &mut LayoutBuilder) -> Result<()> {
+        let plain = |text| LayoutPart::Styled { text, pretty: false };
         joined.joins.iter().for_each(|_| out.push(plain("(")));
         self.shown_factor(&joined.relation, out)?;
         for ast::Join { relation, global: _, join_operator } in &joined.joins {
@@ -63,14 +63,14 @@ impl Binder<'_> {
             };
             let is_join = matches!(relation, TableFactor::NestedJoin { table_with_joins: _, alias: _ });
             out.clause(words, 4);
-            out.push(Part::Styled { text: if is_join { "(" } else { "" }, pretty: true });
+            out.push(LayoutPart::Styled { text: if is_join { "(" } else { "" }, pretty: true });
             self.shown_factor(relation, out)?;
-            out.push(Part::Styled { text: if is_join { ")" } else { "" }, pretty: true });
+            out.push(LayoutPart::Styled { text: if is_join { ")" } else { "" }, pretty: true });
             match constraint {
                 JoinConstraint::None => {}
                 JoinConstraint::On(condition) => {
                     out.text(" ON ");
-                    out.0.extend([plain("("), Part::Expr(self.shown_condition(condition)?), plain(")")]);
+                    out.0.extend([plain("("), LayoutPart::Expr(self.shown_condition(condition)?), plain(")")]);
                 }
                 JoinConstraint::Using(names) => {
                     let names = names.iter().map(name_parts).collect::<Result<Vec<_>>>()?;
@@ -83,7 +83,7 @@ impl Binder<'_> {
         Ok(())
     }
 
-    fn shown_factor(&mut self, factor: &TableFactor, out: &mut Layout) -> Result<()> {
+    fn shown_factor(&mut self, factor: &TableFactor, out: &mut LayoutBuilder) -> Result<()> {
         let named = |alias: &Option<ast::TableAlias>| alias.as_ref().map(|alias| self.alias(alias)).transpose();
         match factor {
             TableFactor::NestedJoin { table_with_joins, alias: None } => self.shown_joins(table_with_joins, out),
@@ -141,20 +141,25 @@ impl Binder<'_> {
     }
 
     /// A subquery in FROM. Without LATERAL it does not see the relations beside it, though their names are taken.
-    fn shown_derived(&mut self, query: &ast::Query, lateral: bool) -> Result<Part> {
+    fn shown_derived(&mut self, query: &ast::Query, lateral: bool) -> Result<LayoutPart> {
         if lateral {
-            return self.shown_query(query, Output::VISIBLE);
+            return self.shown_query(query, OutputColumns::VISIBLE);
         }
         let (level, aliases) = (self.levels.pop(), self.shown_aliases.pop().unwrap_or_default());
         self.shown_aliases.push(aliases.iter().map(|(_, shown)| (String::new(), shown.clone())).collect());
-        let shown = self.shown_query(query, Output::VISIBLE);
+        let shown = self.shown_query(query, OutputColumns::VISIBLE);
         self.shown_aliases.pop();
         self.shown_aliases.push(aliases);
         self.levels.extend(level);
         shown
     }
 
-    fn shown_relation(&mut self, name: &ast::ObjectName, alias: Option<Alias>, out: &mut Layout) -> Result<()> {
+    fn shown_relation(
+        &mut self,
+        name: &ast::ObjectName,
+        alias: Option<FromAlias>,
+        out: &mut LayoutBuilder,
+    ) -> Result<()> {
         let parts = name_parts(name)?;
         let own = parts.last().ok_or_else(without_form)?;
         out.text(parts.iter().map(|part| quote_ident(part)).collect::<Vec<_>>().join("."));
@@ -172,8 +177,8 @@ impl Binder<'_> {
         (name, mut lateral): (&ast::ObjectName, bool),
         args: &[ast::FunctionArg],
         ordinality: bool,
-        alias: Option<Alias>,
-        out: &mut Layout,
+        alias: Option<FromAlias>,
+        out: &mut LayoutBuilder,
     ) -> Result<()> {
         let own = self
             .routines_called(name)?
@@ -183,7 +188,7 @@ impl Binder<'_> {
         if name == crate::parser::ROWS_FROM || alias.as_ref().is_some_and(|alias| !alias.types.is_empty()) {
             return Err(without_form());
         }
-        let mut call = Layout::default();
+        let mut call = LayoutBuilder::default();
         self.shown_arguments(args, false, &mut call)?;
         for arg in args.iter().filter_map(arguments::positional) {
             let read = columns_of(&self.expr(&arg)?);
@@ -202,7 +207,7 @@ impl Binder<'_> {
     }
 
     /// All columns of a relation whose alias names any.
-    fn listed_columns(&self, alias: &Alias) -> String {
+    fn listed_columns(&self, alias: &FromAlias) -> String {
         if alias.columns.is_empty() { String::new() } else { column_list(&self.columns_of_alias(&alias.name)) }
     }
 

@@ -1,9 +1,9 @@
 //! The expressions that only a query has, or shows in its own way: columns with their relations, subqueries, aggregates and windows.
 
-use super::layout::{Layout, Part};
-use super::quantified::{Quantified, is_other};
-use super::query::Output;
-use super::tree::{Tree, Typed, negated, strip};
+use super::layout::{LayoutBuilder, LayoutPart};
+use super::quantified::{QuantifiedComparison, is_other};
+use super::query::OutputColumns;
+use super::tree::{DeparseTree, TypedTree, negated, strip};
 use super::without_form;
 use crate::binder::Binder;
 use crate::binder::expr::functions;
@@ -21,33 +21,34 @@ use sqlparser::tokenizer::Span;
 
 impl Binder<'_> {
     /// The tree of such an expression; `None` for all others, and outside of queries.
-    pub(super) fn shown_in_query(&mut self, expr: &ast::Expr) -> Result<Option<Typed>> {
+    pub(super) fn shown_in_query(&mut self, expr: &ast::Expr) -> Result<Option<TypedTree>> {
         use ast::Expr as E;
         if self.shown_aliases.is_empty() {
             return Ok(None);
         }
         let tree = match expr {
             E::Identifier(name) => match self.expr(expr)? {
-                Expr::Column { slot, .. } => Tree::Word(self.shown_bare_column(&ident(name), slot)?),
+                Expr::Column { slot, .. } => DeparseTree::Word(self.shown_bare_column(&ident(name), slot)?),
                 // The row of a relation.
                 _ if self.scope_table(None, &ident(name)).is_some() => return Err(without_form()),
                 _ => return Ok(None),
             },
             E::CompoundIdentifier(names) => match names.as_slice() {
                 [alias, column] => {
-                    Tree::Word(format!("{}.{}", self.shown_alias(&ident(alias))?, quote_ident(&ident(column))))
+                    DeparseTree::Word(format!("{}.{}", self.shown_alias(&ident(alias))?, quote_ident(&ident(column))))
                 }
                 _ => return Err(without_form()),
             },
-            E::Subquery(query) => self.shown_subquery(Layout(vec![Part::Text("(".into())]), query, ")")?,
+            E::Subquery(query) => self.shown_subquery(LayoutBuilder(vec![LayoutPart::Text("(".into())]), query, ")")?,
             E::Exists { subquery, negated: not } => {
-                let tree = self.shown_subquery(Layout(vec![Part::Text("(EXISTS (".into())]), subquery, "))")?;
+                let tree =
+                    self.shown_subquery(LayoutBuilder(vec![LayoutPart::Text("(EXISTS (".into())]), subquery, "))")?;
                 return Ok(Some(negated((tree, Type::Bool), *not)));
             }
             E::In { expr: left, target: ast::InTarget::Subquery(query), negated: not, global: _ } => {
                 return Ok(Some(negated((self.shown_against(left, "=".to_owned(), "ANY", query)?, Type::Bool), *not)));
             }
-            _ if let Some(Quantified { left, symbol, word, right }) = Quantified::of(expr) => {
+            _ if let Some(QuantifiedComparison { left, symbol, word, right }) = QuantifiedComparison::of(expr) => {
                 let E::Subquery(query) = strip(right) else { return Ok(None) };
                 self.shown_against(left, symbol, word, query)?
             }
@@ -73,14 +74,20 @@ impl Binder<'_> {
         Ok(format!("{}.{}", self.shown_alias(name)?, quote_ident(&column.name)))
     }
 
-    fn shown_subquery(&mut self, mut out: Layout, query: &ast::Query, end: &str) -> Result<Tree> {
-        out.push(self.shown_query(query, Output::default())?);
+    fn shown_subquery(&mut self, mut out: LayoutBuilder, query: &ast::Query, end: &str) -> Result<DeparseTree> {
+        out.push(self.shown_query(query, OutputColumns::default())?);
         out.text(end);
         Ok(out.into_tree(true))
     }
 
     /// `(left IN (query))` and its relatives.
-    fn shown_against(&mut self, left: &ast::Expr, symbol: String, word: &str, query: &ast::Query) -> Result<Tree> {
+    fn shown_against(
+        &mut self,
+        left: &ast::Expr,
+        symbol: String,
+        word: &str,
+        query: &ast::Query,
+    ) -> Result<DeparseTree> {
         let (left, ty) = self.shown_left(left, &symbol)?;
         let compared = comparison_extension(&ty).filter(|it| *it != "citext" && !is_other(&symbol, &ty));
         let symbol = match is_other(&symbol, &ty) {
@@ -101,29 +108,31 @@ impl Binder<'_> {
         let symbol = self.shown_symbol(symbol, right.map(|_| "citext").or(compared));
         let words = if (symbol.as_str(), word) == ("=", "ANY") { "IN".to_owned() } else { format!("{symbol} {word}") };
         let (open, close) = match left {
-            Tree::Operator { .. } | Tree::Chain { .. } | Tree::Not(_) | Tree::Test { .. } | Tree::Quantified { .. } => {
-                ("(", ")")
-            }
+            DeparseTree::Operator { .. }
+            | DeparseTree::Chain { .. }
+            | DeparseTree::Not(_)
+            | DeparseTree::Test { .. }
+            | DeparseTree::Quantified { .. } => ("(", ")"),
             _ => ("", ""),
         };
-        let pretty = |text| Part::Styled { text, pretty: true };
+        let pretty = |text| LayoutPart::Styled { text, pretty: true };
         let parts = vec![
-            Part::Text("(".into()),
+            LayoutPart::Text("(".into()),
             pretty(open),
-            Part::Expr(left),
+            LayoutPart::Expr(left),
             pretty(close),
-            Part::Text(format!(" {words} (")),
+            LayoutPart::Text(format!(" {words} (")),
         ];
-        self.shown_subquery(Layout(parts), query, "))")
+        self.shown_subquery(LayoutBuilder(parts), query, "))")
     }
 
     /// Deparses an expression. If it is a literal, it stays untyped, so that its context types it again.
-    pub(super) fn shown_loose(&mut self, expr: &ast::Expr) -> Result<Tree> {
+    pub(super) fn shown_loose(&mut self, expr: &ast::Expr) -> Result<DeparseTree> {
         Ok(loose(self.shown(expr)?.0))
     }
 
     /// A call other than a plain call of a scalar function.
-    fn shown_with_clauses(&mut self, function: &ast::Function) -> Result<Option<Tree>> {
+    fn shown_with_clauses(&mut self, function: &ast::Function) -> Result<Option<DeparseTree>> {
         let ast::Function {
             name,
             uses_odbc_syntax: _,
@@ -144,7 +153,9 @@ impl Binder<'_> {
         let list = match args {
             FunctionArguments::None => return Ok(None),
             FunctionArguments::Subquery(query) if name == "array" => {
-                return self.shown_subquery(Layout(vec![Part::Text("ARRAY(".into())]), query, ")").map(Some);
+                return self
+                    .shown_subquery(LayoutBuilder(vec![LayoutPart::Text("ARRAY(".into())]), query, ")")
+                    .map(Some);
             }
             FunctionArguments::Subquery(_) => return Err(without_form()),
             FunctionArguments::List(list) => list,
@@ -170,7 +181,7 @@ impl Binder<'_> {
                 return Err(without_form());
             }
         }
-        let mut out = Layout::default();
+        let mut out = LayoutBuilder::default();
         if let (Some(extension), [FunctionArg::Unnamed(FunctionArgExpr::Expr(arg))]) =
             (overloading(&name), &list.args[..])
             && let schema = self.context.catalog.qualifier(self.context.path, extension)
@@ -198,7 +209,7 @@ impl Binder<'_> {
         self.shown_order_by(") WITHIN GROUP (ORDER BY ", within_group, &mut out)?;
         if let Some(filter) = filter {
             out.text(") FILTER (WHERE ");
-            out.push(Part::Expr(self.shown_condition(filter)?));
+            out.push(LayoutPart::Expr(self.shown_condition(filter)?));
         }
         match over {
             Some(ast::WindowType::WindowSpec(window)) => self.shown_window(window, &mut out)?,
@@ -210,7 +221,12 @@ impl Binder<'_> {
     }
 
     /// The arguments of a call. With `takes_text`, its strings have the type `text`.
-    pub(super) fn shown_arguments(&mut self, args: &[FunctionArg], takes_text: bool, out: &mut Layout) -> Result<()> {
+    pub(super) fn shown_arguments(
+        &mut self,
+        args: &[FunctionArg],
+        takes_text: bool,
+        out: &mut LayoutBuilder,
+    ) -> Result<()> {
         let mut are_strings = takes_text;
         for (place, arg) in args.iter().enumerate() {
             out.separate(place, ", ");
@@ -219,7 +235,11 @@ impl Binder<'_> {
                 _ => {
                     let shown = self.shown_argument(arg)?;
                     are_strings &= matches!(shown.1, Type::Text | Type::Varchar(_) | Type::Unknown);
-                    out.push(Part::Expr(if are_strings { self.as_type(shown, &Type::Text) } else { loose(shown.0) }));
+                    out.push(LayoutPart::Expr(if are_strings {
+                        self.as_type(shown, &Type::Text)
+                    } else {
+                        loose(shown.0)
+                    }));
                 }
             }
         }
@@ -227,7 +247,7 @@ impl Binder<'_> {
     }
 
     /// An argument of a call. The row of a relation is `alias.*`, which a column of that name cannot hide.
-    pub(super) fn shown_argument(&mut self, arg: &FunctionArg) -> Result<Typed> {
+    pub(super) fn shown_argument(&mut self, arg: &FunctionArg) -> Result<TypedTree> {
         let alias = match arg {
             FunctionArg::Unnamed(FunctionArgExpr::Expr(expr)) => match self.shown_row_name(expr)? {
                 Some(alias) => alias,
@@ -240,7 +260,7 @@ impl Binder<'_> {
         };
         let shown = self.shown_alias(&alias)?;
         let row = self.whole_row(None, &alias, Span::empty()).ok_or_else(without_form)?;
-        Ok((Tree::Word(shown + ".*"), row.ty().clone()))
+        Ok((DeparseTree::Word(shown + ".*"), row.ty().clone()))
     }
 
     /// The alias, if an expression of a query stands for the row of a relation.
@@ -256,19 +276,19 @@ impl Binder<'_> {
         })
     }
 
-    fn shown_order_by(&mut self, words: &str, keys: &[ast::OrderByExpr], out: &mut Layout) -> Result<()> {
+    fn shown_order_by(&mut self, words: &str, keys: &[ast::OrderByExpr], out: &mut LayoutBuilder) -> Result<()> {
         out.text(if keys.is_empty() { "" } else { words });
         self.shown_sorting(&self.sort_by(keys)?, out, Self::shown_loose)
     }
 
-    fn shown_window(&mut self, window: &ast::WindowSpec, out: &mut Layout) -> Result<()> {
+    fn shown_window(&mut self, window: &ast::WindowSpec, out: &mut LayoutBuilder) -> Result<()> {
         let ast::WindowSpec { window_name: None, partition_by, order_by, window_frame } = window else {
             return Err(without_form());
         };
         out.text(if partition_by.is_empty() { ") OVER (" } else { ") OVER (PARTITION BY " });
         for (place, key) in partition_by.iter().enumerate() {
             out.separate(place, ", ");
-            out.push(Part::Key(self.shown_loose(key)?));
+            out.push(LayoutPart::Key(self.shown_loose(key)?));
         }
         self.shown_order_by(if partition_by.is_empty() { "ORDER BY " } else { " ORDER BY " }, order_by, out)?;
         let Some(ast::WindowFrame { units, start_bound, end_bound }) = window_frame else { return Ok(()) };
@@ -278,7 +298,7 @@ impl Binder<'_> {
             out.separate(place, " AND ");
             match bound {
                 WindowFrameBound::Preceding(Some(offset)) | WindowFrameBound::Following(Some(offset)) => {
-                    out.push(Part::Expr(self.shown_loose(offset)?));
+                    out.push(LayoutPart::Expr(self.shown_loose(offset)?));
                     out.text(if matches!(bound, WindowFrameBound::Preceding(_)) { " PRECEDING" } else { " FOLLOWING" });
                 }
                 other => out.text(other.to_string()),
@@ -289,10 +309,10 @@ impl Binder<'_> {
 }
 
 /// Quotes a string that has no type yet.
-fn loose(tree: Tree) -> Tree {
+fn loose(tree: DeparseTree) -> DeparseTree {
     match tree {
-        Tree::Constant { text, label: None, ty: Type::Unknown } => Tree::Word(quoted(&text)),
-        Tree::Null => Tree::Word("NULL".to_owned()),
+        DeparseTree::Constant { text, label: None, ty: Type::Unknown } => DeparseTree::Word(quoted(&text)),
+        DeparseTree::Null => DeparseTree::Word("NULL".to_owned()),
         other => other,
     }
 }

@@ -1,60 +1,60 @@
 //! The lines of a query as PostgreSQL's `ruleutils` lays them out.
 
-use super::tree::Tree;
+use super::tree::DeparseTree;
 
 /// The indentation step of a query.
 const STEP: i32 = 8;
 
 /// A part of a query, or of an expression that has clauses.
 #[derive(Clone, Debug)]
-pub enum Part {
+pub enum LayoutPart {
     Text(String),
     /// Text that only one of the two styles has: the pretty one, or the other.
     Styled {
         text: &'static str,
         pretty: bool,
     },
-    Expr(Tree),
+    Expr(DeparseTree),
     /// A key of ORDER BY or GROUP BY, in parentheses where it could be taken for something else.
-    Key(Tree),
+    Key(DeparseTree),
     /// A new line, indented by this many spaces from the current indent.
     Line(i32),
     /// Changes the indent.
     Indent(i32),
     /// Parts after which the indent is as before.
-    Nested(Vec<Part>),
+    Nested(Vec<LayoutPart>),
     /// An item of a list, on a line of its own unless it is the `first`.
     Item {
-        parts: Vec<Part>,
+        parts: Vec<LayoutPart>,
         first: bool,
     },
 }
 
 /// A builder of parts.
 #[derive(Debug, Default)]
-pub struct Layout(pub Vec<Part>);
+pub struct LayoutBuilder(pub Vec<LayoutPart>);
 
-impl Layout {
+impl LayoutBuilder {
     pub fn text(&mut self, text: impl Into<String>) {
-        self.0.push(Part::Text(text.into()));
+        self.0.push(LayoutPart::Text(text.into()));
     }
 
-    pub fn push(&mut self, part: Part) {
+    pub fn push(&mut self, part: LayoutPart) {
         self.0.push(part);
     }
 
     /// Begins a clause on a new line, `plus` spaces in from its SELECT.
     pub fn clause(&mut self, words: &str, plus: i32) {
-        self.push(Part::Line(plus - STEP));
+        self.push(LayoutPart::Line(plus - STEP));
         self.text(words);
     }
 
     pub fn indent(&mut self) {
-        self.push(Part::Indent(STEP));
+        self.push(LayoutPart::Indent(STEP));
     }
 
     pub fn outdent(&mut self) {
-        self.push(Part::Indent(-STEP));
+        self.push(LayoutPart::Indent(-STEP));
     }
 
     /// Appends the separator before each element but the first.
@@ -65,14 +65,14 @@ impl Layout {
     }
 
     /// Appends an item of a select list or of FROM.
-    pub fn item(&mut self, place: usize, item: Layout) {
+    pub fn item(&mut self, place: usize, item: LayoutBuilder) {
         self.separate(place, ", ");
-        self.push(Part::Item { parts: item.0, first: place == 0 });
+        self.push(LayoutPart::Item { parts: item.0, first: place == 0 });
     }
 
     /// The parts as an expression; that of a subquery needs parentheses beside an operator.
-    pub fn into_tree(self, is_subquery: bool) -> Tree {
-        Tree::Clauses { parts: self.0, is_subquery }
+    pub fn into_tree(self, is_subquery: bool) -> DeparseTree {
+        DeparseTree::Clauses { parts: self.0, is_subquery }
     }
 }
 

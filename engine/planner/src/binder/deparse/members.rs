@@ -11,11 +11,11 @@
 
 use crate::binder::expr::operator::comparison_type;
 use crate::binder::expr::operator_schema::{comparison_extension, is_of_citext};
-use crate::binder::stored::Names;
+use crate::binder::stored::NameResolution;
 use crate::binder::view::with_room;
 use crate::binder::{BindContext, Binder};
-use crate::catalog::Stored;
-use crate::catalog::spelling::Edits;
+use crate::catalog::StoredSql;
+use crate::catalog::spelling::TextEdits;
 use crate::catalog::system::PG_CATALOG;
 use crate::parser::{Outline, bytes_of, parse_expr, room_of};
 use crate::plan::Expr;
@@ -28,7 +28,7 @@ use std::collections::BTreeMap;
 use std::ops::Range;
 
 /// The most keywords, types and parentheses that are looked for before and behind the span of an operand, which leaves them out.
-pub(super) const MOST_OUTSIDE: usize = 32;
+pub(super) const MAX_OUTSIDE: usize = 32;
 
 /// The text of `context` with those schemas; unchanged if `bind` fails on it.
 pub(in crate::binder) fn with_schemas<'a>(
@@ -43,17 +43,17 @@ pub(in crate::binder) fn with_schemas<'a>(
     let notes = meter::run(|| {
         with_room(context, room_of(sql).max(catalog.room()), |mut binder| {
             (binder.views.only_defines, binder.reads_as_stored) = (true, true);
-            let notes = binder.noted(Names::Path, &mut |binder| {
+            let notes = binder.noted(NameResolution::Path, &mut |binder| {
                 binder.note(|notes| notes.members = Some(BTreeMap::new()));
                 bind(binder)
             });
-            (notes, binder.views.most_room)
+            (notes, binder.views.max_room)
         })
     });
     let members = notes.ok().and_then(|notes| notes.members).unwrap_or_default();
-    let mut edits: Edits = members.into_values().flatten().collect();
+    let mut edits: TextEdits = members.into_values().flatten().collect();
     edits.indirect_sort_by_key(|(bytes, _)| (bytes.start, bytes.end));
-    Stored::bare(sql).edited(edits).written().to_owned()
+    StoredSql::bare(sql).edited(edits).written().to_owned()
 }
 
 impl Binder<'_> {
@@ -188,7 +188,7 @@ impl Binder<'_> {
     }
 
     /// Notes the edits for a member of an extension that the path does not find. The first of them replaces the member's name.
-    fn note_member(&self, extension: &str, edits: impl FnOnce(&Outline<'_>, &str) -> Option<Edits>) {
+    fn note_member(&self, extension: &str, edits: impl FnOnce(&Outline<'_>, &str) -> Option<TextEdits>) {
         let schema = self.context.catalog.qualifier(self.context.path, extension);
         if schema.is_empty() {
             return;
@@ -205,7 +205,7 @@ impl Binder<'_> {
         });
     }
 
-    fn note_edits(&self, edits: impl FnOnce(&Outline<'_>) -> Option<Edits>) {
+    fn note_edits(&self, edits: impl FnOnce(&Outline<'_>) -> Option<TextEdits>) {
         meter::step(self.context.sql.len() / 16);
         let Some(edits) = edits(&Outline::of(self.context.sql)) else { return };
         let place = edits.first().map_or(0, |(bytes, _)| bytes.start);
@@ -241,7 +241,7 @@ fn operands(outline: &Outline<'_>, symbol: &str, [left, right]: [&ast::Expr; 2])
 /// The shortest text that ends before the piece `end` and parses to this tree.
 pub(super) fn operand_before(outline: &Outline<'_>, tree: &ast::Expr, end: usize) -> Option<Range<usize>> {
     let (depth, within) = (outline.pieces.get(end)?.depth, outline.at_byte(bytes_of(tree.span())?.start));
-    let firsts = (0..end.min(within + 1)).rev().filter(|at| outline.pieces[*at].depth == depth).take(MOST_OUTSIDE);
+    let firsts = (0..end.min(within + 1)).rev().filter(|at| outline.pieces[*at].depth == depth).take(MAX_OUTSIDE);
     firsts.map(|first| outline.bytes(first..end)).find(|bytes| is_text_of(outline, tree, bytes))
 }
 
@@ -249,7 +249,7 @@ pub(super) fn operand_before(outline: &Outline<'_>, tree: &ast::Expr, end: usize
 pub(super) fn operand_from(outline: &Outline<'_>, tree: &ast::Expr, first: usize) -> Option<Range<usize>> {
     let (depth, behind) = (outline.pieces.get(first)?.depth, outline.at_byte(bytes_of(tree.span())?.end));
     let lasts = (behind.max(first + 1) - 1..outline.pieces.len()).filter(|at| outline.pieces[*at].depth == depth);
-    lasts.take(MOST_OUTSIDE).map(|last| outline.bytes(first..last + 1)).find(|bytes| is_text_of(outline, tree, bytes))
+    lasts.take(MAX_OUTSIDE).map(|last| outline.bytes(first..last + 1)).find(|bytes| is_text_of(outline, tree, bytes))
 }
 
 fn is_text_of(outline: &Outline<'_>, tree: &ast::Expr, bytes: &Range<usize>) -> bool {

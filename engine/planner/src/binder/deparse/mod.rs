@@ -35,7 +35,7 @@ pub(super) mod view;
 pub(super) use tree::strip;
 
 use super::ddl::constraint;
-use super::scope::{Level, Scope};
+use super::scope::{QueryLevel, Scope};
 use super::{BindContext, Binder};
 use crate::catalog::{CatalogView, ColumnId, SearchPath, Table};
 use quorate_types::error::{Error, Result};
@@ -98,7 +98,7 @@ impl ShownExpression<'_> {
         binder.types = types.clone();
         let enter = |binder: &mut Binder<'_>| {
             let scope = self.table.map(|table| binder.trigger_scope(table)).unwrap_or_default();
-            binder.levels.push(Level::with_scope(TRIGGER_CONDITION, scope));
+            binder.levels.push(QueryLevel::with_scope(TRIGGER_CONDITION, scope));
         };
         enter(&mut binder);
         let text = catalog.with_built_in_calls(path, self.text);
@@ -147,10 +147,10 @@ impl ShownExpression<'_> {
             Some(table) => Scope::of_table(binder.row_scope(table, &table.name, None).table),
             None => Scope::default(),
         };
-        binder.levels.push(Level::with_scope("expressions of the catalog", scope));
+        binder.levels.push(QueryLevel::with_scope("expressions of the catalog", scope));
     }
 
-    fn tree(&self, binder: &mut Binder<'_>) -> Result<tree::Tree> {
+    fn tree(&self, binder: &mut Binder<'_>) -> Result<tree::DeparseTree> {
         let parsed = constraint::parse_expr(self.text)?;
         self.enter(binder);
         let shown = binder.shown(&parsed)?;

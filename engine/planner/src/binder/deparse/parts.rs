@@ -1,7 +1,7 @@
 //! Elements, slices and fields of values, and rows that are made of fields.
 
-use super::layout::{Layout, Part};
-use super::tree::{Tree, Typed, strip};
+use super::layout::{LayoutBuilder, LayoutPart};
+use super::tree::{DeparseTree, TypedTree, strip};
 use super::without_form;
 use crate::binder::Binder;
 use crate::binder::dml::row_assignment::row_fields;
@@ -12,7 +12,7 @@ use sqlparser::ast::{self, AccessExpr, Subscript};
 
 impl Binder<'_> {
     /// A value with subscripts and names of fields after it.
-    pub(super) fn shown_parts(&mut self, root: &ast::Expr, chain: &[AccessExpr]) -> Result<Typed> {
+    pub(super) fn shown_parts(&mut self, root: &ast::Expr, chain: &[AccessExpr]) -> Result<TypedTree> {
         // `table.column[1]` arrives as a name followed by names and subscripts.
         let ((mut tree, mut ty), mut done) = match (root, chain) {
             (ast::Expr::Identifier(table), [AccessExpr::Dot(ast::Expr::Identifier(column)), ..]) => {
@@ -21,16 +21,16 @@ impl Binder<'_> {
             _ => (self.shown(root)?, 0),
         };
         // A string without a type is not quoted yet, and `new.*` has no fields of its own.
-        if ty == Type::Unknown || matches!(&tree, Tree::Word(word) if word.ends_with(".*")) {
+        if ty == Type::Unknown || matches!(&tree, DeparseTree::Word(word) if word.ends_with(".*")) {
             return Err(without_form());
         }
         let is_subscript = |access: &AccessExpr| matches!(access, AccessExpr::Subscript(_));
         for step in chain[done..].chunk_by(|one, next| is_subscript(one) && is_subscript(next)) {
             tree = match step {
                 [AccessExpr::Dot(ast::Expr::Identifier(name))] => {
-                    Tree::Field { row: Box::new(tree), name: quote_ident(&self.attribute_named(name)) }
+                    DeparseTree::Field { row: Box::new(tree), name: quote_ident(&self.attribute_named(name)) }
                 }
-                _ => Tree::Subscript { array: Box::new(tree), indexes: self.shown_subscripts(step, &ty)? },
+                _ => DeparseTree::Subscript { array: Box::new(tree), indexes: self.shown_subscripts(step, &ty)? },
             };
             done += step.len();
             ty = self.subscripts(root, &chain[..done])?.ty().clone();
@@ -38,7 +38,7 @@ impl Binder<'_> {
         Ok((tree, ty))
     }
 
-    fn shown_subscripts(&mut self, chain: &[AccessExpr], of_array: &Type) -> Result<Vec<Tree>> {
+    fn shown_subscripts(&mut self, chain: &[AccessExpr], of_array: &Type) -> Result<Vec<DeparseTree>> {
         let has_slice =
             chain.iter().any(|access| !matches!(access, AccessExpr::Subscript(Subscript::Index { index: _ })));
         let to = match of_array {
@@ -49,20 +49,20 @@ impl Binder<'_> {
         let mut bound = |expr: &ast::Expr| self.shown(expr).map(|shown| Box::new(self.as_type(shown, &to)));
         let subscript = |access: &AccessExpr| match access {
             AccessExpr::Subscript(Subscript::Index { index }) if has_slice => {
-                Ok(Tree::Slice([Some(Box::new(Tree::Word("1".to_owned()))), Some(bound(index)?)]))
+                Ok(DeparseTree::Slice([Some(Box::new(DeparseTree::Word("1".to_owned()))), Some(bound(index)?)]))
             }
             AccessExpr::Subscript(Subscript::Index { index }) => Ok(*bound(index)?),
             AccessExpr::Subscript(Subscript::Slice { lower_bound, upper_bound, stride: None }) => {
                 let [lower, upper] = [lower_bound, upper_bound].map(|it| it.as_ref().map(&mut bound).transpose());
-                Ok(Tree::Slice([lower?, upper?]))
+                Ok(DeparseTree::Slice([lower?, upper?]))
             }
             _ => Err(without_form()),
         };
         chain.iter().map(subscript).collect()
     }
 
-    /// `ROW(a, b)::pair`, whose fields have the types of the attributes; `None` for any other cast.
-    pub(super) fn shown_row_as(&mut self, input: &ast::Expr, ty: &Type) -> Result<Option<Tree>> {
+    /// `ROW_COST(a, b)::pair`, whose fields have the types of the attributes; `None` for any other cast.
+    pub(super) fn shown_row_as(&mut self, input: &ast::Expr, ty: &Type) -> Result<Option<DeparseTree>> {
         let (Some(fields), Type::Row(row)) = (row_fields(strip(input)), ty) else { return Ok(None) };
         let has_star = fields.iter().any(|field| matches!(field, ast::Expr::QualifiedWildcard(_, _)));
         if has_star || fields.len() != row.fields.len() {
@@ -73,7 +73,7 @@ impl Binder<'_> {
             let shown = self.shown(field)?;
             args.push(self.as_type(shown, to.base()));
         }
-        let (row, label) = (Tree::Call { name: "ROW".to_owned(), args }, format!("::{}", self.spelled(ty)));
-        Ok(Some(Layout(vec![Part::Expr(row), Part::Text(label)]).into_tree(false)))
+        let (row, label) = (DeparseTree::Call { name: "ROW".to_owned(), args }, format!("::{}", self.spelled(ty)));
+        Ok(Some(LayoutBuilder(vec![LayoutPart::Expr(row), LayoutPart::Text(label)]).into_tree(false)))
     }
 }

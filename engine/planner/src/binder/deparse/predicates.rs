@@ -9,14 +9,14 @@
 //! ```
 //! The LIKE of a `citext` is the ILIKE of a `text`, which needs no schema and keeps its ESCAPE.
 
-use super::members::{MOST_OUTSIDE, comparing_extension, operand_before, operand_from};
-use super::quantified::Quantified;
+use super::members::{MAX_OUTSIDE, comparing_extension, operand_before, operand_from};
+use super::quantified::QuantifiedComparison;
 use super::strip;
 use crate::binder::Binder;
 use crate::binder::expr::operator::comparison_type;
 use crate::binder::expr::operator_schema::comparison_extension;
 use crate::binder::expr::{is_row, symmetric_bound};
-use crate::catalog::Stored;
+use crate::catalog::StoredSql;
 use crate::parser::{Outline, bytes_of};
 use quorate_sort::IndirectSort;
 use quorate_types::{Type, common_type, meter};
@@ -24,7 +24,7 @@ use sqlparser::ast::{self, Expr as E, Spanned};
 use std::ops::Range;
 
 /// How many times longer a predicate that repeats its operands may become. Nested ones double at each level.
-const MOST_GROWTH: usize = 64;
+const MAX_GROWTH: usize = 64;
 
 /// The operators that a predicate stands for, with the schemas that they need.
 enum Form<'e> {
@@ -56,7 +56,7 @@ impl Binder<'_> {
 
     /// The left operand and the form; `None` for all that can stay as it was written.
     fn form_of<'e>(&mut self, whole: &'e E) -> Option<(&'e E, Form<'e>)> {
-        if let Some(Quantified { left, symbol, word, right }) = Quantified::of(whole) {
+        if let Some(QuantifiedComparison { left, symbol, word, right }) = QuantifiedComparison::of(whole) {
             return Some((left, self.quantified_form(left, &symbol, word, right)?));
         }
         match whole {
@@ -158,7 +158,7 @@ impl Binder<'_> {
         let is_word = |at: usize| WORDS.iter().any(|word| outline.is(at, word));
         let is_symbol = |at: usize| outline.piece(at).starts_with(|it| "+-*/<>=~!@#%^&|?".contains(it));
         let behind = outline.at_byte(bytes_of(left.span())?.end);
-        let mut places = (behind..behind + MOST_OUTSIDE).filter(|at| is_word(*at) || is_symbol(*at));
+        let mut places = (behind..behind + MAX_OUTSIDE).filter(|at| is_word(*at) || is_symbol(*at));
         let (at, left) = places.find_map(|at| Some((at, operand_before(outline, left, at)?)))?;
         let next = (at..outline.pieces.len()).find(|at| !is_word(*at))?;
         let open = || (at..outline.pieces.len()).find(|at| outline.is(*at, "("));
@@ -175,7 +175,7 @@ impl Binder<'_> {
             }
         };
         let tested = enclosed(&left);
-        let within_limit = |bytes: usize, end: usize| (bytes <= MOST_GROWTH * (end - left.start)).then_some(end);
+        let within_limit = |bytes: usize, end: usize| (bytes <= MAX_GROWTH * (end - left.start)).then_some(end);
         let (end, text) = match form {
             Form::Match { operator, function, pattern, escape } => {
                 let pattern = operand_from(outline, pattern, next)?;
@@ -235,6 +235,6 @@ impl Binder<'_> {
             edits.extend(within.map(|(place, text)| (moved(place.start)..moved(place.end), text.clone())));
         });
         edits.indirect_sort_by_key(|(place, _)| (place.start, place.end));
-        Stored::bare(self.context.sql.get(bytes.clone()).unwrap_or_default()).edited(edits).written().to_owned()
+        StoredSql::bare(self.context.sql.get(bytes.clone()).unwrap_or_default()).edited(edits).written().to_owned()
     }
 }

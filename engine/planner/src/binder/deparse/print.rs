@@ -1,13 +1,13 @@
 //! Writes a tree as PostgreSQL does, with all parentheses or only with those that are needed.
 
-use super::layout::{ITEM, Part, spaces};
-use super::tree::Tree;
+use super::layout::{ITEM, LayoutPart, spaces};
+use super::tree::DeparseTree;
 
 /// The indentation of the branches of CASE.
 const INDENT: i32 = 4;
 
 /// The tree as text.
-pub fn write(tree: &Tree, pretty: bool) -> String {
+pub fn write(tree: &DeparseTree, pretty: bool) -> String {
     let mut printer = Printer { out: String::new(), pretty, indent: 0 };
     printer.tree(tree);
     printer.out
@@ -20,24 +20,24 @@ struct Printer {
 }
 
 impl Printer {
-    fn tree(&mut self, tree: &Tree) {
+    fn tree(&mut self, tree: &DeparseTree) {
         match tree {
-            Tree::Word(word) => self.out.push_str(word),
-            Tree::Null => self.out.push_str("NULL"),
-            Tree::Clauses { parts, .. } => self.parts(parts),
-            Tree::Constant { text, label, .. } => {
+            DeparseTree::Word(word) => self.out.push_str(word),
+            DeparseTree::Null => self.out.push_str("NULL"),
+            DeparseTree::Clauses { parts, .. } => self.parts(parts),
+            DeparseTree::Constant { text, label, .. } => {
                 self.out.push_str(text);
                 if let Some(label) = label {
                     self.out.push_str("::");
                     self.out.push_str(label);
                 }
             }
-            Tree::Call { name, args } => {
+            DeparseTree::Call { name, args } => {
                 self.out.push_str(name);
                 self.list("(", args, ")");
             }
-            Tree::Array(elements) => self.list("ARRAY[", elements, "]"),
-            Tree::Spelled { name, parts } => {
+            DeparseTree::Array(elements) => self.list("ARRAY[", elements, "]"),
+            DeparseTree::Spelled { name, parts } => {
                 self.out.push_str(name);
                 self.out.push('(');
                 for (word, part) in parts {
@@ -46,35 +46,35 @@ impl Printer {
                 }
                 self.out.push(')');
             }
-            Tree::Cast { input, ty, .. } => {
+            DeparseTree::Cast { input, ty, .. } => {
                 self.out.push_str(if self.pretty { "" } else { "(" });
                 self.part(input, tree);
                 self.out.push_str(if self.pretty { "::" } else { ")::" });
                 self.out.push_str(ty);
             }
-            Tree::Subscript { array, indexes } => {
+            DeparseTree::Subscript { array, indexes } => {
                 match **array {
-                    Tree::Word(_) | Tree::Field { .. } => self.tree(array),
+                    DeparseTree::Word(_) | DeparseTree::Field { .. } => self.tree(array),
                     _ => self.list("(", std::slice::from_ref(array), ")"),
                 }
                 for index in indexes {
                     self.list("[", std::slice::from_ref(index), "]");
                 }
             }
-            Tree::Slice([lower, upper]) => {
+            DeparseTree::Slice([lower, upper]) => {
                 lower.iter().for_each(|bound| self.tree(bound));
                 self.out.push(':');
                 upper.iter().for_each(|bound| self.tree(bound));
             }
-            Tree::Field { row, name } => {
+            DeparseTree::Field { row, name } => {
                 match **row {
-                    Tree::Subscript { .. } | Tree::Field { .. } => self.tree(row),
+                    DeparseTree::Subscript { .. } | DeparseTree::Field { .. } => self.tree(row),
                     _ => self.list("(", std::slice::from_ref(row), ")"),
                 }
                 self.out.push('.');
                 self.out.push_str(name);
             }
-            Tree::Case { operand, branches, otherwise } => self.case(operand.as_deref(), branches, otherwise),
+            DeparseTree::Case { operand, branches, otherwise } => self.case(operand.as_deref(), branches, otherwise),
             _ => {
                 self.out.push_str(if self.pretty { "" } else { "(" });
                 self.operation(tree);
@@ -83,9 +83,9 @@ impl Printer {
         }
     }
 
-    fn operation(&mut self, tree: &Tree) {
+    fn operation(&mut self, tree: &DeparseTree) {
         match tree {
-            Tree::Operator { left, symbol, right } => {
+            DeparseTree::Operator { left, symbol, right } => {
                 if let Some(left) = left {
                     self.part(left, tree);
                     self.out.push(' ');
@@ -94,7 +94,7 @@ impl Printer {
                 self.out.push(' ');
                 self.part(right, tree);
             }
-            Tree::Chain { word, parts } => {
+            DeparseTree::Chain { word, parts } => {
                 for (at, part) in parts.iter().enumerate() {
                     if at > 0 {
                         self.out.push(' ');
@@ -104,16 +104,16 @@ impl Printer {
                     self.part(part, tree);
                 }
             }
-            Tree::Not(input) => {
+            DeparseTree::Not(input) => {
                 self.out.push_str("NOT ");
                 self.part(input, tree);
             }
-            Tree::Test { input, test } => {
+            DeparseTree::Test { input, test } => {
                 self.part(input, tree);
                 self.out.push(' ');
                 self.out.push_str(test);
             }
-            Tree::Quantified { left, symbol, word, array } => {
+            DeparseTree::Quantified { left, symbol, word, array } => {
                 self.part(left, tree);
                 self.out.push_str(&format!(" {symbol} {word} ("));
                 self.part(array, tree);
@@ -123,7 +123,7 @@ impl Printer {
         }
     }
 
-    fn list(&mut self, open: &str, parts: &[Tree], close: &str) {
+    fn list(&mut self, open: &str, parts: &[DeparseTree], close: &str) {
         self.out.push_str(open);
         for (at, part) in parts.iter().enumerate() {
             self.out.push_str(if at > 0 { ", " } else { "" });
@@ -133,7 +133,7 @@ impl Printer {
     }
 
     /// A part in parentheses if the reader needs them.
-    fn part(&mut self, part: &Tree, whole: &Tree) {
+    fn part(&mut self, part: &DeparseTree, whole: &DeparseTree) {
         let bare = !self.pretty || stands_alone(part, whole);
         self.out.push_str(if bare { "" } else { "(" });
         self.tree(part);
@@ -151,28 +151,30 @@ impl Printer {
         self.out.push_str(&" ".repeat(spaces(self.indent, plus)));
     }
 
-    fn parts(&mut self, parts: &[Part]) {
+    fn parts(&mut self, parts: &[LayoutPart]) {
         for part in parts {
             match part {
-                Part::Text(text) => self.out.push_str(text),
-                Part::Styled { text, pretty } => self.out.push_str(if *pretty == self.pretty { text } else { "" }),
-                Part::Expr(tree) => self.tree(tree),
-                Part::Key(tree) if self.is_bare_key(tree) => self.tree(tree),
-                Part::Key(tree) => self.list("(", std::slice::from_ref(tree), ")"),
-                Part::Line(plus) => self.new_line(*plus),
-                Part::Indent(step) => self.indent += step,
-                Part::Nested(parts) => {
+                LayoutPart::Text(text) => self.out.push_str(text),
+                LayoutPart::Styled { text, pretty } => {
+                    self.out.push_str(if *pretty == self.pretty { text } else { "" })
+                }
+                LayoutPart::Expr(tree) => self.tree(tree),
+                LayoutPart::Key(tree) if self.is_bare_key(tree) => self.tree(tree),
+                LayoutPart::Key(tree) => self.list("(", std::slice::from_ref(tree), ")"),
+                LayoutPart::Line(plus) => self.new_line(*plus),
+                LayoutPart::Indent(step) => self.indent += step,
+                LayoutPart::Nested(parts) => {
                     let indent = self.indent;
                     self.parts(parts);
                     self.indent = indent;
                 }
-                Part::Item { parts, first } => self.item(parts, *first),
+                LayoutPart::Item { parts, first } => self.item(parts, *first),
             }
         }
     }
 
     /// An item begins a line, unless it is the first or begins one itself.
-    fn item(&mut self, parts: &[Part], first: bool) {
+    fn item(&mut self, parts: &[LayoutPart], first: bool) {
         let before = std::mem::take(&mut self.out);
         self.parts(parts);
         let item = std::mem::replace(&mut self.out, before);
@@ -185,19 +187,24 @@ impl Printer {
     }
 
     /// Whether a key of ORDER BY or GROUP BY stands without parentheses of its own.
-    fn is_bare_key(&self, key: &Tree) -> bool {
+    fn is_bare_key(&self, key: &DeparseTree) -> bool {
         match key {
-            Tree::Word(_) | Tree::Constant { .. } => true,
+            DeparseTree::Word(_) | DeparseTree::Constant { .. } => true,
             _ if self.pretty => false,
             // COALESCE and similar forms are not functions.
-            Tree::Call { name, .. } => name.starts_with(|c: char| c.is_ascii_uppercase()),
-            Tree::Clauses { is_subquery, .. } => *is_subquery,
-            Tree::Cast { relabels, .. } => *relabels,
-            other => !matches!(other, Tree::Spelled { .. }),
+            DeparseTree::Call { name, .. } => name.starts_with(|c: char| c.is_ascii_uppercase()),
+            DeparseTree::Clauses { is_subquery, .. } => *is_subquery,
+            DeparseTree::Cast { relabels, .. } => *relabels,
+            other => !matches!(other, DeparseTree::Spelled { .. }),
         }
     }
 
-    fn case(&mut self, operand: Option<&Tree>, branches: &[(Tree, Tree)], otherwise: &Tree) {
+    fn case(
+        &mut self,
+        operand: Option<&DeparseTree>,
+        branches: &[(DeparseTree, DeparseTree)],
+        otherwise: &DeparseTree,
+    ) {
         self.line("CASE");
         self.indent += INDENT;
         if let Some(operand) = operand {
@@ -218,37 +225,39 @@ impl Printer {
 }
 
 /// Whether `part` needs no parentheses inside `whole`: the rules of PostgreSQL's `isSimpleNode`.
-fn stands_alone(part: &Tree, whole: &Tree) -> bool {
+fn stands_alone(part: &DeparseTree, whole: &DeparseTree) -> bool {
     match part {
-        Tree::Operator { left, symbol, .. } => match whole {
-            Tree::Operator { left: first, symbol: outer, .. } => {
+        DeparseTree::Operator { left, symbol, .. } => match whole {
+            DeparseTree::Operator { left: first, symbol: outer, .. } => {
                 left.is_some()
                     && binds_tighter(symbol, outer, first.as_deref().is_some_and(|it| std::ptr::eq(it, part)))
             }
             _ => is_separated(whole),
         },
-        Tree::Test { .. } | Tree::Quantified { .. } | Tree::Clauses { is_subquery: true, .. } => is_separated(whole),
-        Tree::Chain { word, .. } => match whole {
-            Tree::Chain { word: outer, .. } => *word == "AND" || word == outer,
-            Tree::Not(_) => false,
+        DeparseTree::Test { .. } | DeparseTree::Quantified { .. } | DeparseTree::Clauses { is_subquery: true, .. } => {
+            is_separated(whole)
+        }
+        DeparseTree::Chain { word, .. } => match whole {
+            DeparseTree::Chain { word: outer, .. } => *word == "AND" || word == outer,
+            DeparseTree::Not(_) => false,
             _ => is_separated(whole),
         },
-        Tree::Not(_) => is_separated(whole) && !matches!(whole, Tree::Not(_)),
-        Tree::Cast { input, relabels: true, .. } => stands_alone(input, part),
+        DeparseTree::Not(_) => is_separated(whole) && !matches!(whole, DeparseTree::Not(_)),
+        DeparseTree::Cast { input, relabels: true, .. } => stands_alone(input, part),
         _ => true,
     }
 }
 
 /// Whether the parts of a tree are set apart by commas, brackets or keywords.
-fn is_separated(whole: &Tree) -> bool {
+fn is_separated(whole: &DeparseTree) -> bool {
     matches!(
         whole,
-        Tree::Call { .. }
-            | Tree::Array(_)
-            | Tree::Subscript { .. }
-            | Tree::Case { .. }
-            | Tree::Chain { .. }
-            | Tree::Not(_)
+        DeparseTree::Call { .. }
+            | DeparseTree::Array(_)
+            | DeparseTree::Subscript { .. }
+            | DeparseTree::Case { .. }
+            | DeparseTree::Chain { .. }
+            | DeparseTree::Not(_)
     )
 }
 

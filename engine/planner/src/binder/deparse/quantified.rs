@@ -1,6 +1,6 @@
 //! IN, ANY and ALL over lists and arrays.
 
-use super::tree::{Tree, Typed, like_symbol, operand_types, strip, symbol_of};
+use super::tree::{DeparseTree, TypedTree, like_symbol, operand_types, strip, symbol_of};
 use crate::binder::Binder;
 use crate::binder::expr::operator_schema::{comparison_extension, is_of_citext, is_pattern};
 use crate::binder::expr::quantified_pattern;
@@ -13,15 +13,15 @@ use sqlparser::ast::{self, BinaryOperator as B};
 use sqlparser::tokenizer::Span;
 
 /// `left symbol word (right)`, where the word is ANY or ALL.
-pub(super) struct Quantified<'e> {
+pub(super) struct QuantifiedComparison<'e> {
     pub(super) left: &'e ast::Expr,
     pub(super) symbol: String,
     pub(super) word: &'static str,
     pub(super) right: &'e ast::Expr,
 }
 
-impl Quantified<'_> {
-    pub(super) fn of(expr: &ast::Expr) -> Option<Quantified<'_>> {
+impl QuantifiedComparison<'_> {
+    pub(super) fn of(expr: &ast::Expr) -> Option<QuantifiedComparison<'_>> {
         use ast::Expr as E;
         let (left, symbol, (right, all)) = match expr {
             E::AnyOp { left, compare_op, right, is_some: _ } => (left, symbol_of(compare_op), (&**right, false)),
@@ -34,7 +34,7 @@ impl Quantified<'_> {
             }
             _ => return None,
         };
-        Some(Quantified { left, symbol, word: if all { "ALL" } else { "ANY" }, right })
+        Some(QuantifiedComparison { left, symbol, word: if all { "ALL" } else { "ANY" }, right })
     }
 }
 
@@ -52,7 +52,7 @@ impl Binder<'_> {
         list: &[ast::Expr],
         negated: bool,
         whole: &ast::Expr,
-    ) -> Result<Typed> {
+    ) -> Result<TypedTree> {
         let symbol = if negated { "<>" } else { "=" };
         if let [only] = list {
             return self.shown_operator(input, symbol.to_owned(), only, whole);
@@ -69,7 +69,7 @@ impl Binder<'_> {
             return Ok((tree, Type::Bool));
         }
         let elements = elements.into_iter().map(|shown| self.as_type(shown, &element)).collect();
-        let array = (Tree::Array(elements), Type::array_of(element));
+        let array = (DeparseTree::Array(elements), Type::array_of(element));
         let word = if negated { "ALL" } else { "ANY" };
         Ok((self.quantified_tree((input, left), symbol.to_owned(), word, array), Type::Bool))
     }
@@ -82,7 +82,7 @@ impl Binder<'_> {
         list: &[ast::Expr],
         negated: bool,
         whole: &ast::Expr,
-    ) -> Result<Option<Tree>> {
+    ) -> Result<Option<DeparseTree>> {
         let (mut constants, mut others, mut parts) = (Vec::new(), Vec::new(), Vec::new());
         for item in list {
             if columns_of(&self.expr(item)?).is_empty() { constants.push(item.clone()) } else { others.push(item) }
@@ -98,13 +98,13 @@ impl Binder<'_> {
                 ast::Expr::BinaryOp { left: Box::new(input.clone()), op: op.clone(), right: Box::new(item.clone()) };
             parts.push(self.shown(&test)?.0);
         }
-        Ok(Some(Tree::Chain { word: if negated { "AND" } else { "OR" }, parts }))
+        Ok(Some(DeparseTree::Chain { word: if negated { "AND" } else { "OR" }, parts }))
     }
 
     pub(super) fn shown_quantified(
         &mut self,
-        Quantified { left: written, symbol, word, right }: Quantified<'_>,
-    ) -> Result<Typed> {
+        QuantifiedComparison { left: written, symbol, word, right }: QuantifiedComparison<'_>,
+    ) -> Result<TypedTree> {
         let left = self.shown_left(written, &symbol)?;
         let array = match strip(right) {
             // In a stored text, these strings have the type of the left side.
@@ -123,7 +123,10 @@ impl Binder<'_> {
             let (symbol, left_type, element) = self.shown_other(symbol, &left.1, &element)?;
             let (left, array) =
                 (self.as_operand(written, left, &left_type), self.as_type(array, &Type::array_of(element)));
-            return Ok((Tree::Quantified { left: Box::new(left), symbol, word, array: Box::new(array) }, Type::Bool));
+            return Ok((
+                DeparseTree::Quantified { left: Box::new(left), symbol, word, array: Box::new(array) },
+                Type::Bool,
+            ));
         }
         Ok((self.quantified_tree((written, left), symbol, word, array), Type::Bool))
     }
@@ -138,7 +141,7 @@ impl Binder<'_> {
     }
 
     /// The operand before ANY or ALL. In a stored text, patterns see a `char(n)` as `text` unless it is marked.
-    pub(super) fn shown_left(&mut self, left: &ast::Expr, symbol: &str) -> Result<Typed> {
+    pub(super) fn shown_left(&mut self, left: &ast::Expr, symbol: &str) -> Result<TypedTree> {
         let shown = self.shown(left)?;
         let is_cut = is_pattern(symbol) && matches!(shown.1.base(), Type::Char(_)) && !keeps_padding(left);
         Ok(if is_cut { (self.as_type(shown, &Type::Text), Type::Text) } else { shown })
@@ -146,11 +149,11 @@ impl Binder<'_> {
 
     fn quantified_tree(
         &mut self,
-        (written, left): (&ast::Expr, Typed),
+        (written, left): (&ast::Expr, TypedTree),
         symbol: String,
         word: &'static str,
-        array: Typed,
-    ) -> Tree {
+        array: TypedTree,
+    ) -> DeparseTree {
         let element = array.1.element().cloned().unwrap_or(Type::Unknown);
         let (left_type, element) = if !is_pattern(&symbol) {
             operand_types(&symbol, &left.1, &element, &Expr::null(Type::Bool))
@@ -167,6 +170,6 @@ impl Binder<'_> {
         let symbol = self.shown_symbol(symbol, comparison_extension(&left_type));
         let left = Box::new(self.as_operand(written, left, &left_type));
         let array = Box::new(self.as_type(array, &Type::array_of(element)));
-        Tree::Quantified { left, symbol, word, array }
+        DeparseTree::Quantified { left, symbol, word, array }
     }
 }

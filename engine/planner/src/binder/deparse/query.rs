@@ -3,13 +3,13 @@
 //! Each SELECT binds its FROM again, so that `tree` learns the types of its expressions. A clause that has no form here is an
 //! error, and the caller shows the text as it was written.
 
-use super::layout::{Layout, Part};
-use super::tree::Tree;
+use super::layout::{LayoutBuilder, LayoutPart};
+use super::tree::DeparseTree;
 use super::{print, without_form};
 use crate::binder::Binder;
 use crate::binder::query::column_name::name_of;
-use crate::binder::query::refuse::{Limit, QueryClauses, SelectClauses, SortBy};
-use crate::binder::scope::{Level, ident};
+use crate::binder::query::refuse::{QueryClauses, RowLimit, SelectClauses, SortBy};
+use crate::binder::scope::{QueryLevel, ident};
 use crate::catalog::quote_ident;
 use quorate_types::Type;
 use quorate_types::error::Result;
@@ -17,7 +17,7 @@ use sqlparser::ast::{self, SelectItem, SetExpr};
 
 /// The columns of a query as its context sees them.
 #[derive(Clone, Copy, Default)]
-pub(super) struct Output<'o> {
+pub(super) struct OutputColumns<'o> {
     /// The names that all its SELECTs show.
     names: Option<&'o [String]>,
     /// The types that a set operation gives to literals.
@@ -26,14 +26,14 @@ pub(super) struct Output<'o> {
     is_visible: bool,
 }
 
-impl Output<'_> {
+impl OutputColumns<'_> {
     /// The output of a subquery in FROM or WITH.
-    pub(super) const VISIBLE: Output<'static> = Output { names: None, types: None, is_visible: true };
+    pub(super) const VISIBLE: OutputColumns<'static> = OutputColumns { names: None, types: None, is_visible: true };
 }
 
 /// An item of a select list.
 struct Item {
-    tree: Tree,
+    tree: DeparseTree,
     name: String,
 }
 
@@ -45,12 +45,12 @@ impl Binder<'_> {
         names: &[String],
         pretty: bool,
     ) -> Result<String> {
-        let part = self.shown_query(query, Output { names: Some(names), ..Output::VISIBLE })?;
-        Ok(print::write(&Layout(vec![part]).into_tree(false), pretty))
+        let part = self.shown_query(query, OutputColumns { names: Some(names), ..OutputColumns::VISIBLE })?;
+        Ok(print::write(&LayoutBuilder(vec![part]).into_tree(false), pretty))
     }
 
-    pub(super) fn shown_query(&mut self, query: &ast::Query, output: Output<'_>) -> Result<Part> {
-        let (clauses, visible, mut out) = (self.query_clauses(query)?, self.ctes.len(), Layout::default());
+    pub(super) fn shown_query(&mut self, query: &ast::Query, output: OutputColumns<'_>) -> Result<LayoutPart> {
+        let (clauses, visible, mut out) = (self.query_clauses(query)?, self.ctes.len(), LayoutBuilder::default());
         if !clauses.locks.is_empty() || clauses.with_ties {
             return Err(without_form());
         }
@@ -64,19 +64,19 @@ impl Binder<'_> {
                 self.shown_select(&self.select_clauses(select)?, &clauses.order_by, output, &mut out)?
             }
             body => {
-                self.shown_set(body, Output { types: output.types.or(Some(&types)), ..output }, &mut out)?;
+                self.shown_set(body, OutputColumns { types: output.types.or(Some(&types)), ..output }, &mut out)?;
                 self.shown_order(&clauses.order_by, &mut out, |binder, key| {
                     let place = binder.place_of_key(key, names.iter())?.ok_or_else(without_form)?;
-                    Ok(Tree::Word((place + 1).to_string()))
+                    Ok(DeparseTree::Word((place + 1).to_string()))
                 })?;
             }
         }
         self.shown_limit(&clauses, &mut out)?;
         self.ctes.truncate(visible);
-        Ok(Part::Nested(out.0))
+        Ok(LayoutPart::Nested(out.0))
     }
 
-    fn shown_with(&mut self, with: &ast::With, body: &SetExpr, out: &mut Layout) -> Result<()> {
+    fn shown_with(&mut self, with: &ast::With, body: &SetExpr, out: &mut LayoutBuilder) -> Result<()> {
         let first = self.ctes.len();
         self.with(with)?;
         // The relations of the main query have the first choice of names.
@@ -93,27 +93,27 @@ impl Binder<'_> {
             out.separate(place, ", ");
             out.text(format!("{}{} AS ", quote_ident(&alias.name), column_list(&alias.columns)));
             out.text(cte.materialized.map_or("(".to_owned(), |materialized| format!("{materialized} (")));
-            out.push(Part::Line(0));
+            out.push(LayoutPart::Line(0));
             let later =
                 if with.recursive { Vec::new() } else { self.ctes.split_off((first + place).min(self.ctes.len())) };
-            out.push(self.shown_query(&cte.query, Output::VISIBLE)?);
+            out.push(self.shown_query(&cte.query, OutputColumns::VISIBLE)?);
             self.ctes.extend(later);
-            out.push(Part::Line(0));
+            out.push(LayoutPart::Line(0));
             out.text(")");
         }
         self.shown_aliases.pop();
         out.outdent();
-        out.push(Part::Line(0));
+        out.push(LayoutPart::Line(0));
         Ok(())
     }
 
     /// VALUES, a set operation, or one of its sides.
-    fn shown_set(&mut self, body: &SetExpr, output: Output<'_>, out: &mut Layout) -> Result<()> {
+    fn shown_set(&mut self, body: &SetExpr, output: OutputColumns<'_>, out: &mut LayoutBuilder) -> Result<()> {
         match self.without_parentheses(body)? {
             SetExpr::Select(select) => {
-                let mut inner = Layout::default();
+                let mut inner = LayoutBuilder::default();
                 self.shown_select(&self.select_clauses(select)?, &[], output, &mut inner)?;
-                out.push(Part::Nested(inner.0));
+                out.push(LayoutPart::Nested(inner.0));
             }
             SetExpr::Query(query) => {
                 out.text("(");
@@ -129,16 +129,16 @@ impl Binder<'_> {
                     out.text(") ");
                 } else {
                     self.shown_set(left, output, out)?;
-                    out.push(Part::Line(0));
+                    out.push(LayoutPart::Line(0));
                 }
                 out.text(format!("{op} {}", if own.1 { "ALL " } else { "" }));
-                let output = Output { is_visible: false, ..output };
+                let output = OutputColumns { is_visible: false, ..output };
                 if self.operation_of(right)?.is_some() {
                     out.text("(");
                     self.shown_side(right, output, out)?;
                     out.text(")");
                 } else {
-                    out.push(Part::Line(0));
+                    out.push(LayoutPart::Line(0));
                     self.shown_set(right, output, out)?;
                 }
             }
@@ -148,12 +148,12 @@ impl Binder<'_> {
     }
 
     /// A set operation inside the parentheses of another.
-    fn shown_side(&mut self, side: &SetExpr, output: Output<'_>, out: &mut Layout) -> Result<()> {
+    fn shown_side(&mut self, side: &SetExpr, output: OutputColumns<'_>, out: &mut LayoutBuilder) -> Result<()> {
         out.indent();
-        out.push(Part::Line(0));
+        out.push(LayoutPart::Line(0));
         self.shown_set(side, output, out)?;
         out.outdent();
-        out.push(Part::Line(0));
+        out.push(LayoutPart::Line(0));
         Ok(())
     }
 
@@ -173,21 +173,21 @@ impl Binder<'_> {
             self.query_clauses(query)?;
         let is_plain = with.is_none()
             && order_by.is_empty()
-            && matches!(limit, Limit::All)
+            && matches!(limit, RowLimit::All)
             && offset.is_none()
             && locks.is_empty();
         if is_plain { self.without_parentheses(inner) } else { Ok(body) }
     }
 
-    fn shown_values(&mut self, values: &ast::Values, output: Output<'_>, out: &mut Layout) -> Result<()> {
-        self.in_shown_level(Level::new("VALUES"), Vec::new(), |binder| {
+    fn shown_values(&mut self, values: &ast::Values, output: OutputColumns<'_>, out: &mut LayoutBuilder) -> Result<()> {
+        self.in_shown_level(QueryLevel::new("VALUES"), Vec::new(), |binder| {
             out.text(" VALUES ");
             for (place, row) in values.rows.iter().enumerate() {
                 out.separate(place, ", ");
                 out.text("(");
                 for (place, value) in row.content.iter().enumerate() {
                     out.separate(place, ",");
-                    out.push(Part::Expr(binder.shown_output(value, output, place)?));
+                    out.push(LayoutPart::Expr(binder.shown_output(value, output, place)?));
                 }
                 out.text(")");
             }
@@ -196,7 +196,7 @@ impl Binder<'_> {
     }
 
     /// The value of a column of a query. A literal takes its type from the context.
-    fn shown_output(&mut self, expr: &ast::Expr, output: Output<'_>, place: usize) -> Result<Tree> {
+    fn shown_output(&mut self, expr: &ast::Expr, output: OutputColumns<'_>, place: usize) -> Result<DeparseTree> {
         let shown = self.shown(expr)?;
         let ty = output.types.and_then(|types| types.get(place)).filter(|_| shown.1 == Type::Unknown);
         Ok(self.as_type(shown, ty.unwrap_or(&Type::Unknown)))
@@ -205,7 +205,7 @@ impl Binder<'_> {
     /// Runs `show` in a query level that takes all kinds of calls; `aliases` are its relations, and the names to show them by.
     fn in_shown_level(
         &mut self,
-        mut level: Level,
+        mut level: QueryLevel,
         aliases: Vec<(String, String)>,
         show: impl FnOnce(&mut Self) -> Result<()>,
     ) -> Result<()> {
@@ -222,15 +222,15 @@ impl Binder<'_> {
         &mut self,
         select: &SelectClauses<'_>,
         order_by: &[SortBy<'_>],
-        output: Output<'_>,
-        out: &mut Layout,
+        output: OutputColumns<'_>,
+        out: &mut LayoutBuilder,
     ) -> Result<()> {
         if !select.windows.is_empty() {
             return Err(without_form());
         }
         let (_, scope) = self.bind_from(select.from)?;
         let aliases = self.unique_names(&scope)?;
-        self.in_shown_level(Level::with_scope("SELECT", scope), aliases, |binder| {
+        self.in_shown_level(QueryLevel::with_scope("SELECT", scope), aliases, |binder| {
             let items =
                 select.projection.iter().enumerate().map(|(place, item)| binder.shown_item(item, output, place));
             let items = items.collect::<Result<Vec<Item>>>()?;
@@ -249,7 +249,7 @@ impl Binder<'_> {
             binder.shown_from(select.from, out)?;
             if let Some(condition) = select.selection {
                 out.clause(" WHERE ", 1);
-                out.push(Part::Expr(binder.shown_condition(condition)?));
+                out.push(LayoutPart::Expr(binder.shown_condition(condition)?));
             }
             if !select.group_by.is_empty() {
                 out.clause(" GROUP BY ", 1);
@@ -257,13 +257,13 @@ impl Binder<'_> {
             }
             if let Some(condition) = select.having {
                 out.clause(" HAVING ", 0);
-                out.push(Part::Expr(binder.shown_condition(condition)?));
+                out.push(LayoutPart::Expr(binder.shown_condition(condition)?));
             }
             binder.shown_order(order_by, out, |binder, key| binder.shown_key(key, &items, false))
         })
     }
 
-    fn shown_item(&mut self, item: &SelectItem, output: Output<'_>, place: usize) -> Result<Item> {
+    fn shown_item(&mut self, item: &SelectItem, output: OutputColumns<'_>, place: usize) -> Result<Item> {
         let (expr, name) = match item {
             SelectItem::UnnamedExpr(expr) => (expr, name_of(expr).unwrap_or_else(|| "?column?".to_owned())),
             SelectItem::ExprWithAlias { expr, alias } => (expr, ident(alias)),
@@ -286,7 +286,7 @@ impl Binder<'_> {
 
     /// The expression that a key stands for. In GROUP BY, a column of FROM takes precedence over an item of the same
     /// name.
-    fn shown_key(&mut self, key: &ast::Expr, items: &[Item], groups: bool) -> Result<Tree> {
+    fn shown_key(&mut self, key: &ast::Expr, items: &[Item], groups: bool) -> Result<DeparseTree> {
         let is_input =
             |name: &ast::Ident| self.levels.last().is_some_and(|level| level.scope.names_column(&ident(name)));
         let place = match key {
@@ -295,21 +295,21 @@ impl Binder<'_> {
             ast::Expr::Identifier(name) if groups && is_input(name) => None,
             _ => self.place_of_key(key, items.iter().map(|item| &item.name))?,
         };
-        let Some(place) = place else { return self.shown_output(key, Output::default(), 0) };
+        let Some(place) = place else { return self.shown_output(key, OutputColumns::default(), 0) };
         Ok(match &items[place].tree {
             // These would be read as a position, or as the name of another item.
-            Tree::Constant { .. } => Tree::Word((place + 1).to_string()),
-            Tree::Word(word) if !word.contains('.') && *word != quote_ident(&items[place].name) => {
-                Tree::Word((place + 1).to_string())
+            DeparseTree::Constant { .. } => DeparseTree::Word((place + 1).to_string()),
+            DeparseTree::Word(word) if !word.contains('.') && *word != quote_ident(&items[place].name) => {
+                DeparseTree::Word((place + 1).to_string())
             }
             tree => tree.clone(),
         })
     }
 
-    fn shown_keys(&mut self, keys: &[ast::Expr], items: &[Item], groups: bool, out: &mut Layout) -> Result<()> {
+    fn shown_keys(&mut self, keys: &[ast::Expr], items: &[Item], groups: bool, out: &mut LayoutBuilder) -> Result<()> {
         for (place, key) in keys.iter().enumerate() {
             out.separate(place, ", ");
-            out.push(Part::Key(self.shown_key(key, items, groups)?));
+            out.push(LayoutPart::Key(self.shown_key(key, items, groups)?));
         }
         Ok(())
     }
@@ -317,8 +317,8 @@ impl Binder<'_> {
     fn shown_order(
         &mut self,
         keys: &[SortBy<'_>],
-        out: &mut Layout,
-        show: impl FnMut(&mut Self, &ast::Expr) -> Result<Tree>,
+        out: &mut LayoutBuilder,
+        show: impl FnMut(&mut Self, &ast::Expr) -> Result<DeparseTree>,
     ) -> Result<()> {
         if !keys.is_empty() {
             out.clause(" ORDER BY ", 1);
@@ -330,12 +330,12 @@ impl Binder<'_> {
     pub(super) fn shown_sorting(
         &mut self,
         keys: &[SortBy<'_>],
-        out: &mut Layout,
-        mut show: impl FnMut(&mut Self, &ast::Expr) -> Result<Tree>,
+        out: &mut LayoutBuilder,
+        mut show: impl FnMut(&mut Self, &ast::Expr) -> Result<DeparseTree>,
     ) -> Result<()> {
         for (place, SortBy { expr, descending, nulls_first }) in keys.iter().enumerate() {
             out.separate(place, ", ");
-            out.push(Part::Key(show(self, expr)?));
+            out.push(LayoutPart::Key(show(self, expr)?));
             out.text(match (descending, nulls_first) {
                 (false, false) => "",
                 (false, true) => " NULLS FIRST",
@@ -346,35 +346,35 @@ impl Binder<'_> {
         Ok(())
     }
 
-    fn shown_limit(&mut self, clauses: &QueryClauses<'_>, out: &mut Layout) -> Result<()> {
+    fn shown_limit(&mut self, clauses: &QueryClauses<'_>, out: &mut LayoutBuilder) -> Result<()> {
         if let Some(offset) = clauses.offset {
             out.clause(" OFFSET ", 0);
-            out.push(Part::Expr(self.shown_loose(offset)?));
+            out.push(LayoutPart::Expr(self.shown_loose(offset)?));
         }
         match clauses.limit {
-            Limit::All => {}
-            Limit::One => out.clause(" LIMIT 1", 0),
-            Limit::Of(limit) => {
+            RowLimit::All => {}
+            RowLimit::One => out.clause(" LIMIT 1", 0),
+            RowLimit::Of(limit) => {
                 out.clause(" LIMIT ", 0);
-                out.push(Part::Expr(self.shown_loose(limit)?));
+                out.push(LayoutPart::Expr(self.shown_loose(limit)?));
             }
         }
         Ok(())
     }
 }
 
-fn select_list(items: &[Item], output: Output<'_>, out: &mut Layout) {
+fn select_list(items: &[Item], output: OutputColumns<'_>, out: &mut LayoutBuilder) {
     out.text(if items.is_empty() { "" } else { " " });
     for (place, Item { tree, name }) in items.iter().enumerate() {
         let name = quote_ident(output.names.and_then(|names| names.get(place)).unwrap_or(name));
         let is_named = match tree {
-            Tree::Word(word) => {
+            DeparseTree::Word(word) => {
                 word.strip_suffix(&name).is_some_and(|before| before.is_empty() || before.ends_with('.'))
             }
             _ => !output.is_visible && name == "\"?column?\"",
         };
         let label = if is_named { String::new() } else { format!(" AS {name}") };
-        out.item(place, Layout(vec![Part::Expr(tree.clone()), Part::Text(label)]));
+        out.item(place, LayoutBuilder(vec![LayoutPart::Expr(tree.clone()), LayoutPart::Text(label)]));
     }
 }
 

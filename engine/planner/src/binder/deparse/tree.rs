@@ -1,7 +1,7 @@
 //! Converts the parser's tree to one with explicit types of literals, and the casts that operators and functions need.
 
 use super::cast::constant;
-use super::quantified::Quantified;
+use super::quantified::QuantifiedComparison;
 use super::without_form;
 use crate::binder::Binder;
 use crate::binder::expr::newer::JsonTest;
@@ -16,14 +16,14 @@ use sqlparser::ast::{self, BinaryOperator as B};
 
 /// An expression to be written.
 #[derive(Clone, Debug)]
-pub enum Tree {
+pub enum DeparseTree {
     /// A column, or a function without parentheses.
     Word(String),
     /// NULL without a type.
     Null,
     /// A query, or a call with clauses.
     Clauses {
-        parts: Vec<super::layout::Part>,
+        parts: Vec<super::layout::LayoutPart>,
         is_subquery: bool,
     },
     /// A literal, with the name of its type where a reader could not infer it.
@@ -34,72 +34,72 @@ pub enum Tree {
     },
     Call {
         name: String,
-        args: Vec<Tree>,
+        args: Vec<DeparseTree>,
     },
     /// `NAME(a FROM b)`: words before the parts.
     Spelled {
         name: &'static str,
-        parts: Vec<(String, Tree)>,
+        parts: Vec<(String, DeparseTree)>,
     },
     /// A cast. With `relabels`, it calls no function.
     Cast {
-        input: Box<Tree>,
+        input: Box<DeparseTree>,
         ty: String,
         relabels: bool,
     },
     Operator {
-        left: Option<Box<Tree>>,
+        left: Option<Box<DeparseTree>>,
         symbol: String,
-        right: Box<Tree>,
+        right: Box<DeparseTree>,
     },
     /// AND, OR.
     Chain {
         word: &'static str,
-        parts: Vec<Tree>,
+        parts: Vec<DeparseTree>,
     },
-    Not(Box<Tree>),
+    Not(Box<DeparseTree>),
     /// `IS NULL` and the like.
     Test {
-        input: Box<Tree>,
+        input: Box<DeparseTree>,
         test: &'static str,
     },
     /// `= ANY (array)`
     Quantified {
-        left: Box<Tree>,
+        left: Box<DeparseTree>,
         symbol: String,
         word: &'static str,
-        array: Box<Tree>,
+        array: Box<DeparseTree>,
     },
-    Array(Vec<Tree>),
+    Array(Vec<DeparseTree>),
     Subscript {
-        array: Box<Tree>,
-        indexes: Vec<Tree>,
+        array: Box<DeparseTree>,
+        indexes: Vec<DeparseTree>,
     },
     /// `lower:upper` as a subscript.
-    Slice([Option<Box<Tree>>; 2]),
+    Slice([Option<Box<DeparseTree>>; 2]),
     /// `(row).name`
     Field {
-        row: Box<Tree>,
+        row: Box<DeparseTree>,
         name: String,
     },
     Case {
-        operand: Option<Box<Tree>>,
-        branches: Vec<(Tree, Tree)>,
-        otherwise: Box<Tree>,
+        operand: Option<Box<DeparseTree>>,
+        branches: Vec<(DeparseTree, DeparseTree)>,
+        otherwise: Box<DeparseTree>,
     },
 }
 
 /// A tree with its type, which is `Unknown` for an untyped literal.
-pub type Typed = (Tree, Type);
+pub type TypedTree = (DeparseTree, Type);
 
 impl Binder<'_> {
     /// The tree of an expression in the current level.
-    pub(super) fn shown(&mut self, expr: &ast::Expr) -> Result<Typed> {
+    pub(super) fn shown(&mut self, expr: &ast::Expr) -> Result<TypedTree> {
         use ast::Expr as E;
         if let Some(shown) = self.shown_in_query(expr)? {
             return Ok(shown);
         }
-        if let Some(quantified) = Quantified::of(expr) {
+        if let Some(quantified) = QuantifiedComparison::of(expr) {
             return self.shown_quantified(quantified);
         }
         match expr {
@@ -108,7 +108,7 @@ impl Binder<'_> {
                 let row = expr.to_string().trim_end_matches(".*").replace('"', "").to_lowercase();
                 let ty = self.expr(expr)?.ty().clone();
                 if matches!(row.as_str(), "old" | "new") {
-                    Ok((Tree::Word(row + ".*"), ty))
+                    Ok((DeparseTree::Word(row + ".*"), ty))
                 } else {
                     Err(without_form())
                 }
@@ -173,7 +173,7 @@ impl Binder<'_> {
                 let (symbol, input) =
                     (self.shown_symbol(name.pop().unwrap_or_default(), extension), self.shown(value)?);
                 let right = Box::new(self.as_type(input, args.first().map_or(&Type::Unknown, Expr::ty)));
-                Ok((Tree::Operator { left: None, symbol, right }, ty))
+                Ok((DeparseTree::Operator { left: None, symbol, right }, ty))
             }
             E::Collate { expr: input, collation } => {
                 let name =
@@ -181,13 +181,20 @@ impl Binder<'_> {
                 let (input, name) = (self.shown(input)?, name.ok_or_else(without_form)?);
                 let ty = if input.1 == Type::Unknown { Type::Text } else { input.1.clone() };
                 let left = Some(Box::new(self.as_type(input, &ty)));
-                Ok((Tree::Operator { left, symbol: "COLLATE".to_owned(), right: Box::new(Tree::Word(name)) }, ty))
+                Ok((
+                    DeparseTree::Operator {
+                        left,
+                        symbol: "COLLATE".to_owned(),
+                        right: Box::new(DeparseTree::Word(name)),
+                    },
+                    ty,
+                ))
             }
             other => self.shown_spelled(other),
         }
     }
 
-    fn shown_name(&mut self, expr: &ast::Expr, name: &ast::Ident) -> Result<Typed> {
+    fn shown_name(&mut self, expr: &ast::Expr, name: &ast::Ident) -> Result<TypedTree> {
         let bound = self.expr(expr)?;
         let ty = bound.ty().clone();
         match bound {
@@ -197,32 +204,32 @@ impl Binder<'_> {
                 } else {
                     return Err(without_form());
                 };
-                Ok((Tree::Word(format!("{row}.{}", quote_ident(&ident(name)))), ty))
+                Ok((DeparseTree::Word(format!("{row}.{}", quote_ident(&ident(name)))), ty))
             }
             // The table of a domain's constraints has no name.
             Expr::Column { .. } if self.facts.values().all(|column| column.table.is_empty()) => {
-                Ok((Tree::Word("VALUE".to_owned()), ty))
+                Ok((DeparseTree::Word("VALUE".to_owned()), ty))
             }
-            Expr::Column { .. } => Ok((Tree::Word(quote_ident(&ident(name))), ty)),
-            Expr::Row { .. } => Ok((Tree::Word(quote_ident(&ident(name))), ty)),
-            _ => Ok((Tree::Word(name.value.to_uppercase()), ty)),
+            Expr::Column { .. } => Ok((DeparseTree::Word(quote_ident(&ident(name))), ty)),
+            Expr::Row { .. } => Ok((DeparseTree::Word(quote_ident(&ident(name))), ty)),
+            _ => Ok((DeparseTree::Word(name.value.to_uppercase()), ty)),
         }
     }
 
-    fn shown_literal(&mut self, expr: &ast::Expr) -> Result<Typed> {
+    fn shown_literal(&mut self, expr: &ast::Expr) -> Result<TypedTree> {
         let Expr::Literal { value, ty } = self.expr(expr)? else { return Err(without_form()) };
         if value.is_null() {
-            return Ok((Tree::Null, Type::Unknown));
+            return Ok((DeparseTree::Null, Type::Unknown));
         }
         let mut text = String::new();
         value.write_text(&ty, &self.types, &mut text);
         match ty {
-            Type::Unknown => Ok((Tree::Constant { text, label: None, ty: Type::Unknown }, Type::Unknown)),
+            Type::Unknown => Ok((DeparseTree::Constant { text, label: None, ty: Type::Unknown }, Type::Unknown)),
             ty => Ok((constant(&text, &ty, self.spelled(&ty)), ty)),
         }
     }
 
-    fn shown_chain(&mut self, whole: &ast::Expr, own: &B, word: &'static str) -> Result<Typed> {
+    fn shown_chain(&mut self, whole: &ast::Expr, own: &B, word: &'static str) -> Result<TypedTree> {
         let mut parts = Vec::new();
         let mut rest = whole;
         while let ast::Expr::BinaryOp { left, op, right } = strip(rest)
@@ -236,10 +243,10 @@ impl Binder<'_> {
         for part in parts.into_iter().rev() {
             trees.push(self.shown_condition(part)?);
         }
-        Ok((Tree::Chain { word, parts: trees }, Type::Bool))
+        Ok((DeparseTree::Chain { word, parts: trees }, Type::Bool))
     }
 
-    pub(super) fn shown_condition(&mut self, expr: &ast::Expr) -> Result<Tree> {
+    pub(super) fn shown_condition(&mut self, expr: &ast::Expr) -> Result<DeparseTree> {
         let shown = self.shown(expr)?;
         Ok(self.as_type(shown, &Type::Bool))
     }
@@ -250,7 +257,7 @@ impl Binder<'_> {
         symbol: String,
         right: &ast::Expr,
         whole: &ast::Expr,
-    ) -> Result<Typed> {
+    ) -> Result<TypedTree> {
         let bound = self.expr(whole)?;
         let (first, second) = (self.shown(left)?, self.shown(right)?);
         let (left_type, right_type) = operand_types(&symbol, &first.1, &second.1, &bound);
@@ -261,7 +268,7 @@ impl Binder<'_> {
         };
         let symbol = self.shown_symbol(symbol, extension);
         let (left, right) = (self.as_operand(left, first, &left_type), self.as_operand(right, second, &right_type));
-        Ok((Tree::Operator { left: Some(Box::new(left)), symbol, right: Box::new(right) }, bound.ty().clone()))
+        Ok((DeparseTree::Operator { left: Some(Box::new(left)), symbol, right: Box::new(right) }, bound.ty().clone()))
     }
 
     /// Without its schema, PostgreSQL would take a built-in operator for that of an extension outside of the search path.
@@ -272,10 +279,10 @@ impl Binder<'_> {
         }
     }
 
-    fn shown_unary(&mut self, op: ast::UnaryOperator, input: &ast::Expr, whole: &ast::Expr) -> Result<Typed> {
+    fn shown_unary(&mut self, op: ast::UnaryOperator, input: &ast::Expr, whole: &ast::Expr) -> Result<TypedTree> {
         if op == ast::UnaryOperator::Not {
             let input = self.shown_condition(input)?;
-            return Ok((Tree::Not(Box::new(input)), Type::Bool));
+            return Ok((DeparseTree::Not(Box::new(input)), Type::Bool));
         }
         // The sign of a number is part of it.
         if matches!(self.expr(whole)?, Expr::Literal { .. }) {
@@ -284,36 +291,36 @@ impl Binder<'_> {
         let shown = self.shown(input)?;
         let ty = shown.1.base().clone();
         let right = Box::new(self.as_operand(input, shown, &ty));
-        Ok((Tree::Operator { left: None, symbol: op.to_string(), right }, ty))
+        Ok((DeparseTree::Operator { left: None, symbol: op.to_string(), right }, ty))
     }
 
-    fn shown_test(&mut self, input: &ast::Expr, test: &'static str) -> Result<Typed> {
+    fn shown_test(&mut self, input: &ast::Expr, test: &'static str) -> Result<TypedTree> {
         let asked = if test.ends_with("NULL") { Type::Unknown } else { Type::Bool };
         let shown = self.shown(input)?;
-        Ok((Tree::Test { input: Box::new(self.as_type(shown, &asked)), test }, Type::Bool))
+        Ok((DeparseTree::Test { input: Box::new(self.as_type(shown, &asked)), test }, Type::Bool))
     }
 
-    fn shown_json_test(&mut self, input: &ast::Expr, test: JsonTest) -> Result<Typed> {
+    fn shown_json_test(&mut self, input: &ast::Expr, test: JsonTest) -> Result<TypedTree> {
         let shown = self.shown(input)?;
         let asked = if shown.1.is_string() { Type::Text } else { Type::Unknown };
-        Ok((Tree::Test { input: Box::new(self.as_type(shown, &asked)), test: test.words() }, Type::Bool))
+        Ok((DeparseTree::Test { input: Box::new(self.as_type(shown, &asked)), test: test.words() }, Type::Bool))
     }
 
-    fn shown_distinct(&mut self, left: &ast::Expr, right: &ast::Expr) -> Result<Typed> {
+    fn shown_distinct(&mut self, left: &ast::Expr, right: &ast::Expr) -> Result<TypedTree> {
         let equal = ast::Expr::BinaryOp { left: Box::new(left.clone()), op: B::Eq, right: Box::new(right.clone()) };
         match self.shown_operator(left, "=".to_owned(), right, &equal)? {
-            (Tree::Operator { left, right, .. }, ty) => {
-                Ok((Tree::Operator { left, symbol: "IS DISTINCT FROM".to_owned(), right }, ty))
+            (DeparseTree::Operator { left, right, .. }, ty) => {
+                Ok((DeparseTree::Operator { left, symbol: "IS DISTINCT FROM".to_owned(), right }, ty))
             }
             other => Ok(other),
         }
     }
 
-    fn shown_between(&mut self, input: &ast::Expr, not: bool, low: &ast::Expr, high: &ast::Expr) -> Result<Typed> {
+    fn shown_between(&mut self, input: &ast::Expr, not: bool, low: &ast::Expr, high: &ast::Expr) -> Result<TypedTree> {
         if let Some(low) = symmetric_bound(low) {
             let (one, ty) = self.shown_between(input, not, low, high)?;
             let (other, _) = self.shown_between(input, not, high, low)?;
-            return Ok((Tree::Chain { word: if not { "AND" } else { "OR" }, parts: vec![one, other] }, ty));
+            return Ok((DeparseTree::Chain { word: if not { "AND" } else { "OR" }, parts: vec![one, other] }, ty));
         }
         let (below, above, word) = if not { (B::Lt, B::Gt, "OR") } else { (B::GtEq, B::LtEq, "AND") };
         let mut parts = Vec::with_capacity(2);
@@ -322,7 +329,7 @@ impl Binder<'_> {
             let whole = ast::Expr::BinaryOp { left: Box::new(input.clone()), op, right: Box::new(bound.clone()) };
             parts.push(self.shown_operator(input, symbol, bound, &whole)?.0);
         }
-        Ok((Tree::Chain { word, parts }, Type::Bool))
+        Ok((DeparseTree::Chain { word, parts }, Type::Bool))
     }
 
     fn shown_case(
@@ -331,7 +338,7 @@ impl Binder<'_> {
         conditions: &[ast::CaseWhen],
         otherwise: Option<&ast::Expr>,
         whole: &ast::Expr,
-    ) -> Result<Typed> {
+    ) -> Result<TypedTree> {
         let ty = self.expr(whole)?.ty().clone();
         let operand = operand.map(|operand| self.shown(operand)).transpose()?;
         let tested = operand.as_ref().map_or(Type::Bool, |(_, ty)| ty.clone());
@@ -342,38 +349,38 @@ impl Binder<'_> {
         }
         let otherwise = match otherwise {
             Some(otherwise) => self.shown(otherwise)?,
-            None => (Tree::Null, Type::Unknown),
+            None => (DeparseTree::Null, Type::Unknown),
         };
         let otherwise = Box::new(self.as_type(otherwise, &ty));
-        Ok((Tree::Case { operand: operand.map(|(tree, _)| Box::new(tree)), branches, otherwise }, ty))
+        Ok((DeparseTree::Case { operand: operand.map(|(tree, _)| Box::new(tree)), branches, otherwise }, ty))
     }
 
-    fn shown_call(&mut self, function: &ast::Function, whole: &ast::Expr) -> Result<Typed> {
+    fn shown_call(&mut self, function: &ast::Function, whole: &ast::Expr) -> Result<TypedTree> {
         let bound = self.expr(whole)?;
         let (ty, is_of_domain) = (bound.ty().clone(), bound.declared_ty().is_domain());
         let name = crate::binder::scope::name_parts(&function.name)?.pop().unwrap_or_default();
         let ast::FunctionArguments::List(list) = &function.args else {
             let is_word = function.args == ast::FunctionArguments::None;
-            return if is_word { Ok((Tree::Word(name.to_uppercase()), ty)) } else { Err(without_form()) };
+            return if is_word { Ok((DeparseTree::Word(name.to_uppercase()), ty)) } else { Err(without_form()) };
         };
         let args = list.args.iter().map(|arg| self.shown_argument(arg)).collect::<Result<Vec<_>>>()?;
         let types: Vec<Type> = args.iter().map(|(_, ty)| ty.clone()).collect();
         let args = list.args.iter().zip(args);
         if let Some((name, wanted)) = self.routine_to_show(&function.name, &types)? {
             // A polymorphic parameter takes a domain as it is.
-            let cast = |((written, shown), (to, is_polymorphic)): ((_, Typed), (Type, bool))| match is_polymorphic {
+            let cast = |((written, shown), (to, is_polymorphic)): ((_, TypedTree), (Type, bool))| match is_polymorphic {
                 true => self.as_type(shown, &to),
                 false => self.as_argument(written, shown, &to),
             };
             let args = args.zip(wanted).map(cast).collect();
-            return Ok((Tree::Call { name, args }, ty));
+            return Ok((DeparseTree::Call { name, args }, ty));
         }
         if matches!(name.as_str(), "coalesce" | "greatest" | "least" | "nullif") {
             let common = common_type(&types, "COALESCE")?;
             // Arguments that are all of one domain keep it.
             let common = if is_of_domain { Type::Unknown } else { common };
             let args = args.map(|(written, shown)| self.as_argument(written, shown, &common)).collect();
-            return Ok((Tree::Call { name: name.to_uppercase(), args }, ty));
+            return Ok((DeparseTree::Call { name: name.to_uppercase(), args }, ty));
         }
         if types.first().is_some_and(Type::is_citext) && crate::binder::ddl::extension::has_citext_form(&name) {
             return Err(without_form());
@@ -385,15 +392,15 @@ impl Binder<'_> {
         let schema = schema.or_else(|| self.has_rival(&name, list).then(|| format!("{}.", system::PG_CATALOG)));
         let choice = functions::scalar(declared).and_then(|found| functions::choose(found, &types));
         let choice = choice.filter(|choice| choice.args.len() >= args.len()).ok_or_else(without_form)?;
-        let cast = |((written, shown), to): ((_, Typed), &Option<Type>)| match (shown, to) {
+        let cast = |((written, shown), to): ((_, TypedTree), &Option<Type>)| match (shown, to) {
             // A parameter that takes any type gives a string none.
-            ((Tree::Constant { text, ty: Type::Unknown, .. }, _), None) => {
-                Tree::Word(format!("'{}'", text.replace('\'', "''")))
+            ((DeparseTree::Constant { text, ty: Type::Unknown, .. }, _), None) => {
+                DeparseTree::Word(format!("'{}'", text.replace('\'', "''")))
             }
             (shown, to) => self.as_argument(written, shown, to.as_ref().unwrap_or(&Type::Unknown)),
         };
         let args = args.zip(&choice.args).map(cast).collect();
-        Ok((Tree::Call { name: schema.unwrap_or_default() + &quote_ident(&name), args }, ty))
+        Ok((DeparseTree::Call { name: schema.unwrap_or_default() + &quote_ident(&name), args }, ty))
     }
 
     /// Whether a function on the search path might capture a built-in call if the text were parsed again: one that comes
@@ -412,14 +419,14 @@ impl Binder<'_> {
     }
 
     /// Functions that the standard spells with words between their arguments.
-    fn shown_spelled(&mut self, expr: &ast::Expr) -> Result<Typed> {
+    fn shown_spelled(&mut self, expr: &ast::Expr) -> Result<TypedTree> {
         use ast::Expr as E;
         let ty = self.expr(expr)?.ty().clone();
         let mut text = |expr: &ast::Expr| {
             let shown = self.shown(expr)?;
             // PostgreSQL does not show the cast from a domain here.
             let to = if shown.1.is_string() { Type::Text } else { Type::Unknown };
-            Ok::<Tree, Error>(self.as_type(shown, &to))
+            Ok::<DeparseTree, Error>(self.as_type(shown, &to))
         };
         let (name, parts) = match expr {
             E::Extract { field, syntax: _, expr: input } => {
@@ -436,7 +443,7 @@ impl Binder<'_> {
                 ("SUBSTRING", parts)
             }
             E::Position { expr: part, r#in: whole } => {
-                let end = (")".to_owned(), Tree::Word(String::new()));
+                let end = (")".to_owned(), DeparseTree::Word(String::new()));
                 ("POSITION", vec![("(".to_owned(), text(part)?), (") IN (".to_owned(), text(whole)?), end])
             }
             E::Trim { trim_where, trim_what, expr: input, trim_characters: None } => {
@@ -452,14 +459,14 @@ impl Binder<'_> {
             E::Floor { expr: input, field: _ } => return self.shown_function_word("floor", input, ty),
             _ => return Err(without_form()),
         };
-        Ok((Tree::Spelled { name, parts }, ty))
+        Ok((DeparseTree::Spelled { name, parts }, ty))
     }
 
-    fn shown_function_word(&mut self, name: &str, input: &ast::Expr, ty: Type) -> Result<Typed> {
+    fn shown_function_word(&mut self, name: &str, input: &ast::Expr, ty: Type) -> Result<TypedTree> {
         let shown = self.shown(input)?;
         let choice = functions::scalar(name).and_then(|found| functions::choose(found, std::slice::from_ref(&shown.1)));
         let to = choice.and_then(|choice| choice.args.into_iter().next().flatten()).unwrap_or(Type::Unknown);
-        Ok((Tree::Call { name: name.to_owned(), args: vec![self.as_operand(input, shown, &to)] }, ty))
+        Ok((DeparseTree::Call { name: name.to_owned(), args: vec![self.as_operand(input, shown, &to)] }, ty))
     }
 }
 
@@ -470,8 +477,8 @@ pub fn strip(expr: &ast::Expr) -> &ast::Expr {
     }
 }
 
-pub(super) fn negated((tree, ty): Typed, not: bool) -> Typed {
-    if not { (Tree::Not(Box::new(tree)), ty) } else { (tree, ty) }
+pub(super) fn negated((tree, ty): TypedTree, not: bool) -> TypedTree {
+    if not { (DeparseTree::Not(Box::new(tree)), ty) } else { (tree, ty) }
 }
 
 /// The types of the operands of the operator that PostgreSQL takes: one for these very types if there is any, else that

@@ -18,8 +18,8 @@ use crate::binder::view::{with_query, with_room};
 use crate::binder::{BindContext, Binder};
 use crate::catalog::names::{parse_qualified, spelled_name};
 use crate::catalog::routine::Routine;
-use crate::catalog::stored::{Name, NameRef, Source};
-use crate::catalog::{CatalogView, ColumnId, Relation, SearchPath, Stored, Table, View, quote_ident};
+use crate::catalog::stored::{FromRelation, NameRef, NameTarget};
+use crate::catalog::{CatalogView, ColumnId, Relation, SearchPath, StoredSql, Table, View, quote_ident};
 use crate::parser::{Outline, room_of};
 use quorate_sort::IndirectSort;
 use quorate_types::error::{Error, Result};
@@ -41,7 +41,7 @@ pub fn view_text(
     let laid_out = quorate_types::meter::run(|| {
         with_room(context, room_of(&sql), |mut binder| {
             (binder.types, binder.views.only_defines, binder.reads_as_stored) = (types.clone(), true, true);
-            (binder.laid_out(&sql, pretty), binder.views.most_room)
+            (binder.laid_out(&sql, pretty), binder.views.max_room)
         })
     });
     let as_written = || with_schemas(context, &|binder| with_query(&sql, |tree, _| binder.subquery(tree).map(drop)));
@@ -81,7 +81,7 @@ pub(in crate::binder) fn statement_text(
     catalog: &CatalogView,
     path: &SearchPath,
     routine: &Routine,
-    statement: &Stored,
+    statement: &StoredSql,
     is_return: bool,
 ) -> String {
     let view = View { query: statement.clone(), ..View::default() };
@@ -106,7 +106,7 @@ struct Text<'t> {
 impl<'t> Text<'t> {
     fn new(catalog: &'t CatalogView, path: &'t SearchPath, view: &'t View) -> Text<'t> {
         let outline = Outline::of(view.query.written());
-        let fields = view.query.places().iter().filter(|place| matches!(place.name, Name::Field(..)));
+        let fields = view.query.places().iter().filter(|place| matches!(place.name, NameTarget::Field(..)));
         let fields: BTreeSet<usize> = fields.map(|place| place.bytes.end).collect();
         let is_bare = |at: &usize| {
             !fields.contains(&outline.pieces[*at].bytes.end) && !outline.follows(*at, "as") && !outline.is(at + 1, ".")
@@ -127,14 +127,14 @@ impl<'t> Text<'t> {
     /// Calls a parameter by its number if its name would now mean something else.
     fn variables(&mut self, routine: &Routine) {
         let relation = |place: &NameRef| match &place.name {
-            Name::Source(Source { relation: id, .. }) | Name::Target(id, _) => Some(*id),
+            NameTarget::Source(FromRelation { relation: id, .. }) | NameTarget::Target(id, _) => Some(*id),
             _ => None,
         };
         let places = self.view.query.places();
         let columns = places.iter().filter_map(relation).flat_map(|id| self.catalog.attributes_of(id));
         let columns: BTreeSet<&str> = columns.map(|(_, name)| name).collect();
         for NameRef { bytes, name } in places {
-            let Name::Variable(slot) = name else { continue };
+            let NameTarget::Variable(slot) = name else { continue };
             let is_lost = match parse_qualified(&self.outline.text[bytes.clone()]).as_deref() {
                 Some([name]) => columns.contains(name.as_str()),
                 parts => parts.and_then(<[_]>::first) != Some(&routine.name),
@@ -153,8 +153,8 @@ impl<'t> Text<'t> {
         }
         for place in view.query.places() {
             match &place.name {
-                Name::Source(source) => columns.push((source, self.source(&place.bytes, source, columns.len()))),
-                Name::Target(id, alias) => {
+                NameTarget::Source(source) => columns.push((source, self.source(&place.bytes, source, columns.len()))),
+                NameTarget::Target(id, alias) => {
                     let Some(name) = spelled_name(self.catalog, Some(self.path), ObjectKind::Relation, *id) else {
                         continue;
                     };
@@ -166,7 +166,7 @@ impl<'t> Text<'t> {
             }
         }
         for place in view.query.places() {
-            if let Name::Field(number, id) = &place.name
+            if let NameTarget::Field(number, id) = &place.name
                 && let Some((source, now)) = columns.get(*number)
                 && let (Some(old), Some(new)) = (name_in(&source.columns, *id), name_in(now, *id))
                 && old != new
@@ -178,7 +178,7 @@ impl<'t> Text<'t> {
     }
 
     /// Names a relation in FROM; returns the names under which the text then has its columns.
-    fn source(&mut self, bytes: &Range<usize>, source: &Source, number: usize) -> Vec<(ColumnId, String)> {
+    fn source(&mut self, bytes: &Range<usize>, source: &FromRelation, number: usize) -> Vec<(ColumnId, String)> {
         let Some(relation) = self.catalog.relation(source.relation) else { return Vec::new() };
         let now: Vec<(ColumnId, String)> = match &relation {
             Relation::Table(table) => table.visible_columns().map(|(_, it)| (it.id, it.name.clone())).collect(),
@@ -218,7 +218,7 @@ impl<'t> Text<'t> {
     }
 
     /// The bytes of the alias after the name of a relation, and whether it names columns.
-    fn alias_after(&self, name: &Range<usize>, source: &Source) -> (Range<usize>, bool) {
+    fn alias_after(&self, name: &Range<usize>, source: &FromRelation) -> (Range<usize>, bool) {
         let outline = &self.outline;
         let mut at = outline.at_byte(name.end);
         at += usize::from(outline.is(at, "*"));
@@ -233,7 +233,7 @@ impl<'t> Text<'t> {
     }
 
     /// Whether a column that was added or renamed could change the meaning of a name without relation.
-    fn may_capture(&self, source: &Source, now: &[(ColumnId, String)]) -> bool {
+    fn may_capture(&self, source: &FromRelation, now: &[(ColumnId, String)]) -> bool {
         now.iter().any(|(id, name)| {
             let old = name_in(&source.columns, *id);
             let is_bare = self.bare.contains(name) || old.is_some_and(|old| self.bare.contains(old));

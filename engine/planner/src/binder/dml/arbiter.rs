@@ -2,11 +2,11 @@
 
 use crate::binder::Binder;
 use crate::binder::scope::{ident, name_parts, name_span};
-use crate::binder::stored::notes::Casts;
+use crate::binder::stored::notes::ImpliedCasts;
 use crate::catalog::acl::Rights;
 use crate::catalog::{Index, IndexId, Table};
 use crate::parser;
-use crate::plan::implication::{Constants, as_condition, comparable, implies};
+use crate::plan::implication::{ConstantOrigin, as_condition, comparable, implies};
 use crate::plan::{Expr, OpenTarget};
 use quorate_types::Collation;
 use quorate_types::error::{Error, Result, SqlState};
@@ -14,7 +14,7 @@ use sqlparser::ast;
 use sqlparser::tokenizer::Span;
 
 /// The constants of a target are read like those of the index that it repeats.
-const AS_WRITTEN: Constants<'static> = Constants::Stored;
+const AS_WRITTEN: ConstantOrigin<'static> = ConstantOrigin::Stored;
 
 impl Binder<'_> {
     /// The indexes that a target names; without one, all that keep rows out. If parameters decide between them, they are
@@ -53,7 +53,7 @@ impl Binder<'_> {
         predicate: Option<&ast::Expr>,
         open: &mut Option<OpenTarget>,
     ) -> Result<Vec<&'t Index>> {
-        let mut casts = Casts::default();
+        let mut casts = ImpliedCasts::default();
         self.note(|notes| casts = notes.casts.clone());
         let mut found = self.matching(table, alias, keys, predicate, open)?;
         if found.is_empty() && self.is_new_text() {

@@ -5,7 +5,7 @@
 //! ```
 
 use crate::binder::query::group::columns_in;
-use crate::binder::{Binder, Bound};
+use crate::binder::{Binder, BoundPlan};
 use crate::plan::Expr;
 use crate::plan::logical::{Col, Query, Rel};
 use quorate_types::error::{Error, Result, SqlState};
@@ -14,11 +14,11 @@ use std::collections::BTreeMap;
 
 /// The changes of rows that a statement makes beside its main part.
 #[derive(Default)]
-pub(in crate::binder) struct Changes {
+pub(in crate::binder) struct SideChanges {
     /// Whether the next WITH clause is the top-level one, the only one that may modify data.
     pub(in crate::binder) allowed: bool,
     /// The bound changes, each with its index among the WITH queries.
-    bound: Vec<(usize, Bound)>,
+    bound: Vec<(usize, BoundPlan)>,
     /// A RETURNING with subqueries: the columns that the change returns instead, and the expressions over them.
     returning: Option<(Vec<Col>, Vec<Expr>)>,
 }
@@ -40,7 +40,7 @@ impl Binder<'_> {
         &mut self,
         query: &ast::Query,
         statement: &ast::Statement,
-    ) -> Result<Bound> {
+    ) -> Result<BoundPlan> {
         let visible = self.ctes.len();
         if let Some(with) = self.query_clauses(query)?.with {
             if with.recursive && matches!(statement, ast::Statement::Merge(_)) {
@@ -72,7 +72,7 @@ impl Binder<'_> {
     }
 
     /// Makes a change a part of the statement; returns its rows, which have these types.
-    fn rows_of_change(&mut self, change: Bound, types: Vec<quorate_types::Type>) -> Query {
+    fn rows_of_change(&mut self, change: BoundPlan, types: Vec<quorate_types::Type>) -> Query {
         let (columns, exprs) = self.changes.returning.take().unwrap_or_else(|| {
             let columns: Vec<Col> = types.into_iter().map(|ty| self.new_col(ty)).collect();
             let exprs = columns.iter().map(Col::expr).collect();
@@ -104,13 +104,13 @@ impl Binder<'_> {
     }
 
     /// The whole statement of which `main` is the main part.
-    pub(in crate::binder) fn with_changes(&mut self, mut main: Bound) -> Bound {
+    pub(in crate::binder) fn with_changes(&mut self, mut main: BoundPlan) -> BoundPlan {
         if self.changes.returning.is_some() {
-            main = Bound::Query(self.rows_of_change(main, Vec::new()));
+            main = BoundPlan::Query(self.rows_of_change(main, Vec::new()));
         }
         match std::mem::take(&mut self.changes.bound) {
             changes if changes.is_empty() => main,
-            changes => Bound::With(Box::new(main), changes),
+            changes => BoundPlan::With(Box::new(main), changes),
         }
     }
 }

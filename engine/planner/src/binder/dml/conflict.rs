@@ -3,7 +3,7 @@
 use super::row_assignment::RowValue;
 use crate::binder::expr::newer;
 use crate::binder::query::select::extended;
-use crate::binder::scope::{Level, Scope, ScopeColumn, ScopeTable, name_span};
+use crate::binder::scope::{QueryLevel, Scope, ScopeColumn, ScopeTable, name_span};
 use crate::binder::{Binder, OutputColumn};
 use crate::catalog::Table;
 use crate::catalog::acl::Rights;
@@ -78,7 +78,7 @@ impl Binder<'_> {
         let columns = old.table.columns.clone();
         let scope = Scope { columns, tables: vec![old.table, excluded.table], ..Scope::default() };
         let slots = slots(old.cols.iter().chain(&excluded.cols));
-        self.levels.push(Level::with_scope("ON CONFLICT", scope));
+        self.levels.push(QueryLevel::with_scope("ON CONFLICT", scope));
         let set = self.assignments(table, alias, assignments);
         let filter = match selection {
             Some(filter) => {
@@ -191,7 +191,7 @@ impl Binder<'_> {
         let value = if super::insert::is_default(value) {
             self.default_of(table, column)?
         } else {
-            if column.identity == Some(crate::catalog::Identity::Always) {
+            if column.identity == Some(crate::catalog::IdentityColumn::Always) {
                 let message = format!("column \"{}\" can only be updated to DEFAULT", column.name);
                 let detail = format!("Column \"{}\" is an identity column defined as GENERATED ALWAYS.", column.name);
                 let error = Error::new(SqlState::GENERATED_ALWAYS, message).with_detail(detail);
@@ -249,7 +249,7 @@ impl Binder<'_> {
         if self.named(table).view.is_none() {
             row.table.columns.push(xmax);
         }
-        self.levels.push(Level::with_scope("RETURNING", Scope::of_table(row.table)));
+        self.levels.push(QueryLevel::with_scope("RETURNING", Scope::of_table(row.table)));
         let bound = self.returning_items(list);
         self.levels.pop();
         let mut exprs = bound?;

@@ -1,11 +1,11 @@
 //! COPY: a line of FROM STDIN is a row of parameters for an INSERT; TO STDOUT is a query.
 
 use super::insert;
-use super::rules::Writes;
-use crate::binder::scope::{Level, Scope, ident};
-use crate::binder::{Binder, Bound};
+use super::rules::WriteKinds;
+use crate::binder::scope::{QueryLevel, Scope, ident};
+use crate::binder::{Binder, BoundPlan};
 use crate::catalog::acl::Rights;
-use crate::parser::{Copy, CopyFormat, CopySource};
+use crate::parser::{CopyFormat, CopySource, CopyStatement};
 use crate::plan::logical::{Query, Rel};
 use crate::plan::{self, Expr};
 use quorate_types::error::{Result, SqlState};
@@ -17,8 +17,8 @@ impl Binder<'_> {
         &mut self,
         name: &ast::ObjectName,
         columns: &[ast::Ident],
-        copy: &Copy,
-    ) -> Result<Bound> {
+        copy: &CopyStatement,
+    ) -> Result<BoundPlan> {
         self.tag = "COPY";
         let table = self.copied_table(name)?;
         let places =
@@ -37,7 +37,7 @@ impl Binder<'_> {
         let scope = self.row_scope(&table, &table.name, None);
         let mut rel = Rel::Values { rows: vec![row], columns: scope.cols.clone() };
         if let Some(filter) = &copy.filter {
-            self.levels.push(Level::with_scope("COPY FROM WHERE conditions", Scope::of_table(scope.table)));
+            self.levels.push(QueryLevel::with_scope("COPY FROM WHERE conditions", Scope::of_table(scope.table)));
             let bound = self.expr(filter).and_then(|bound| self.condition(bound, "WHERE", filter.span()));
             self.levels.pop();
             rel = Rel::Filter { input: Box::new(rel), predicate: bound? };
@@ -46,10 +46,10 @@ impl Binder<'_> {
         let rules = if copy.is_replica {
             self.replica_rules(&table, &places)?
         } else {
-            self.write_rules(&table, Writes { inserts: true, updates: &[], deletes: false })?
+            self.write_rules(&table, WriteKinds { inserts: true, updates: &[], deletes: false })?
         };
         let insert = plan::Insert { source: insert::no_source(), on_conflict: None, rules, returning: None, table };
-        Ok(Bound::CopyFrom(Box::new(insert), query, types, names))
+        Ok(BoundPlan::CopyFrom(Box::new(insert), query, types, names))
     }
 
     fn copy_columns(&self, table: &crate::catalog::Table, columns: &[ast::Ident]) -> Result<Vec<usize>> {
@@ -96,7 +96,7 @@ impl Binder<'_> {
         Ok(())
     }
 
-    pub(in crate::binder) fn copy_to(&mut self, source: &CopySource, format: &CopyFormat) -> Result<Bound> {
+    pub(in crate::binder) fn copy_to(&mut self, source: &CopySource, format: &CopyFormat) -> Result<BoundPlan> {
         self.tag = "COPY";
         match source {
             CopySource::Query(query) => {
@@ -105,7 +105,7 @@ impl Binder<'_> {
                     let message = format!("column \"{missing}\" does not exist");
                     return self.fail(SqlState::UNDEFINED_COLUMN, message, Span::empty());
                 }
-                Ok(Bound::CopyTo(query, names))
+                Ok(BoundPlan::CopyTo(query, names))
             }
             CopySource::Table { name, columns } => {
                 let table = self.table_named(name)?;
@@ -117,7 +117,7 @@ impl Binder<'_> {
                 self.check_forced(&table, &names, format)?;
                 let alias = table.name.clone();
                 let rel = Rel::Table { table, columns: row.cols, alias, lock: None, view: None };
-                Ok(Bound::CopyTo(Query { rel, columns: shown }, names))
+                Ok(BoundPlan::CopyTo(Query { rel, columns: shown }, names))
             }
         }
     }

@@ -1,12 +1,12 @@
 //! INSERT: rows for every column of the table, defaults filled in, assignment casts done.
 
 use super::part::{qualifiers, steps_of};
-use super::rules::Writes;
+use super::rules::WriteKinds;
 use crate::binder::query::set_calls::multiplied;
-use crate::binder::scope::{Level, ident, name_parts, name_span};
-use crate::binder::{Binder, Bound};
+use crate::binder::scope::{QueryLevel, ident, name_parts, name_span};
+use crate::binder::{Binder, BoundPlan};
 use crate::catalog::acl::Rights;
-use crate::catalog::{Column, Identity, Table};
+use crate::catalog::{Column, IdentityColumn, Table};
 use crate::parser::BulkRows;
 use crate::plan::logical::{Col, ColId, Query, Rel, columns_of};
 use crate::plan::{self, Expr, Node, NodeKind};
@@ -23,7 +23,7 @@ pub(super) fn no_source() -> Node {
 }
 
 /// Where the values of one column come from.
-pub(super) enum Cell {
+pub(super) enum ValueSource {
     /// The value at this position in the source row.
     Given(usize),
     /// The values at these positions in the source row are parts of the column.
@@ -33,7 +33,7 @@ pub(super) enum Cell {
 }
 
 /// The table of an INSERT, and its target columns.
-pub(super) struct Target<'i> {
+pub(super) struct InsertTarget<'i> {
     pub(super) table: Arc<Table>,
     /// Positions of the target columns.
     places: Vec<usize>,
@@ -46,7 +46,7 @@ pub(super) struct Target<'i> {
 
 impl Binder<'_> {
     /// `bulk` has the rows of a bulk INSERT, whose tree has only the first.
-    pub(in crate::binder) fn insert(&mut self, insert: &ast::Insert, bulk: Option<&BulkRows>) -> Result<Bound> {
+    pub(in crate::binder) fn insert(&mut self, insert: &ast::Insert, bulk: Option<&BulkRows>) -> Result<BoundPlan> {
         self.tag = "INSERT";
         let (name, alias) = self.insert_table(insert)?;
         let table = self.written_table(name, Rights::INSERT)?;
@@ -54,10 +54,10 @@ impl Binder<'_> {
         let named = insert.columns.as_slice();
         let (places, steps) = self.insert_places(&table, &alias, named)?;
         let overriding = insert.overriding.as_ref();
-        let target = Target { table, places, steps, named, overriding };
+        let target = InsertTarget { table, places, steps, named, overriding };
         let query = match insert.source.as_deref() {
             None => {
-                let nothing = Target { places: Vec::new(), named: &[], ..target };
+                let nothing = InsertTarget { places: Vec::new(), named: &[], ..target };
                 let query = self.insert_rows(&nothing, &[ast::Parens::with_empty_span(Vec::new())])?;
                 return self.insert_of(nothing.table, &alias, insert, query);
             }
@@ -83,7 +83,7 @@ impl Binder<'_> {
     ) -> Result<Vec<Expr>> {
         self.need_rows(table.id.0, Rights::INSERT);
         let (places, steps) = self.insert_places(table, &table.name, named)?;
-        let target = Target { table: table.clone(), places, steps, named, overriding };
+        let target = InsertTarget { table: table.clone(), places, steps, named, overriding };
         match self.insert_rows(&target, &values.rows)?.rel {
             Rel::Values { mut rows, columns: _ } if rows.len() == 1 => Ok(rows.remove(0)),
             _ => self.fail(
@@ -95,7 +95,7 @@ impl Binder<'_> {
     }
 
     /// Binds the insert of the rows of `query`, with its ON CONFLICT and RETURNING.
-    fn insert_of(&mut self, table: Arc<Table>, alias: &str, insert: &ast::Insert, query: Query) -> Result<Bound> {
+    fn insert_of(&mut self, table: Arc<Table>, alias: &str, insert: &ast::Insert, query: Query) -> Result<BoundPlan> {
         self.refuse(
             insert.on.is_some() && table.view.is_some(),
             "ON CONFLICT on a view with triggers",
@@ -110,10 +110,10 @@ impl Binder<'_> {
         let returning = self.returning(&table, alias, insert.returning.as_deref())?;
         let set = on_conflict.iter().flat_map(|conflict| &conflict.update).flat_map(|update| &update.set);
         let changed: Vec<usize> = set.map(|(place, _)| *place).collect();
-        let mut rules = self.write_rules(&table, Writes { inserts: true, updates: &changed, deletes: false })?;
+        let mut rules = self.write_rules(&table, WriteKinds { inserts: true, updates: &changed, deletes: false })?;
         self.secure_insert(&mut rules, on_conflict.as_ref())?;
         let insert = plan::Insert { source: no_source(), on_conflict, rules, returning, table };
-        Ok(Bound::Insert(Box::new(insert), query))
+        Ok(BoundPlan::Insert(Box::new(insert), query))
     }
 
     /// The table's name and alias. Refuses clauses that PostgreSQL's INSERT does not have.
@@ -246,10 +246,10 @@ impl Binder<'_> {
     /// the keywords among them, each with its position in the row.
     fn cells_and_defaults<'e>(
         &mut self,
-        target: &Target<'_>,
+        target: &InsertTarget<'_>,
         given: usize,
         written: impl Iterator<Item = (usize, &'e ast::Expr)>,
-    ) -> Result<(Vec<Cell>, Vec<Expr>)> {
+    ) -> Result<(Vec<ValueSource>, Vec<Expr>)> {
         let table = &target.table;
         self.refuse_missing(target.named, given)?;
         let places = &target.places[..given.min(target.places.len())];
@@ -263,7 +263,7 @@ impl Binder<'_> {
         Ok((cells(target, places), defaults))
     }
 
-    fn insert_bulk(&mut self, target: &Target<'_>, rows: &BulkRows) -> Result<Query> {
+    fn insert_bulk(&mut self, target: &InsertTarget<'_>, rows: &BulkRows) -> Result<Query> {
         if self.may_list_values() && rows.width() <= target.places.len() {
             let (cells, defaults) = self.cells_and_defaults(target, rows.width(), rows.expressions())?;
             if let Some(query) = self.value_list(target, (&cells, &defaults), rows) {
@@ -273,13 +273,13 @@ impl Binder<'_> {
         self.insert_rows(target, &rows.trees()?)
     }
 
-    fn insert_rows(&mut self, target: &Target<'_>, rows: &[ast::Parens<Vec<ast::Expr>>]) -> Result<Query> {
+    fn insert_rows(&mut self, target: &InsertTarget<'_>, rows: &[ast::Parens<Vec<ast::Expr>>]) -> Result<Query> {
         let (table, given) = (&target.table, rows.first().map_or(0, |row| row.content.len()));
         let written = rows.iter().flat_map(|row| row.content.iter().enumerate());
         let (cells, defaults) = self.cells_and_defaults(target, given, written)?;
         let mut bound_rows = Vec::with_capacity(rows.len());
         // One row may call set-returning functions, like a select list.
-        self.levels.push(Level { sets: (rows.len() == 1).then(Vec::new), ..Level::new("VALUES") });
+        self.levels.push(QueryLevel { sets: (rows.len() == 1).then(Vec::new), ..QueryLevel::new("VALUES") });
         for row in rows {
             let bound = self.insert_row(target, &cells, &defaults, &row.content, given);
             match bound {
@@ -303,8 +303,8 @@ impl Binder<'_> {
 
     fn insert_row(
         &mut self,
-        target: &Target<'_>,
-        cells: &[Cell],
+        target: &InsertTarget<'_>,
+        cells: &[ValueSource],
         defaults: &[Expr],
         row: &[ast::Expr],
         given: usize,
@@ -319,8 +319,8 @@ impl Binder<'_> {
         let mut bound = Vec::with_capacity(target.table.columns.len());
         for (column, (cell, default)) in target.table.columns.iter().zip(cells.iter().zip(defaults)) {
             bound.push(match cell {
-                Cell::Default => default.clone(),
-                Cell::Parts(places) => {
+                ValueSource::Default => default.clone(),
+                ValueSource::Parts(places) => {
                     let (values, span) = (places.iter().map(|place| &row[*place]), row[places[0]].span());
                     self.refuse(
                         values.clone().any(is_default),
@@ -331,7 +331,7 @@ impl Binder<'_> {
                     let values = self.exprs(values)?;
                     self.of_parts(target, column, places, values, span)?
                 }
-                Cell::Given(place) => self.cell(column, &row[*place], default, target.overriding)?,
+                ValueSource::Given(place) => self.cell(column, &row[*place], default, target.overriding)?,
             });
         }
         Ok(bound)
@@ -357,7 +357,7 @@ impl Binder<'_> {
     /// The value of a column whose parts are given at these positions. Its other parts are NULL.
     fn of_parts(
         &mut self,
-        target: &Target<'_>,
+        target: &InsertTarget<'_>,
         column: &Column,
         places: &[usize],
         values: Vec<Expr>,
@@ -382,9 +382,11 @@ impl Binder<'_> {
             return Err(crate::binder::ddl::generated::not_insertable(column));
         }
         match (column.identity, overriding) {
-            (None, _) | (Some(_), Some(ast::InsertOverriding::System)) | (Some(Identity::ByDefault), None) => Ok(true),
+            (None, _) | (Some(_), Some(ast::InsertOverriding::System)) | (Some(IdentityColumn::ByDefault), None) => {
+                Ok(true)
+            }
             (Some(_), Some(ast::InsertOverriding::User)) => Ok(false),
-            (Some(Identity::Always), None) => {
+            (Some(IdentityColumn::Always), None) => {
                 let message = format!("cannot insert a non-DEFAULT value into column \"{}\"", column.name);
                 let detail = format!("Column \"{}\" is an identity column defined as GENERATED ALWAYS.", column.name);
                 let error = Error::new(SqlState::GENERATED_ALWAYS, message).with_detail(detail);
@@ -394,7 +396,7 @@ impl Binder<'_> {
     }
 
     /// The error of a value beyond the columns. The next column of a view may be one that cannot be written.
-    fn too_many_values<T>(&self, target: &Target<'_>, span: Span) -> Result<T> {
+    fn too_many_values<T>(&self, target: &InsertTarget<'_>, span: Span) -> Result<T> {
         let is_there =
             target.named.is_empty() && target.places.len() < self.named(&target.table).visible_columns().count();
         if let Some(written) = self.through(&target.table).filter(|_| is_there) {
@@ -410,7 +412,7 @@ impl Binder<'_> {
         self.fail(SqlState::SYNTAX_ERROR, message, name_span(missing))
     }
 
-    fn insert_query(&mut self, target: &Target<'_>, source: &ast::Query) -> Result<Query> {
+    fn insert_query(&mut self, target: &InsertTarget<'_>, source: &ast::Query) -> Result<Query> {
         let table = &target.table;
         let (mut query, _) = self.query(source)?;
         let span = source.span();
@@ -427,7 +429,7 @@ impl Binder<'_> {
         let mut exprs = Vec::with_capacity(table.columns.len());
         for (column, (cell, default)) in table.columns.iter().zip(cells.iter().zip(defaults)) {
             exprs.push(match cell {
-                Cell::Given(place) if self.value_counts(column, target.overriding, span)? => {
+                ValueSource::Given(place) if self.value_counts(column, target.overriding, span)? => {
                     let given = query.columns[*place].expr();
                     if *given.ty() == Type::Unknown {
                         let value = self.coerce_unknown(given, &column.ty);
@@ -436,18 +438,18 @@ impl Binder<'_> {
                         self.assign_named(given, &column.ty, Some(&column.name), span)?
                     }
                 }
-                Cell::Parts(places) => {
+                ValueSource::Parts(places) => {
                     let values = places.iter().map(|place| query.columns[*place].expr()).collect();
                     self.of_parts(target, column, places, values, span)?
                 }
-                Cell::Given(_) | Cell::Default => default,
+                ValueSource::Given(_) | ValueSource::Default => default,
             });
         }
         Ok(self.extend_query(query, exprs))
     }
 
     /// Gives the untyped parameters that are items of the select list the types of their target columns.
-    fn type_parameters(&mut self, query: &mut Query, target: &Target<'_>) -> Result<()> {
+    fn type_parameters(&mut self, query: &mut Query, target: &InsertTarget<'_>) -> Result<()> {
         // A literal that was made a parameter is read from its text, as it would be if it were written out.
         if self.context.literals {
             return Ok(());
@@ -501,14 +503,14 @@ fn last_computed(rel: &mut Rel, id: ColId) -> Option<(&mut Col, &mut Expr)> {
 }
 
 /// For each column of the table, where its value comes from.
-fn cells(target: &Target<'_>, targets: &[usize]) -> Vec<Cell> {
+fn cells(target: &InsertTarget<'_>, targets: &[usize]) -> Vec<ValueSource> {
     (0..target.table.columns.len())
         .map(|column| match targets.iter().position(|target| *target == column) {
             Some(place) if target.steps.get(place).is_some_and(|steps| !steps.is_empty()) => {
-                Cell::Parts((place..targets.len()).filter(|place| targets[*place] == column).collect())
+                ValueSource::Parts((place..targets.len()).filter(|place| targets[*place] == column).collect())
             }
-            Some(place) => Cell::Given(place),
-            None => Cell::Default,
+            Some(place) => ValueSource::Given(place),
+            None => ValueSource::Default,
         })
         .collect()
 }

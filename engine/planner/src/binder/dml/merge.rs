@@ -7,14 +7,14 @@
 //! So the defaults and subqueries of an action are evaluated only for the rows that take it.
 
 use super::insert::no_source;
-use super::rules::Writes;
+use super::rules::WriteKinds;
 use crate::binder::query::select::extended;
-use crate::binder::scope::{Level, Scope};
-use crate::binder::{Binder, Bound};
+use crate::binder::scope::{QueryLevel, Scope};
+use crate::binder::{Binder, BoundPlan};
 use crate::catalog::Table;
 use crate::catalog::acl::Rights;
 use crate::plan::logical::{Col, Query, Rel};
-use crate::plan::{self, CompareOp, Expr, JoinKind, Lock, MergeAction};
+use crate::plan::{self, CompareOp, Expr, JoinKind, LockSpec, MergeAction};
 use quorate_base::{LockMode, LockWait};
 use quorate_types::error::{Error, Result, SqlState};
 use quorate_types::{Type, Value};
@@ -39,7 +39,7 @@ struct Clauses {
 }
 
 impl Binder<'_> {
-    pub(in crate::binder) fn merge(&mut self, merge: &ast::Merge) -> Result<Bound> {
+    pub(in crate::binder) fn merge(&mut self, merge: &ast::Merge) -> Result<BoundPlan> {
         self.tag = "MERGE";
         let ast::Merge { merge_token, optimizer_hints: _, into: _, table, source, on, clauses: given, output } = merge;
         let span = merge_token.0.span;
@@ -117,7 +117,7 @@ impl Binder<'_> {
         scope: &Scope,
         bind: impl FnOnce(&mut Self) -> Result<T>,
     ) -> Result<T> {
-        self.levels.push(Level::with_scope(clause, scope.clone()));
+        self.levels.push(QueryLevel::with_scope(clause, scope.clone()));
         let bound = bind(self);
         self.levels.pop();
         bound
@@ -208,7 +208,7 @@ impl Binder<'_> {
     }
 
     /// The statement of the bound clauses; `columns` are those of the table.
-    fn merge_of(&mut self, clauses: Clauses, columns: Vec<Col>, source: Rel, on: Expr) -> Result<Bound> {
+    fn merge_of(&mut self, clauses: Clauses, columns: Vec<Col>, source: Rel, on: Expr) -> Result<BoundPlan> {
         let Clauses { table, alias, is_matched: _, chosen, conditions, actions, rows, values, exhausted } = clauses;
         let (mut inserts, mut updates, mut deletes) = (false, Vec::new(), false);
         for action in &actions {
@@ -221,7 +221,8 @@ impl Binder<'_> {
         }
         let mode =
             if deletes || self.locks_keys_at_once(&table, &updates) { LockMode::Update } else { LockMode::NoKeyUpdate };
-        let lock = (deletes || !updates.is_empty()).then_some(Lock { mode, wait: LockWait::Wait, must_hold: false });
+        let lock =
+            (deletes || !updates.is_empty()).then_some(LockSpec { mode, wait: LockWait::Wait, must_hold: false });
         let first = columns.first().map(|col| col.id);
         let target = Box::new(Rel::Table { table: table.clone(), columns: columns.clone(), alias, lock, view: None });
         let kind = if inserts { JoinKind::Left } else { JoinKind::Inner };
@@ -237,9 +238,9 @@ impl Binder<'_> {
         };
         let columns = columns.into_iter().chain([chosen]).chain(values.iter().map(|(col, _)| col.clone())).collect();
         let rel = [rows, values].into_iter().fold(locked, extended);
-        let mut rules = self.write_rules(&table, Writes { inserts, updates: &updates, deletes })?;
+        let mut rules = self.write_rules(&table, WriteKinds { inserts, updates: &updates, deletes })?;
         self.secure_merge(&mut rules, first, &actions)?;
-        Ok(Bound::Merge(
+        Ok(BoundPlan::Merge(
             Box::new(plan::Merge { table, source: no_source(), passed: Vec::new(), actions, rules }),
             Query { rel, columns },
         ))

@@ -1,4 +1,4 @@
-//! `SET (a, b) = ...`: from a row that is written out, from `ROW(t.*)`, or from a subquery.
+//! `SET (a, b) = ...`: from a row that is written out, from `ROW_COST(t.*)`, or from a subquery.
 
 use crate::binder::Binder;
 use crate::binder::expr::is_row;
@@ -71,7 +71,7 @@ impl Binder<'_> {
     }
 }
 
-/// The fields of `(a, b)` or `ROW(a, b)`, unless one of them is a star.
+/// The fields of `(a, b)` or `ROW_COST(a, b)`, unless one of them is a star.
 pub(in crate::binder) fn row_fields(row: &ast::Expr) -> Option<Vec<&ast::Expr>> {
     match row {
         ast::Expr::Tuple(fields) => Some(fields.iter().collect()),

@@ -5,7 +5,7 @@ use crate::binder::partition::outside;
 use crate::catalog::acl::Rights;
 use crate::catalog::trigger::Events;
 use crate::catalog::{ColumnId, ForeignKey, ForeignKeyRule, Table};
-use crate::plan::{Expr, ForeignKeyAction, ForeignKeyLink, Triggers, WriteRules};
+use crate::plan::{Expr, ForeignKeyAction, ForeignKeyLink, TableTriggers, WriteRules};
 use quorate_types::error::{Error, Result};
 use quorate_types::meter;
 use std::collections::{BTreeSet, VecDeque};
@@ -13,7 +13,7 @@ use std::sync::Arc;
 
 /// The kinds of changes that a statement may make.
 #[derive(Clone, Copy, Debug, Default)]
-pub(in crate::binder) struct Writes<'w> {
+pub(in crate::binder) struct WriteKinds<'w> {
     pub inserts: bool,
     /// Positions of the columns that the statement sets.
     pub updates: &'w [usize],
@@ -22,7 +22,7 @@ pub(in crate::binder) struct Writes<'w> {
 
 impl Binder<'_> {
     /// The rules for the table that a statement names.
-    pub(super) fn write_rules(&mut self, table: &Arc<Table>, writes: Writes<'_>) -> Result<Arc<WriteRules>> {
+    pub(super) fn write_rules(&mut self, table: &Arc<Table>, writes: WriteKinds<'_>) -> Result<Arc<WriteRules>> {
         let mut rules = self.target_rules(table, writes)?;
         let changed = (!writes.deletes && !sets_any_column(&rules)).then_some(writes.updates);
         if writes.deletes || !writes.updates.is_empty() {
@@ -37,14 +37,14 @@ impl Binder<'_> {
         self.need_columns(table, Rights::SELECT, places);
         self.need_columns(table, Rights::UPDATE, places);
         self.need_rows(table.id.0, Rights::DELETE);
-        let writes = Writes { inserts: true, updates: places, deletes: true };
+        let writes = WriteKinds { inserts: true, updates: places, deletes: true };
         let mut rules = self.own_rules(table, writes, false)?;
         rules.routing = self.routing(table, writes)?;
         Ok(Arc::new(rules))
     }
 
     /// The rules for the table that a statement or a cascade names, without the foreign keys that point to it.
-    fn target_rules(&mut self, table: &Arc<Table>, writes: Writes<'_>) -> Result<WriteRules> {
+    fn target_rules(&mut self, table: &Arc<Table>, writes: WriteKinds<'_>) -> Result<WriteRules> {
         let mut rules = self.own_rules(table, writes, true)?;
         rules.routing = self.routing(table, writes)?;
         Ok(rules)
@@ -54,7 +54,7 @@ impl Binder<'_> {
     pub(in crate::binder) fn own_rules(
         &mut self,
         table: &Arc<Table>,
-        writes: Writes<'_>,
+        writes: WriteKinds<'_>,
         is_named: bool,
     ) -> Result<WriteRules> {
         let mut rules = WriteRules::of_plain(table.clone());
@@ -195,7 +195,7 @@ impl Binder<'_> {
         let mut set = Vec::from_iter(link.child_columns.iter().filter(is_set).map(|place| (*place, Expr::bool(true))));
         crate::binder::ddl::generated::add_changed(child, &mut set);
         let updates = Vec::from_iter(set.into_iter().map(|(place, _)| place));
-        let rules = Some(self.target_rules(child, Writes { inserts: false, updates: &updates, deletes })?);
+        let rules = Some(self.target_rules(child, WriteKinds { inserts: false, updates: &updates, deletes })?);
         let mut defaults = Vec::new();
         if [key.on_delete, key.on_update].contains(&ForeignKeyRule::SetDefault) {
             for place in &link.child_columns {
@@ -236,7 +236,7 @@ fn mark_triggers(actions: &mut [ForeignKeyAction]) {
 
 /// Whether a trigger may change columns that the statement does not name.
 fn sets_any_column(rules: &WriteRules) -> bool {
-    let updates = |triggers: &Arc<Triggers>| triggers.precede_rows() && triggers.events.has(Events::UPDATE);
+    let updates = |triggers: &Arc<TableTriggers>| triggers.precede_rows() && triggers.events.has(Events::UPDATE);
     rules.all_triggers().any(updates)
 }
 

@@ -1,14 +1,14 @@
 //! UPDATE and DELETE: a locking query for the old rows, and the changes to apply to them.
 
 use super::conflict::slots;
-use super::rules::Writes;
+use super::rules::WriteKinds;
 use crate::binder::query::group::columns_in;
-use crate::binder::scope::{Level, ident};
-use crate::binder::{Binder, Bound};
+use crate::binder::scope::{QueryLevel, ident};
+use crate::binder::{Binder, BoundPlan};
 use crate::catalog::acl::Rights;
 use crate::catalog::{PolicyCommand, Table};
 use crate::plan::logical::{Col, Query, Rel};
-use crate::plan::{self, Expr, JoinKind, Lock};
+use crate::plan::{self, Expr, JoinKind, LockSpec};
 use quorate_base::{LockMode, LockWait};
 use quorate_types::error::{Error, Result};
 use sqlparser::ast::{self, Spanned};
@@ -25,7 +25,7 @@ struct Target {
 }
 
 impl Binder<'_> {
-    pub(in crate::binder) fn update(&mut self, update: &ast::Update) -> Result<Bound> {
+    pub(in crate::binder) fn update(&mut self, update: &ast::Update) -> Result<BoundPlan> {
         self.tag = "UPDATE";
         let ast::Update {
             update_token,
@@ -74,15 +74,15 @@ impl Binder<'_> {
             source: super::insert::no_source(),
             passed: Vec::new(),
             set,
-            rules: self.write_rules(&table, Writes { inserts: false, updates: &changed, deletes: false })?,
+            rules: self.write_rules(&table, WriteKinds { inserts: false, updates: &changed, deletes: false })?,
             returning,
             table,
         };
         self.secure_change(&mut update.rules, first, PolicyCommand::Update)?;
-        Ok(Bound::Update(Box::new(update), query))
+        Ok(BoundPlan::Update(Box::new(update), query))
     }
 
-    pub(in crate::binder) fn delete(&mut self, delete: &ast::Delete) -> Result<Bound> {
+    pub(in crate::binder) fn delete(&mut self, delete: &ast::Delete) -> Result<BoundPlan> {
         self.tag = "DELETE";
         let ast::Delete {
             delete_token,
@@ -122,12 +122,12 @@ impl Binder<'_> {
         let mut delete = plan::Delete {
             source: super::insert::no_source(),
             passed: Vec::new(),
-            rules: self.write_rules(&table, Writes { inserts: false, updates: &[], deletes: true })?,
+            rules: self.write_rules(&table, WriteKinds { inserts: false, updates: &[], deletes: true })?,
             returning,
             table,
         };
         self.secure_change(&mut delete.rules, first, PolicyCommand::Delete)?;
-        Ok(Bound::Delete(Box::new(delete), query))
+        Ok(BoundPlan::Delete(Box::new(delete), query))
     }
 
     fn in_returning(&mut self, list: &[ast::SelectItem]) -> Result<Vec<Expr>> {
@@ -182,7 +182,7 @@ impl Binder<'_> {
             Some(_) => None,
         };
         let row = self.row_scope(&table, &shown, schema);
-        let lock = Some(Lock { mode: LockMode::Update, wait: LockWait::Wait, must_hold: false });
+        let lock = Some(LockSpec { mode: LockMode::Update, wait: LockWait::Wait, must_hold: false });
         let rel = match table.view {
             None => {
                 Rel::Table { table: table.clone(), columns: row.cols.clone(), alias: shown.clone(), lock, view: None }
@@ -203,7 +203,7 @@ impl Binder<'_> {
                 lateral: false,
             };
         }
-        self.levels.push(Level::with_scope("WHERE", scope));
+        self.levels.push(QueryLevel::with_scope("WHERE", scope));
         if let Some(filter) = filter {
             let bound = match Binder::current_of(filter, &table, &row.cols) {
                 Some(_) if table.partitioning.is_some() && !table.has_primary_key() => Err(Error::unsupported(

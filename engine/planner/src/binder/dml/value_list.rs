@@ -7,15 +7,15 @@
 //! Invariant: no error is reported here. If a value is wrong, or needs more than that, the rows are bound as trees, which gives
 //! errors their order and their positions.
 
-use super::insert::{Cell, Target};
+use super::insert::{InsertTarget, ValueSource};
 use crate::binder::Binder;
 use crate::binder::expr::coerce::is_foldable;
-use crate::binder::scope::Level;
+use crate::binder::scope::QueryLevel;
 use crate::catalog::Column;
-use crate::parser::{BulkRows, Constant};
+use crate::parser::{BulkRows, RowConstant};
 use crate::plan::logical::{Col, Query, Rel};
 use crate::plan::safety::has_subquery;
-use crate::plan::{Expr, Given, ListCell, ValueList};
+use crate::plan::{CellInput, Expr, ListCell, ValueList};
 use quorate_types::{CastKind, Type, Value, arith, cast, meter};
 use sqlparser::ast;
 use sqlparser::tokenizer::Span;
@@ -81,23 +81,23 @@ impl Binder<'_> {
     /// The rows, with a value for each column of the table. `None` if they have to be bound as trees.
     pub(super) fn value_list(
         &mut self,
-        target: &Target<'_>,
-        (cells, defaults): (&[Cell], &[Expr]),
+        target: &InsertTarget<'_>,
+        (cells, defaults): (&[ValueSource], &[Expr]),
         rows: &BulkRows,
     ) -> Option<Query> {
         let mut columns = Vec::with_capacity(cells.len());
         for (column, (cell, default)) in target.table.columns.iter().zip(cells.iter().zip(defaults)) {
             let given_at = match cell {
-                Cell::Given(at) => Some(*at),
-                Cell::Default => None,
-                Cell::Parts(_) => return None,
+                ValueSource::Given(at) => Some(*at),
+                ValueSource::Default => None,
+                ValueSource::Parts(_) => return None,
             };
             let (col, (expressions, literals, parameters)) = (self.new_col(column.ty.clone()), Default::default());
             columns.push(Kinds { column, col, default, given_at, expressions, literals, parameters });
         }
         let mut list = List { rows, overriding: target.overriding, forms: Vec::new() };
         let parameters = self.parameters.clone();
-        self.levels.push(Level::new("VALUES"));
+        self.levels.push(QueryLevel::new("VALUES"));
         let cells = self.list_cells(&mut list, &mut columns);
         self.levels.pop();
         let Some(cells) = cells.filter(|_| !list.forms.iter().any(has_subquery)) else {
@@ -126,12 +126,12 @@ impl Binder<'_> {
         let (rows, Some(at)) = (list.rows, kinds.given_at) else { return self.expression_cell(list, kinds, None) };
         let (constant, written_cast) = rows.get(row, at).ok()?;
         let literal = match constant {
-            Constant::Null => (Value::Null, Type::Unknown),
-            Constant::Bool(value) => (Value::Bool(value), Type::Bool),
-            Constant::Number(text) => self.signed_number(text)?,
-            Constant::String(text) => (Value::text(&*text), Type::Unknown),
-            Constant::Parameter(name) => return self.parameter_cell(list, kinds, name, written_cast),
-            Constant::Expression(number) => return self.expression_cell(list, kinds, Some(number)),
+            RowConstant::Null => (Value::Null, Type::Unknown),
+            RowConstant::Bool(value) => (Value::Bool(value), Type::Bool),
+            RowConstant::Number(text) => self.signed_number(text)?,
+            RowConstant::String(text) => (Value::text(&*text), Type::Unknown),
+            RowConstant::Parameter(name) => return self.parameter_cell(list, kinds, name, written_cast),
+            RowConstant::Expression(number) => return self.expression_cell(list, kinds, Some(number)),
         };
         self.literal_cell(list, kinds, literal, written_cast)
     }
@@ -166,7 +166,7 @@ impl Binder<'_> {
             folded += 1;
         }
         meter::keep(value.size() - size_of::<Value>());
-        Some(ListCell { given: Given::Value(value), form: known.forms[folded] })
+        Some(ListCell { given: CellInput::Value(value), form: known.forms[folded] })
     }
 
     fn literal_kind(
@@ -198,7 +198,7 @@ impl Binder<'_> {
     ) -> Option<ListCell> {
         let parameter = self.parameter(name, Span::empty()).ok()?;
         let Expr::Parameter { index, .. } = parameter else { return None };
-        let (given, ty) = (Given::Parameter(index), self.parameters[index].clone());
+        let (given, ty) = (CellInput::Parameter(index), self.parameters[index].clone());
         if let Some(known) = kinds.parameters.iter().find(|it| it.ty == ty && it.written_cast == written_cast) {
             self.parameters[index].clone_from(&known.decided);
             return Some(ListCell { given, form: known.form });
@@ -231,8 +231,8 @@ impl Binder<'_> {
             None => kinds.default.clone(),
         };
         let cell = match expr.as_literal() {
-            Some(value) => ListCell { given: Given::Value(value.clone()), form: None },
-            None => ListCell { given: Given::Value(Value::Null), form: list.form_of(&expr) },
+            Some(value) => ListCell { given: CellInput::Value(value.clone()), form: None },
+            None => ListCell { given: CellInput::Value(Value::Null), form: list.form_of(&expr) },
         };
         kinds.expressions.push((number, cell.clone()));
         Some(cell)

@@ -6,7 +6,7 @@
 use crate::binder::Binder;
 use crate::plan::Expr;
 use quorate_function::Body;
-use quorate_function::hosted::{SessionFn, Tag};
+use quorate_function::hosted::{HostedTag, SessionFn};
 use quorate_types::named::base::inet::{CIDR, INET};
 use quorate_types::{CastKind, Type};
 use sqlparser::ast::BinaryOperator;
@@ -33,7 +33,7 @@ impl Binder<'_> {
             Expr::Column { slot, .. } => self.addresses.contains(slot),
             Expr::Call { function, .. } => matches!(
                 function.body(),
-                Body::Hosted(Tag::Session(SessionFn::InetClientAddr | SessionFn::InetServerAddr))
+                Body::Hosted(HostedTag::Session(SessionFn::InetClientAddr | SessionFn::InetServerAddr))
             ),
             _ => false,
         }

@@ -1,9 +1,9 @@
 //! The query that an aggregate belongs to: the innermost one whose columns its text names, or the one that contains it.
 
-use super::call::Call;
+use super::call::CallParts;
 use crate::binder::Binder;
 use crate::binder::query::group::columns_in;
-use crate::plan::collation::Derivation;
+use crate::plan::collation::CollationDerivation;
 use crate::plan::logical::ColId;
 use crate::plan::safety::has_effects;
 use crate::plan::{AggregateCall, Expr};
@@ -13,7 +13,7 @@ use std::collections::BTreeSet;
 
 impl Binder<'_> {
     /// The column of a bound aggregate, which is added to those of its query.
-    pub(super) fn gather_aggregate(&mut self, bound: AggregateCall, call: &Call<'_>) -> Result<Expr> {
+    pub(super) fn gather_aggregate(&mut self, bound: AggregateCall, call: &CallParts<'_>) -> Result<Expr> {
         let parts = bound.args.iter().chain(&bound.filter).chain(bound.order_by.iter().map(|key| &key.expr));
         let home = self.home_of(parts, &[], call.first_written, call.span)?;
         self.gather_at(home, bound, call.span)
@@ -31,7 +31,7 @@ impl Binder<'_> {
             self.written_columns.borrow_mut().push(col.id);
             return Ok(col.expr());
         }
-        let col = self.new_col(Derivation::of(&bound.args).carried_by(&bound.ty));
+        let col = self.new_col(CollationDerivation::of(&bound.args).carried_by(&bound.ty));
         if let Some(aggregates) = self.levels[home].aggregates.as_mut() {
             aggregates.push((col.clone(), bound));
         }

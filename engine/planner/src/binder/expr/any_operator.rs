@@ -143,13 +143,16 @@ fn plain(op: &B) -> B {
 
 /// The elements of an array that is written out, if there are some but not many.
 fn listed(array: &Expr, element: &Type) -> Option<Vec<Expr>> {
-    const MOST: usize = 100;
+    const MAX_ELEMENTS: usize = 100;
     let elements = match array {
         Expr::Array { elements, .. } if elements.iter().all(|it| it.ty().element().is_none()) => elements.clone(),
-        Expr::Literal { value: Value::Array(array), .. } => {
-            array.values().iter().take(MOST + 1).map(|value| Expr::literal(value.clone(), element.clone())).collect()
-        }
+        Expr::Literal { value: Value::Array(array), .. } => array
+            .values()
+            .iter()
+            .take(MAX_ELEMENTS + 1)
+            .map(|value| Expr::literal(value.clone(), element.clone()))
+            .collect(),
         _ => return None,
     };
-    (1..=MOST).contains(&elements.len()).then_some(elements)
+    (1..=MAX_ELEMENTS).contains(&elements.len()).then_some(elements)
 }

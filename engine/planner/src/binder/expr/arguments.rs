@@ -1,6 +1,6 @@
 //! Arguments other than plain positional ones: named arguments, and `VARIADIC array`.
 
-use super::functions::{self, Choice};
+use super::functions::{self, OverloadChoice};
 use crate::binder::{Binder, scope};
 use crate::plan::Expr;
 use quorate_function::syntax;
@@ -114,7 +114,7 @@ impl Binder<'_> {
         name: &str,
         args: &mut Vec<Expr>,
         span: Span,
-    ) -> Result<Option<Choice>> {
+    ) -> Result<Option<OverloadChoice>> {
         // JDBC sends the result of `{? = call f(?)}` as one more argument, of this type.
         args.retain(|arg| !matches!(arg, Expr::Parameter { ty: Type::Void, .. }));
         *args = self.address_arguments(std::mem::take(args), name);

@@ -1,7 +1,7 @@
 //! Function calls: scalar functions, aggregates, and set-returning functions in the select list.
 
 use super::collation::from_sort_key;
-use super::functions::{self, Choice};
+use super::functions::{self, OverloadChoice};
 use super::newer;
 use super::operator_schema::comparison_extension;
 use crate::binder::query::refuse::SortBy;
@@ -11,9 +11,9 @@ use crate::binder::{Binder, scope};
 use crate::catalog::acl::Rights;
 use crate::catalog::closest;
 use crate::catalog::extension::overloading;
-use crate::catalog::stored::Name;
+use crate::catalog::stored::NameTarget;
 use crate::catalog::system::QUORATE;
-use crate::plan::collation::Derivation;
+use crate::plan::collation::CollationDerivation;
 use crate::plan::safety::has_effects;
 use crate::plan::{AggregateCall, AggregateFunction, Expr, SortKey};
 use quorate_function::syntax;
@@ -24,7 +24,7 @@ use sqlparser::tokenizer::Span;
 use std::borrow::Cow;
 
 /// The supported parts of a call.
-pub(in crate::binder) struct Call<'a> {
+pub(in crate::binder) struct CallParts<'a> {
     pub(in crate::binder) name: String,
     pub(in crate::binder) written: &'a ast::ObjectName,
     /// Without parentheses, as `current_date`.
@@ -97,14 +97,14 @@ impl Binder<'_> {
         self.call(&call.name, args, call.span)
     }
 
-    pub(in crate::binder) fn args(&mut self, call: &Call<'_>) -> Result<Vec<Expr>> {
+    pub(in crate::binder) fn args(&mut self, call: &CallParts<'_>) -> Result<Vec<Expr>> {
         let args: Vec<&ast::Expr> = call.args.iter().map(|arg| &**arg).collect();
         let args = self.arguments(&call.name, &args, &call.names, call.span)?;
         self.in_citext_schema(call.written, args)
     }
 
     /// Functions of the standard that are called without parentheses, or with a number of digits only.
-    fn time_or_name(&mut self, call: &Call<'_>) -> Result<Option<Expr>> {
+    fn time_or_name(&mut self, call: &CallParts<'_>) -> Result<Option<Expr>> {
         if call.bare {
             return self.call_without_parentheses(&call.name);
         }
@@ -119,24 +119,24 @@ impl Binder<'_> {
         self.coerce(value, &ty, CastKind::Explicit, call.span).map(Some)
     }
 
-    fn row_of(&mut self, call: &Call<'_>) -> Result<Expr> {
+    fn row_of(&mut self, call: &CallParts<'_>) -> Result<Expr> {
         let fields = self.value_fields(call.args.iter().map(Cow::as_ref))?;
         self.row_of_values(fields, RowPlace::After(call.span))
     }
 
-    fn coalesce(&mut self, call: &Call<'_>) -> Result<Expr> {
+    fn coalesce(&mut self, call: &CallParts<'_>) -> Result<Expr> {
         let args = self.args(call)?;
         let (args, ty) = self.unify(args, "COALESCE", call.span)?;
         Ok(Expr::Coalesce { args, ty })
     }
 
     /// `NULLIF(a, b)` has the type that the left side of `a = b` has.
-    fn nullif(&mut self, call: &Call<'_>) -> Result<Expr> {
+    fn nullif(&mut self, call: &CallParts<'_>) -> Result<Expr> {
         let [left, right] = [&call.args[0], &call.args[1]];
         let (left, right) = (self.expr(left)?, self.expr(right)?);
         if self.compares_by_keys(&[&left, &right], call.span)? {
             let (left, span) = (self.decided(left)?, call.span);
-            let ty = Derivation::of([&left, &right]).carried_by(left.ty());
+            let ty = CollationDerivation::of([&left, &right]).carried_by(left.ty());
             self.pin(&left);
             return Expr::share(left, |left| {
                 let is_equal = self.compare(crate::plan::CompareOp::Eq, left.clone(), right, span)?;
@@ -185,7 +185,7 @@ impl Binder<'_> {
         self.checked_call(from_sort_key(Expr::Call { function: choice.function, args, ty }, of_strings))
     }
 
-    pub(super) fn cast_args(&mut self, choice: &Choice, args: Vec<Expr>, span: Span) -> Result<Vec<Expr>> {
+    pub(super) fn cast_args(&mut self, choice: &OverloadChoice, args: Vec<Expr>, span: Span) -> Result<Vec<Expr>> {
         let mut cast = Vec::with_capacity(args.len());
         for (arg, ty) in args.into_iter().zip(&choice.args) {
             cast.push(match ty {
@@ -223,7 +223,7 @@ impl Binder<'_> {
             self.need_on_schema(self.context.catalog.schema_of_type(&ty), Rights::USAGE);
         }
         self.need_extension(ty.extension());
-        self.note_name(span, Name::Cast(ty.oid()));
+        self.note_name(span, NameTarget::Cast(ty.oid()));
         Some(ty)
     }
 
@@ -266,14 +266,14 @@ impl Binder<'_> {
     }
 
     /// Binds an aggregate as a column of the query that it belongs to.
-    fn aggregate(&mut self, function: AggregateFunction, call: &Call<'_>) -> Result<Expr> {
+    fn aggregate(&mut self, function: AggregateFunction, call: &CallParts<'_>) -> Result<Expr> {
         let mut bound = self.aggregate_call(function, call)?;
         let of_strings = self.collate_aggregate(&mut bound, call.span)?;
         Ok(from_sort_key(self.gather_aggregate(bound, call)?, of_strings))
     }
 
     /// Fails unless `*` stands for the arguments of `count` alone.
-    fn check_star(&self, function: AggregateFunction, call: &Call<'_>) -> Result<()> {
+    fn check_star(&self, function: AggregateFunction, call: &CallParts<'_>) -> Result<()> {
         let name = function.name();
         if call.star && function != AggregateFunction::Count {
             let message = format!("{name}(*) specified, but {name} is not a parameterless aggregate");
@@ -287,7 +287,10 @@ impl Binder<'_> {
     }
 
     /// The ORDER BY and the FILTER of an aggregate.
-    pub(in crate::binder) fn aggregate_clauses(&mut self, call: &Call<'_>) -> Result<(Vec<SortKey>, Option<Expr>)> {
+    pub(in crate::binder) fn aggregate_clauses(
+        &mut self,
+        call: &CallParts<'_>,
+    ) -> Result<(Vec<SortKey>, Option<Expr>)> {
         let mut order_by = Vec::with_capacity(call.order_by.len());
         for SortBy { expr, descending, nulls_first } in &call.order_by {
             let expr = self.expr(expr)?;
@@ -305,7 +308,11 @@ impl Binder<'_> {
         Ok((order_by, filter))
     }
 
-    pub(super) fn aggregate_call(&mut self, function: AggregateFunction, call: &Call<'_>) -> Result<AggregateCall> {
+    pub(super) fn aggregate_call(
+        &mut self,
+        function: AggregateFunction,
+        call: &CallParts<'_>,
+    ) -> Result<AggregateCall> {
         self.check_star(function, call)?;
         let args = self.args(call)?;
         let (order_by, filter) = self.aggregate_clauses(call)?;
@@ -366,7 +373,7 @@ impl Binder<'_> {
     }
 
     /// A set-returning function in the select list becomes a column of `ExtendSet`.
-    fn set_in_select(&mut self, call: &Call<'_>) -> Result<Expr> {
+    fn set_in_select(&mut self, call: &CallParts<'_>) -> Result<Expr> {
         self.refuse_set(call.span)?;
         let args = self.args(call)?;
         if call.name == "unnest" && args.len() > 1 {
@@ -388,11 +395,11 @@ impl Binder<'_> {
     /// The column for the rows of a call in the select list.
     pub(in crate::binder) fn set_column(
         &mut self,
-        rows: crate::binder::query::from_function::Rows,
+        rows: crate::binder::query::from_function::FunctionRows,
         span: Span,
     ) -> Result<Expr> {
         self.refuse_set(span)?;
-        let crate::binder::query::from_function::Rows { function, args, ty, column: _ } = rows;
+        let crate::binder::query::from_function::FunctionRows { function, args, ty, column: _ } = rows;
         let mut known = self.levels.last().into_iter().flat_map(|level| level.sets.iter().flatten());
         if let Some((col, ..)) = known.find(|known| known.1 == function && known.2 == args)
             && !args.iter().any(Expr::is_volatile)
@@ -406,7 +413,7 @@ impl Binder<'_> {
         Ok(col.expr())
     }
 
-    pub(in crate::binder) fn call_parts<'a>(&self, function: &'a ast::Function) -> Result<Call<'a>> {
+    pub(in crate::binder) fn call_parts<'a>(&self, function: &'a ast::Function) -> Result<CallParts<'a>> {
         let ast::Function {
             name,
             uses_odbc_syntax: _, // {fn f(x)} means f(x)
@@ -424,7 +431,7 @@ impl Binder<'_> {
         if null_treatment.is_some() || *parameters != ast::FunctionArguments::None {
             return refused(CLAUSE, "Leave it out.");
         }
-        let mut call = Call {
+        let mut call = CallParts {
             name,
             written: &function.name,
             bare: false,

@@ -5,7 +5,7 @@
 //! number. Everything else gets a `Cast`, unless the bytes are the same.
 
 use crate::binder::Binder;
-use crate::binder::scope::{Level, name_parts};
+use crate::binder::scope::{QueryLevel, name_parts};
 use crate::catalog::codec::version4::knows_type;
 use crate::plan::Expr;
 use quorate_types::error::{Error, Result, SqlState};
@@ -218,7 +218,7 @@ impl Binder<'_> {
 
     /// The clause being bound, for messages.
     pub(in crate::binder) fn clause(&self) -> &'static str {
-        self.levels.last().map_or("SELECT", |level: &Level| level.clause)
+        self.levels.last().map_or("SELECT", |level: &QueryLevel| level.clause)
     }
 }
 

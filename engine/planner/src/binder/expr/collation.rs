@@ -11,9 +11,9 @@ use super::whole_row::{anonymous, field_at};
 use crate::binder::Binder;
 use crate::binder::scope::{name_parts, name_span};
 use crate::catalog::acl::Rights;
-use crate::catalog::stored::Name;
+use crate::catalog::stored::NameTarget;
 use crate::catalog::{Locale, system};
-use crate::plan::collation::Derivation;
+use crate::plan::collation::CollationDerivation;
 use crate::plan::{AggregateCall, AggregateFunction, Expr, SortKey};
 use quorate_function::syntax;
 use quorate_types::collation::HAS_LOCALES;
@@ -120,7 +120,7 @@ impl Binder<'_> {
         let mut parts = name_parts(name)?;
         let (bare, schema) = (parts.pop().unwrap_or_default(), parts.pop());
         let found = match (self.placed(span), schema.as_deref()) {
-            (Some(Name::Collation(id)), _) => catalog.user_collation(*id).map(|known| known.collation()),
+            (Some(NameTarget::Collation(id)), _) => catalog.user_collation(*id).map(|known| known.collation()),
             _ if self.is_stored() => None,
             (_, None) => catalog.collation_on(path, &bare),
             (_, Some(schema)) => {
@@ -130,7 +130,7 @@ impl Binder<'_> {
             }
         };
         if let Some(found) = found.filter(|found| !found.is_built_in()) {
-            self.note_name(span, Name::Collation(found.oid()));
+            self.note_name(span, NameTarget::Collation(found.oid()));
         }
         // Earlier releases found the built-in collations in any schema.
         let found = found.or_else(|| Collation::named(&bare)).ok_or_else(|| match schema {
@@ -166,7 +166,7 @@ impl Binder<'_> {
     /// The type of a column or domain with COLLATE.
     pub(in crate::binder) fn collated_type(&self, ty: Type, name: &ast::ObjectName) -> Result<Type> {
         Ok(match self.collation_for(&ty, name)? {
-            Some(collation) => Derivation::Explicit(collation).carried_by(&ty),
+            Some(collation) => CollationDerivation::Explicit(collation).carried_by(&ty),
             None => ty,
         })
     }
@@ -196,19 +196,21 @@ impl Binder<'_> {
             return Ok(None);
         }
         let is_name = &mut |part: &Expr| matches!(part, Expr::Column { ty: Type::Name, .. });
-        let collation = match Derivation::of(strings.iter().copied()) {
-            Derivation::Implicit(collation) | Derivation::Explicit(collation) => collation,
-            Derivation::Default if strings.iter().any(|it| *it.ty() == Type::Name || it.any(is_name)) => Collation::C,
-            Derivation::Default => Collation::DEFAULT,
+        let collation = match CollationDerivation::of(strings.iter().copied()) {
+            CollationDerivation::Implicit(collation) | CollationDerivation::Explicit(collation) => collation,
+            CollationDerivation::Default if strings.iter().any(|it| *it.ty() == Type::Name || it.any(is_name)) => {
+                Collation::C
+            }
+            CollationDerivation::Default => Collation::DEFAULT,
             // Earlier releases dropped the clauses that order by bytes, and so let them differ.
             _ if !strings.iter().any(|string| self.names_language(string)) => Collation::C,
-            Derivation::Mismatch(one, other) => {
+            CollationDerivation::Mismatch(one, other) => {
                 let [one, other] =
                     [one, other].map(|it| self.context.catalog.collation_name(it.oid()).unwrap_or_default().1);
                 let message = format!("collation mismatch between explicit collations \"{one}\" and \"{other}\"");
                 return self.fail(SqlState::COLLATION_MISMATCH, message, span);
             }
-            Derivation::Unclear => {
+            CollationDerivation::Unclear => {
                 let message = "could not determine which collation to use for string comparison";
                 let error = Error::new(SqlState::INDETERMINATE_COLLATION, message);
                 return Err(self.at(error.with_hint("Use the COLLATE clause to set the collation explicitly."), span));
@@ -223,9 +225,9 @@ impl Binder<'_> {
 
     /// The nondeterministic collation in which strings are compared with each other, if there is one.
     pub(in crate::binder) fn inexact_collation(&self, strings: &[&Expr], span: Span) -> Result<Option<Collation>> {
-        match Derivation::of(strings.iter().copied()) {
-            Derivation::Default => Ok(None),
-            Derivation::Implicit(it) | Derivation::Explicit(it) => {
+        match CollationDerivation::of(strings.iter().copied()) {
+            CollationDerivation::Default => Ok(None),
+            CollationDerivation::Implicit(it) | CollationDerivation::Explicit(it) => {
                 Some(it).filter(|it| !it.is_deterministic()).map(usable).transpose()
             }
             _ if !strings.iter().any(|string| names_inexact(string)) => Ok(None),
@@ -345,7 +347,7 @@ impl Binder<'_> {
         // A key has no padding: the cast to the candidates' own type brings it back.
         let shared =
             args.first().map(Expr::ty).filter(|first| first.same_base(ty) && args.iter().all(|it| it.ty() == *first));
-        let of_strings = Derivation::of(&*args).carried_by(shared.unwrap_or(ty));
+        let of_strings = CollationDerivation::of(&*args).carried_by(shared.unwrap_or(ty));
         *args =
             std::mem::take(args).into_iter().map(|arg| Order::Language(language.deterministic()).key(arg)).collect();
         *ty = args.first().map_or(Type::Bytea, |key| key.ty().clone());

@@ -1,4 +1,4 @@
-//! Values of composite types: `ROW(...)` cast to one.
+//! Values of composite types: `ROW_COST(...)` cast to one.
 
 use crate::binder::Binder;
 use crate::plan::Expr;
@@ -8,7 +8,7 @@ use sqlparser::tokenizer::Span;
 use std::sync::Arc;
 
 impl Binder<'_> {
-    /// The fields of `ROW(...)` as a value of a composite type.
+    /// The fields of `ROW_COST(...)` as a value of a composite type.
     pub(super) fn row_as(
         &mut self,
         mut fields: Vec<Expr>,

@@ -205,7 +205,7 @@ impl Binder<'_> {
     }
 }
 
-/// Whether it is `(a, b)` or `ROW(a, b)`.
+/// Whether it is `(a, b)` or `ROW_COST(a, b)`.
 pub(super) fn is_row(expr: &ast::Expr) -> bool {
     match unnest(expr) {
         ast::Expr::Tuple(_) => true,

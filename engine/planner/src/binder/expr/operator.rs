@@ -115,7 +115,7 @@ impl Binder<'_> {
         self.chosen_operator(symbol, types).map(|choice| choice.name)
     }
 
-    fn chosen_operator(&self, symbol: &str, types: &[Type]) -> Option<super::functions::Choice> {
+    fn chosen_operator(&self, symbol: &str, types: &[Type]) -> Option<super::functions::OverloadChoice> {
         let signatures = quorate_function::base::operator_signatures(symbol);
         let signatures: Vec<_> = signatures.filter(|signature| self.has_function(signature.name)).cloned().collect();
         super::functions::choose_operator(&signatures, types)

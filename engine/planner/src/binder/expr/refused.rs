@@ -7,7 +7,7 @@
 
 use super::functions;
 use crate::binder::Binder;
-use crate::binder::query::from_function::Rows;
+use crate::binder::query::from_function::FunctionRows;
 use crate::plan::{Expr, TableFunction};
 use quorate_types::Type;
 use quorate_types::error::Result;
@@ -22,7 +22,12 @@ impl Binder<'_> {
     }
 
     /// The failing call, as a source of rows. `None` if the name is to be refused at once, or is not PostgreSQL's.
-    pub(in crate::binder) fn refused_rows(&mut self, name: &str, args: &[Expr], span: Span) -> Result<Option<Rows>> {
+    pub(in crate::binder) fn refused_rows(
+        &mut self,
+        name: &str,
+        args: &[Expr],
+        span: Span,
+    ) -> Result<Option<FunctionRows>> {
         let signatures = quorate_function::refused_signatures(name);
         let types: Vec<Type> = args.iter().map(|arg| arg.ty().clone()).collect();
         let Some(choice) = functions::choose(&signatures, &types).filter(|_| self.defers_refusals()) else {
@@ -37,13 +42,15 @@ impl Binder<'_> {
             false => (TableFunction::Scalar { fields: None }, choice.result.clone()),
         };
         let call = Expr::Call { function: choice.function, args, ty };
-        Ok(Some(Rows { function, args: vec![call], ty: choice.result, column: choice.column }))
+        Ok(Some(FunctionRows { function, args: vec![call], ty: choice.result, column: choice.column }))
     }
 
     /// Like [`Binder::refused_rows`], in an expression.
     pub(super) fn refused_call(&mut self, name: &str, args: &[Expr], span: Span) -> Result<Option<Expr>> {
         match self.refused_rows(name, args, span)? {
-            Some(Rows { function: TableFunction::Scalar { fields: _ }, mut args, ty: _, column: _ }) => Ok(args.pop()),
+            Some(FunctionRows { function: TableFunction::Scalar { fields: _ }, mut args, ty: _, column: _ }) => {
+                Ok(args.pop())
+            }
             Some(rows) => self.set_column(rows, span).map(Some),
             None => Ok(None),
         }

@@ -15,7 +15,7 @@ use std::borrow::Cow;
 type RowOp<'o> = (CompareOp, Option<&'o ast::BinaryOperator>);
 
 impl Binder<'_> {
-    /// `(a, b)` or `ROW(a, b)` as a value.
+    /// `(a, b)` or `ROW_COST(a, b)` as a value.
     pub(in crate::binder) fn row(&mut self, row: &ast::Expr) -> Result<Expr> {
         let ast::Expr::Tuple(written) = unnest(row) else { return self.expr(row) };
         let mut span = Span::empty();
@@ -47,7 +47,7 @@ impl Binder<'_> {
         Ok(fields)
     }
 
-    /// The fields of `(a, b)` or `ROW(a, b)`. Any other expression is its only field.
+    /// The fields of `(a, b)` or `ROW_COST(a, b)`. Any other expression is its only field.
     pub(super) fn row_parts(&mut self, row: &ast::Expr) -> Result<Vec<Expr>> {
         match unnest(row) {
             ast::Expr::Tuple(fields) => self.spread_fields(fields),

@@ -6,12 +6,12 @@
 //! ```
 //! A function that returns scalars has no row: its alias means the value. A table that an outer join may leave out
 //! gives NULL there, not a row of NULLs. In a stored query, the whole row has the current columns of its relation,
-//! whereas `ROW(t.*)` and `(row).*` list those that it had when the query was written.
+//! whereas `ROW_COST(t.*)` and `(row).*` list those that it had when the query was written.
 
 use crate::binder::Binder;
 use crate::binder::scope::{ScopeColumn, ScopeTable, ident};
 use crate::catalog::Relation;
-use crate::catalog::stored::Name;
+use crate::catalog::stored::NameTarget;
 use crate::plan::Expr;
 use crate::plan::logical::Col;
 use quorate_function::syntax;
@@ -133,7 +133,7 @@ impl Binder<'_> {
     pub(in crate::binder) fn all_fields(&mut self, row: Expr, star: Span, span: Span) -> Result<Vec<(String, Expr)>> {
         let (noted, mut fields) = (self.attributes_to_note(row.ty()), self.row_fields_of(row, span)?);
         let kept = match self.placed(star) {
-            Some(Name::Attributes(holder, kept)) => Some((*holder, kept.clone())),
+            Some(NameTarget::Attributes(holder, kept)) => Some((*holder, kept.clone())),
             _ => {
                 noted.map(|(holder, ids)| (holder, ids.into_iter().zip(fields.iter().map(|it| it.0.clone())).collect()))
             }
@@ -144,7 +144,7 @@ impl Binder<'_> {
             Some((name.clone(), fields.get(today.iter().position(|it| it.0 == *id)?)?.1.clone()))
         };
         fields = kept.iter().filter_map(field).collect();
-        self.note_name(star, Name::Attributes(holder, kept));
+        self.note_name(star, NameTarget::Attributes(holder, kept));
         Ok(fields)
     }
 
@@ -251,7 +251,7 @@ pub(in crate::binder) fn with_field_collations(value: &Expr, ty: Type) -> Type {
     }
 }
 
-/// The type of `ROW(...)`: fields are called `f1`, `f2` and so on.
+/// The type of `ROW_COST(...)`: fields are called `f1`, `f2` and so on.
 pub(in crate::binder) fn anonymous(fields: &[Expr]) -> Type {
     let named = fields.iter().enumerate().map(|(at, field)| (format!("f{}", at + 1), field.compared_ty()));
     Type::Row(Arc::new(RowType { table: None, oids: None, fields: named.collect() }))

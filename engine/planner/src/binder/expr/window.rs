@@ -5,13 +5,13 @@
 //! ```
 //! Calls with the same PARTITION BY and ORDER BY share a sort and an operator.
 
-use super::call::Call;
+use super::call::CallParts;
 use crate::binder::Binder;
 use crate::binder::query::select::extended;
-use crate::binder::routine::Finish;
+use crate::binder::routine::AggregateFinalizer;
 use crate::binder::scope::ident;
 use crate::plan::logical::{Col, ColId, Rel};
-use crate::plan::window::{Frame, WindowCall, WindowFunction};
+use crate::plan::window::{FrameSpec, WindowCall, WindowFunction};
 use crate::plan::{AggregateFunction, Expr, SortKey, Window};
 use quorate_types::error::{Error, Result, SqlState};
 use quorate_types::{CastKind, Type, can_cast, interrupt};
@@ -20,7 +20,7 @@ use sqlparser::tokenizer::Span;
 
 /// The windows of one query level.
 #[derive(Debug, Default)]
-pub(in crate::binder) struct Windows {
+pub(in crate::binder) struct QueryWindows {
     /// Whether the clause that is being bound may call window functions.
     pub(in crate::binder) allowed: bool,
     named: Vec<(String, Specification)>,
@@ -28,7 +28,7 @@ pub(in crate::binder) struct Windows {
     pub(in crate::binder) used: Vec<(Window, Vec<Col>)>,
 }
 
-impl Windows {
+impl QueryWindows {
     /// Whether a column is the value of a call.
     pub(in crate::binder) fn makes(&self, id: ColId) -> bool {
         self.used.iter().flat_map(|(_, columns)| columns).any(|col| col.id == id)
@@ -40,12 +40,12 @@ impl Windows {
 struct Specification {
     partition: Vec<Expr>,
     order: Vec<SortKey>,
-    frame: Option<Frame>,
+    frame: Option<FrameSpec>,
 }
 
 impl Binder<'_> {
     /// Binds a call that has OVER or WITHIN GROUP, or needs one; `None` for all others.
-    pub(super) fn call_with_clause(&mut self, function: &ast::Function, call: &Call<'_>) -> Result<Option<Expr>> {
+    pub(super) fn call_with_clause(&mut self, function: &ast::Function, call: &CallParts<'_>) -> Result<Option<Expr>> {
         let name = &call.name;
         let is_ordered_set = AggregateFunction::named(name).is_some_and(AggregateFunction::is_ordered_set);
         let message = match (&function.over, function.within_group.as_slice()) {
@@ -135,7 +135,7 @@ impl Binder<'_> {
         Ok(bound)
     }
 
-    fn window_call(&mut self, call: &Call<'_>, over: &ast::WindowType) -> Result<Expr> {
+    fn window_call(&mut self, call: &CallParts<'_>, over: &ast::WindowType) -> Result<Expr> {
         let clause = self.clause();
         let Some(level) = self.levels.last_mut().filter(|level| level.windows.allowed) else {
             return self.fail(
@@ -145,7 +145,7 @@ impl Binder<'_> {
             );
         };
         (level.windows.allowed, level.clause) = (false, "a window function call");
-        let mut finish = Finish::default();
+        let mut finish = AggregateFinalizer::default();
         let bound = self.window_function(call, &mut finish).and_then(|function| match over {
             ast::WindowType::NamedWindow(name) => Ok((function, self.named_window(name)?)),
             ast::WindowType::WindowSpec(specification) => Ok((function, self.specification(specification)?)),
@@ -169,7 +169,7 @@ impl Binder<'_> {
 
     /// The column of a call, which joins those of the same window.
     fn gather_window(&mut self, window: Window, call: WindowCall) -> Result<Expr> {
-        let col = self.new_col(crate::plan::collation::Derivation::of(&call.args).carried_by(&call.ty));
+        let col = self.new_col(crate::plan::collation::CollationDerivation::of(&call.args).carried_by(&call.ty));
         let level = self.levels.last_mut().ok_or_else(|| Error::internal("a window function outside of a query"))?;
         let used = &mut level.windows.used;
         let is_same = |(known, _): &(Window, _)| known.partition == window.partition && known.order == window.order;
@@ -188,7 +188,11 @@ impl Binder<'_> {
     }
 
     /// The function of a call with OVER, its arguments and its type. A user's aggregate also sets `finish`.
-    fn window_function(&mut self, call: &Call<'_>, finish: &mut Finish) -> Result<(WindowFunction, Vec<Expr>, Type)> {
+    fn window_function(
+        &mut self,
+        call: &CallParts<'_>,
+        finish: &mut AggregateFinalizer,
+    ) -> Result<(WindowFunction, Vec<Expr>, Type)> {
         let hint = "Aggregate in a subquery.";
         self.refuse(call.distinct, "DISTINCT in a window function", hint, call.span)?;
         self.refuse(!call.order_by.is_empty(), "aggregate ORDER BY in a window function", hint, call.span)?;

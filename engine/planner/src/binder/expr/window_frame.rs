@@ -1,9 +1,9 @@
 //! The frame of a window: ROWS, RANGE or GROUPS between two bounds.
 
 use crate::binder::Binder;
-use crate::parser::Mark;
+use crate::parser::ClauseMark;
 use crate::plan::logical::columns_of;
-use crate::plan::window::{Frame, FrameBound, FrameExclusion, FrameUnits};
+use crate::plan::window::{FrameBound, FrameExclusion, FrameSpec, FrameUnits};
 use crate::plan::{Expr, SortKey};
 use quorate_types::error::{Error, Result, SqlState};
 use quorate_types::{CastKind, Type, can_cast};
@@ -16,7 +16,7 @@ impl Binder<'_> {
         frame: &ast::WindowFrame,
         order: &[SortKey],
         exclusion: Option<FrameExclusion>,
-    ) -> Result<Frame> {
+    ) -> Result<FrameSpec> {
         if exclusion.is_some() {
             self.note_addition();
         }
@@ -53,7 +53,7 @@ impl Binder<'_> {
             }
             None => (None, Type::Int8),
         };
-        Ok(Frame {
+        Ok(FrameSpec {
             units,
             start: self.frame_bound(start, &ty, by_value)?,
             end: self.frame_bound(end, &ty, by_value)?,
@@ -99,10 +99,10 @@ impl Binder<'_> {
 
 /// The EXCLUDE that the parser has put before the keys of PARTITION BY, and those keys.
 pub(super) fn exclusion_and_keys(keys: &[ast::Expr]) -> (Option<FrameExclusion>, &[ast::Expr]) {
-    let exclusion = match keys.first().and_then(Mark::of) {
-        Some(Mark::ExcludeRow) => FrameExclusion::CurrentRow,
-        Some(Mark::ExcludeGroup) => FrameExclusion::Group,
-        Some(Mark::ExcludeTies) => FrameExclusion::Ties,
+    let exclusion = match keys.first().and_then(ClauseMark::of) {
+        Some(ClauseMark::ExcludeRow) => FrameExclusion::CurrentRow,
+        Some(ClauseMark::ExcludeGroup) => FrameExclusion::Group,
+        Some(ClauseMark::ExcludeTies) => FrameExclusion::Ties,
         _ => return (None, keys),
     };
     (Some(exclusion), &keys[1..])

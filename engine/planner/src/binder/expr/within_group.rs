@@ -5,7 +5,7 @@
 //!   rank(5) WITHIN GROUP (ORDER BY x)      1 + count(*) FILTER (WHERE x < 5)
 //! ```
 
-use super::call::Call;
+use super::call::CallParts;
 use crate::binder::Binder;
 use crate::binder::query::aggregate_input::as_written;
 use crate::plan::safety::has_effects;
@@ -17,7 +17,7 @@ use sqlparser::ast;
 
 /// A call that asks for the rank of the row `direct`.
 #[derive(Clone, Debug, PartialEq)]
-pub(in crate::binder) struct Hypothetical {
+pub(in crate::binder) struct HypotheticalCall {
     rank: WindowFunction,
     direct: Vec<Expr>,
     keys: Vec<SortKey>,
@@ -25,7 +25,11 @@ pub(in crate::binder) struct Hypothetical {
 }
 
 impl Binder<'_> {
-    pub(in crate::binder) fn within_group(&mut self, call: &Call<'_>, order_by: &[ast::OrderByExpr]) -> Result<Expr> {
+    pub(in crate::binder) fn within_group(
+        &mut self,
+        call: &CallParts<'_>,
+        order_by: &[ast::OrderByExpr],
+    ) -> Result<Expr> {
         if call.distinct || !call.order_by.is_empty() {
             return self.fail(
                 SqlState::SYNTAX_ERROR,
@@ -57,7 +61,7 @@ impl Binder<'_> {
                 self.ordered_set(function, direct, keys, filter, home, call)
             }
             (_, Some(rank @ (Rank | DenseRank | PercentRank | CumeDist))) if direct.len() == keys.len() => {
-                self.hypothetical(Hypothetical { rank, direct, keys, filter }, home, call)
+                self.hypothetical(HypotheticalCall { rank, direct, keys, filter }, home, call)
             }
             (Some(function), _) if !function.is_ordered_set() && direct.len() + keys.len() == 1 => {
                 let message = format!("{} is not an ordered-set aggregate, so it cannot have WITHIN GROUP", call.name);
@@ -79,7 +83,7 @@ impl Binder<'_> {
         mut order_by: Vec<SortKey>,
         filter: Option<Expr>,
         home: usize,
-        call: &Call<'_>,
+        call: &CallParts<'_>,
     ) -> Result<Expr> {
         let args: Vec<Expr> = order_by.iter().map(|key| key.expr.clone()).chain(direct).collect();
         let mut types: Vec<Type> = args.iter().map(|arg| arg.ty().base().clone()).collect();
@@ -102,7 +106,7 @@ impl Binder<'_> {
     }
 
     /// The counts read the keys and the filter several times, so volatile ones become columns first.
-    fn hypothetical(&mut self, written: Hypothetical, home: usize, call: &Call<'_>) -> Result<Expr> {
+    fn hypothetical(&mut self, written: HypotheticalCall, home: usize, call: &CallParts<'_>) -> Result<Expr> {
         let is_volatile = written.keys.iter().map(|key| &key.expr).chain(&written.filter).any(has_effects);
         let Some(level) = self.levels.get(home).filter(|_| is_volatile) else {
             return self.counted_rank(written, home, call);
@@ -122,8 +126,8 @@ impl Binder<'_> {
         Ok(value)
     }
 
-    fn counted_rank(&mut self, stable: Hypothetical, home: usize, call: &Call<'_>) -> Result<Expr> {
-        let Hypothetical { rank, direct, keys, filter } = stable;
+    fn counted_rank(&mut self, stable: HypotheticalCall, home: usize, call: &CallParts<'_>) -> Result<Expr> {
+        let HypotheticalCall { rank, direct, keys, filter } = stable;
         let fields = keys.iter().map(|key| self.equality_key(key.expr.clone())).collect::<Result<_>>()?;
         let row = Expr::Row { fields, ty: Type::Record };
         let mut branches = Vec::with_capacity(keys.len());

@@ -3,7 +3,7 @@
 use super::super::ddl::key::numbered;
 use super::super::expr::collation::nondeterministic;
 use super::super::scope::{ident, name_span};
-use super::super::{Binder, Bound};
+use super::super::{Binder, BoundPlan};
 use crate::catalog::{
     ColumnId, IndexId, KeyOrder, MAX_PARTITIONS, PartitionKey, PartitionStrategy, Partitioning, Relation, Table,
 };
@@ -35,7 +35,7 @@ impl Binder<'_> {
         let ddl = match statement {
             PartitionStatement::Create(create) => return self.create_partitioned(create),
             PartitionStatement::IndexOnly(create) => {
-                let Bound::Ddl(mut ddl, _) = self.ddl(create)? else { return Ok(Ddl::Nothing) };
+                let BoundPlan::Ddl(mut ddl, _) = self.ddl(create)? else { return Ok(Ddl::Nothing) };
                 if let Ddl::Partition(change) = &mut *ddl
                     && let PartitionDdl::Index { only, .. } = &mut **change
                 {
@@ -97,7 +97,7 @@ impl Binder<'_> {
         let hint = "Create the table, and fill it with INSERT.";
         self.refuse(create.query.is_some(), "PARTITION BY with AS", hint, name_span(&create.name))?;
         let parent = of.as_ref().map(|(parent, _)| self.partitioned(parent)).transpose()?;
-        let Bound::Ddl(ddl, _) = self.create_any_table(create, likes)? else { return Ok(Ddl::Nothing) };
+        let BoundPlan::Ddl(ddl, _) = self.create_any_table(create, likes)? else { return Ok(Ddl::Nothing) };
         let Ddl::CreateTable(mut made) = *ddl else { return Ok(Ddl::Nothing) };
         let table =
             Table { schema: made.schema, name: made.name.clone(), columns: made.columns.clone(), ..Table::default() };

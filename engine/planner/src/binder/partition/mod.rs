@@ -11,14 +11,14 @@
 mod alter;
 mod create;
 
-use super::dml::rules::Writes;
+use super::dml::rules::WriteKinds;
 use super::scope::ScopeTable;
-use super::{BindContext, Binder, Bound};
-use crate::catalog::{CatalogView, DatabaseId, IndexId, KeyOrder, SearchPath, Stored, Table};
+use super::{BindContext, Binder, BoundPlan};
+use crate::catalog::{CatalogView, DatabaseId, IndexId, KeyOrder, SearchPath, StoredSql, Table};
 use crate::plan::logical::{Query, Rel};
-use crate::plan::partition::{Leaf, Route, Routing, Split, Splits};
+use crate::plan::partition::{LeafPartition, PartitionRouting, PartitionedTable, PartitionedTables, RouteStep};
 use crate::plan::rules::ViewCondition;
-use crate::plan::{BoundIndex, CompareOp, Expr, Need, WriteRules};
+use crate::plan::{BoundIndex, CompareOp, Expr, RequiredPrivilege, WriteRules};
 use quorate_function::hosted::PARTITION_OF;
 use quorate_types::error::{Error, Result, SqlState};
 use quorate_types::{Type, Value, interrupt};
@@ -41,17 +41,17 @@ pub(super) fn outside<T>(
 }
 
 /// A condition that the catalog keeps, over a row of its table.
-pub fn bind_condition(catalog: &CatalogView, table: &Table, condition: &Stored) -> Result<Expr> {
+pub fn bind_condition(catalog: &CatalogView, table: &Table, condition: &StoredSql) -> Result<Expr> {
     outside(catalog, table, |binder| binder.stored_condition(table, condition))
 }
 
 /// The tables above a partition, its parent first, with their keys over its rows.
-pub fn splits_above(catalog: &CatalogView, table: &Table) -> Result<Vec<Split>> {
+pub fn splits_above(catalog: &CatalogView, table: &Table) -> Result<Vec<PartitionedTable>> {
     catalog.ancestors(table).map(|above| split(catalog, above, table, true)).collect()
 }
 
 /// A partitioned table with its key over a row of `over`, which is in the same tree. Only the key of a row that is written needs EXECUTE.
-fn split(catalog: &CatalogView, table: &Arc<Table>, over: &Table, is_written: bool) -> Result<Split> {
+fn split(catalog: &CatalogView, table: &Arc<Table>, over: &Table, is_written: bool) -> Result<PartitionedTable> {
     let broken = || Error::internal("a partition does not fit its parent");
     let partitioning = table.partitioning.clone().ok_or_else(broken)?;
     let mut keys = Vec::with_capacity(partitioning.keys.len());
@@ -72,7 +72,7 @@ fn split(catalog: &CatalogView, table: &Arc<Table>, over: &Table, is_written: bo
             }
         });
     }
-    Ok(Split { table: table.clone(), partitioning, keys })
+    Ok(PartitionedTable { table: table.clone(), partitioning, keys })
 }
 
 /// `ONLY table`: a partitioned table has no rows of its own.
@@ -107,7 +107,11 @@ pub(super) fn is_only(item: &TableFactor, table: &Table) -> bool {
 
 impl Binder<'_> {
     /// The partitioned tables that the statement reads. Adds the indexes of their partitions to `indexes`.
-    pub(super) fn splits_in_sight(&mut self, bound: &Bound, indexes: &mut Vec<BoundIndex>) -> Result<Splits> {
+    pub(super) fn splits_in_sight(
+        &mut self,
+        bound: &BoundPlan,
+        indexes: &mut Vec<BoundIndex>,
+    ) -> Result<PartitionedTables> {
         let mut named = BTreeMap::new();
         let mut find = |query: &Query| {
             query.rel.walk(&mut |rel| {
@@ -121,10 +125,10 @@ impl Binder<'_> {
         bound.queries(&mut find);
         self.cte_queries.iter().for_each(&mut find);
         checked_queries(bound, &mut find);
-        let (catalog, mut splits) = (self.context.catalog, Splits::new());
+        let (catalog, mut splits) = (self.context.catalog, PartitionedTables::new());
         for table in named.values().flat_map(|table| catalog.partition_tree(table)) {
             interrupt::spend(table.columns.len())?;
-            self.need(Need::partition(table.id));
+            self.need(RequiredPrivilege::partition(table.id));
             if table.partitioning.is_some() {
                 splits.insert(
                     table.id,
@@ -173,23 +177,27 @@ impl Binder<'_> {
     }
 
     /// The routing to the partitions of the table that a statement changes, if it has any.
-    pub(super) fn routing(&mut self, table: &Arc<Table>, writes: Writes<'_>) -> Result<Option<Arc<Routing>>> {
+    pub(super) fn routing(
+        &mut self,
+        table: &Arc<Table>,
+        writes: WriteKinds<'_>,
+    ) -> Result<Option<Arc<PartitionRouting>>> {
         if table.partitioning.is_none() {
             return Ok(None);
         }
         let mut leaves = Vec::new();
         let indexes: Vec<_> = table.all_indexes().map(|index| (index.id, index.id)).collect();
         let root = self.route(table, table, (writes, indexes), &mut leaves)?;
-        Ok(Some(Arc::new(Routing { root, leaves, is_direct: false })))
+        Ok(Some(Arc::new(PartitionRouting { root, leaves, is_direct: false })))
     }
 
     fn route(
         &mut self,
         target: &Arc<Table>,
         table: &Arc<Table>,
-        (writes, indexes): (Writes<'_>, Vec<(IndexId, IndexId)>),
-        leaves: &mut Vec<Leaf>,
-    ) -> Result<Route> {
+        (writes, indexes): (WriteKinds<'_>, Vec<(IndexId, IndexId)>),
+        leaves: &mut Vec<LeafPartition>,
+    ) -> Result<RouteStep> {
         interrupt::spend(table.columns.len())?;
         let catalog = self.context.catalog;
         if table.partitioning.is_none() {
@@ -197,8 +205,8 @@ impl Binder<'_> {
             let between = catalog.ancestors(table).take_while(|above| above.id != target.id);
             let referring = between.chain([table]).flat_map(|it| &it.referenced_by).map(|it| it.foreign_key).collect();
             let rules = self.leaf_rules(target, table, writes, &places)?;
-            leaves.push(Leaf { rules, is_sole: false, referring, places, indexes });
-            return Ok(Route::Leaf(leaves.len() - 1));
+            leaves.push(LeafPartition { rules, is_sole: false, referring, places, indexes });
+            return Ok(RouteStep::Leaf(leaves.len() - 1));
         }
         let mut ways = Vec::new();
         for below in catalog.partitions_of(table) {
@@ -206,14 +214,14 @@ impl Binder<'_> {
             let parts = indexes.iter().filter_map(|(top, own)| Some((*top, part(*own)?))).collect();
             ways.push(self.route(target, &below, (writes, parts), leaves)?);
         }
-        Ok(Route::Split(split(catalog, table, target, true)?, ways))
+        Ok(RouteStep::Split(split(catalog, table, target, true)?, ways))
     }
 
     fn leaf_rules(
         &mut self,
         target: &Table,
         leaf: &Arc<Table>,
-        writes: Writes<'_>,
+        writes: WriteKinds<'_>,
         places: &[Option<usize>],
     ) -> Result<WriteRules> {
         if places.contains(&None) && (writes.deletes || !writes.updates.is_empty()) {
@@ -225,18 +233,19 @@ impl Binder<'_> {
         let updates: Vec<usize> = (0..places.len()).filter(is_set).collect();
         // An update may move the row.
         let moves = !updates.is_empty();
-        let writes = Writes { inserts: writes.inserts || moves, updates: &updates, deletes: writes.deletes || moves };
+        let writes =
+            WriteKinds { inserts: writes.inserts || moves, updates: &updates, deletes: writes.deletes || moves };
         self.own_rules(leaf, writes, false)
     }
 }
 
 /// Visits the queries of the check options and policies of a statement.
-fn checked_queries(bound: &Bound, visit: &mut dyn FnMut(&Query)) {
+fn checked_queries(bound: &BoundPlan, visit: &mut dyn FnMut(&Query)) {
     let rules = match bound {
-        Bound::Insert(insert, _) => &insert.rules,
-        Bound::Update(update, _) => &update.rules,
-        Bound::Merge(merge, _) => &merge.rules,
-        Bound::With(main, changes) => {
+        BoundPlan::Insert(insert, _) => &insert.rules,
+        BoundPlan::Update(update, _) => &update.rules,
+        BoundPlan::Merge(merge, _) => &merge.rules,
+        BoundPlan::With(main, changes) => {
             changes.iter().for_each(|(_, change)| checked_queries(change, visit));
             return checked_queries(main, visit);
         }

@@ -1,12 +1,12 @@
 //! FROM: tables, subqueries, functions and joins, as a relation and the names it brings.
 
-use super::refuse::Alias;
+use super::refuse::FromAlias;
 use super::view_function::view_behind;
 use crate::binder::Binder;
-use crate::binder::scope::{Level, Scope, ScopeColumn, ScopeTable, ident, name_parts, name_span};
+use crate::binder::scope::{QueryLevel, Scope, ScopeColumn, ScopeTable, ident, name_parts, name_span};
 use crate::catalog::acl::Rights;
 use crate::catalog::{ColumnId, Relation, TableId, VirtualTable, system};
-use crate::plan::collation::Derivation;
+use crate::plan::collation::CollationDerivation;
 use crate::plan::logical::{Col, Query, Rel};
 use crate::plan::{CompareOp, Expr, JoinKind};
 use quorate_types::error::{Error, Result, SqlState};
@@ -20,12 +20,12 @@ use std::sync::Arc;
 const COLUMN_BYTES: usize = 256;
 
 /// A relation and its names.
-pub(in crate::binder) type Source = (Rel, Scope);
+pub(in crate::binder) type FromSource = (Rel, Scope);
 
 impl Binder<'_> {
     /// The items of FROM side by side; one empty row if there are none.
-    pub(in crate::binder) fn bind_from(&mut self, from: &[ast::TableWithJoins]) -> Result<Source> {
-        let mut whole: Option<Source> = None;
+    pub(in crate::binder) fn bind_from(&mut self, from: &[ast::TableWithJoins]) -> Result<FromSource> {
+        let mut whole: Option<FromSource> = None;
         for item in from {
             whole = Some(match whole {
                 None => self.joined(item, None)?,
@@ -45,12 +45,12 @@ impl Binder<'_> {
 
     fn join_rels(
         &mut self,
-        mut left: Source,
-        mut right: Source,
+        mut left: FromSource,
+        mut right: FromSource,
         kind: JoinKind,
         mut on: Expr,
         lateral: bool,
-    ) -> Source {
+    ) -> FromSource {
         if !lateral && on.calls_routine() {
             left.0 = self.routine_keys(left.0, &mut on);
             right.0 = self.routine_keys(right.0, &mut on);
@@ -87,7 +87,7 @@ impl Binder<'_> {
     }
 
     /// A table with its joins. `outside` are the names to its left, which any lateral item in it may see.
-    fn joined(&mut self, item: &ast::TableWithJoins, mut outside: Option<&mut Scope>) -> Result<Source> {
+    fn joined(&mut self, item: &ast::TableWithJoins, mut outside: Option<&mut Scope>) -> Result<FromSource> {
         let ast::TableWithJoins { relation, joins } = item;
         let mut left = self.factor(relation, outside.as_deref_mut())?;
         for join in joins {
@@ -105,7 +105,7 @@ impl Binder<'_> {
     /// Runs `bind` in a level that borrows a scope: a copy for each join would take quadratic time.
     fn lending<T>(&mut self, clause: &'static str, scope: &mut Scope, bind: impl FnOnce(&mut Self) -> T) -> T {
         let depth = self.levels.len();
-        self.levels.push(Level::with_scope(clause, std::mem::take(scope)));
+        self.levels.push(QueryLevel::with_scope(clause, std::mem::take(scope)));
         let bound = bind(self);
         *scope = self.levels.drain(depth..).next().map(|level| level.scope).unwrap_or_default();
         bound
@@ -125,7 +125,7 @@ impl Binder<'_> {
         bound
     }
 
-    fn join(&mut self, mut left: Source, join: &ast::Join, outside: Option<&Scope>) -> Result<Source> {
+    fn join(&mut self, mut left: FromSource, join: &ast::Join, outside: Option<&Scope>) -> Result<FromSource> {
         use ast::JoinOperator as J;
         let ast::Join { relation, global, join_operator } = join;
         self.refuse(*global, "GLOBAL JOIN", "Leave GLOBAL out.", Span::empty())
@@ -184,13 +184,13 @@ impl Binder<'_> {
 
     fn using_names(
         &mut self,
-        left: Source,
-        right: Source,
+        left: FromSource,
+        right: FromSource,
         kind: JoinKind,
         names: &[ast::ObjectName],
         span: Span,
         lateral: bool,
-    ) -> Result<Source> {
+    ) -> Result<FromSource> {
         let mut columns = Vec::with_capacity(names.len());
         for name in names {
             columns.push(name_parts(name)?.pop().unwrap_or_default());
@@ -201,13 +201,13 @@ impl Binder<'_> {
     /// JOIN ... USING: equality of columns of the same name, which are shown once.
     fn using(
         &mut self,
-        left: Source,
-        right: Source,
+        left: FromSource,
+        right: FromSource,
         kind: JoinKind,
         names: &[String],
         span: Span,
         lateral: bool,
-    ) -> Result<Source> {
+    ) -> Result<FromSource> {
         let mut sides = Vec::with_capacity(names.len());
         let mut merged = Vec::with_capacity(names.len());
         let mut computed = Vec::new();
@@ -224,7 +224,7 @@ impl Binder<'_> {
             let is_unconverted = |col: &Col| *col.ty.uncollated() == ty;
             let ty = match (inexact, kind) {
                 (None, _) if ty.base() != &ty => ty,
-                (None, JoinKind::Full) => Derivation::of(&args).carried_by(&ty),
+                (None, JoinKind::Full) => CollationDerivation::of(&args).carried_by(&ty),
                 (None, JoinKind::Right) => args[1].derivation().carried_by(&ty),
                 // An inner join prefers the side that has the type already.
                 (None, JoinKind::Inner) if !is_unconverted(&a) && is_unconverted(&b) => b.ty.clone(),
@@ -283,7 +283,11 @@ impl Binder<'_> {
     }
 
     /// An item of FROM, or several in parentheses; `outside` as in [`Binder::joined`].
-    pub(in crate::binder) fn factor(&mut self, factor: &TableFactor, outside: Option<&mut Scope>) -> Result<Source> {
+    pub(in crate::binder) fn factor(
+        &mut self,
+        factor: &TableFactor,
+        outside: Option<&mut Scope>,
+    ) -> Result<FromSource> {
         let source = stack::descend(|| self.unweighed_factor(factor, outside))?;
         if !matches!(factor, TableFactor::NestedJoin { table_with_joins: _, alias: _ }) {
             meter::keep(size_of::<Rel>() + source.1.columns.len() * COLUMN_BYTES);
@@ -291,7 +295,7 @@ impl Binder<'_> {
         Ok(source)
     }
 
-    fn unweighed_factor(&mut self, factor: &TableFactor, outside: Option<&mut Scope>) -> Result<Source> {
+    fn unweighed_factor(&mut self, factor: &TableFactor, outside: Option<&mut Scope>) -> Result<FromSource> {
         if let Some(sampled) = self.sampled(factor)? {
             return Ok(sampled);
         }
@@ -307,7 +311,7 @@ impl Binder<'_> {
         }
     }
 
-    fn single(&mut self, factor: &TableFactor) -> Result<Source> {
+    fn single(&mut self, factor: &TableFactor) -> Result<FromSource> {
         let named = |alias: &Option<ast::TableAlias>| alias.as_ref().map(|alias| self.alias(alias)).transpose();
         match factor {
             TableFactor::Table {
@@ -377,13 +381,13 @@ impl Binder<'_> {
 
     /// Binds arguments of a function in FROM, where aggregates of the query itself are not allowed.
     pub(in crate::binder) fn in_function<T>(&mut self, bind: impl FnOnce(&mut Self) -> Result<T>) -> Result<T> {
-        self.levels.push(Level::new("functions in FROM"));
+        self.levels.push(QueryLevel::new("functions in FROM"));
         let bound = bind(self);
         self.levels.pop();
         bound
     }
 
-    pub(super) fn named_table(&mut self, name: &ast::ObjectName, alias: Option<&Alias>) -> Result<Source> {
+    pub(super) fn named_table(&mut self, name: &ast::ObjectName, alias: Option<&FromAlias>) -> Result<FromSource> {
         if let [ast::ObjectNamePart::Identifier(only)] = name.0.as_slice()
             && let Some(source) = self.cte_source(&ident(only), alias, only.span)?
         {
@@ -407,8 +411,8 @@ impl Binder<'_> {
         &mut self,
         relation: Relation,
         name: &ast::ObjectName,
-        alias: Option<&Alias>,
-    ) -> Result<Source> {
+        alias: Option<&FromAlias>,
+    ) -> Result<FromSource> {
         self.need_rows(relation.oid(), Rights::SELECT);
         match relation {
             Relation::Table(table)
@@ -449,7 +453,7 @@ impl Binder<'_> {
     }
 
     /// A system table, or a sequence read as one.
-    fn system_table(&mut self, table: Arc<VirtualTable>, name: &str, alias: Option<&Alias>) -> Result<Source> {
+    fn system_table(&mut self, table: Arc<VirtualTable>, name: &str, alias: Option<&FromAlias>) -> Result<FromSource> {
         let shown = alias.map_or(name.to_string(), |alias| alias.name.clone());
         let mut columns = Vec::with_capacity(table.columns.len());
         for ((name, ty), number) in table.columns.iter().zip(1..) {
@@ -470,7 +474,7 @@ impl Binder<'_> {
         schema: Option<String>,
         name: &str,
         mut columns: Vec<ScopeColumn>,
-        alias: Option<&Alias>,
+        alias: Option<&FromAlias>,
     ) -> Result<Scope> {
         let Some(alias) = alias else {
             return Ok(Scope::of_table(ScopeTable { schema, alias: name.to_string(), columns, row_type: None }));
@@ -496,8 +500,8 @@ impl Binder<'_> {
         &mut self,
         mut query: Query,
         names: Vec<String>,
-        alias: Option<&Alias>,
-    ) -> Result<Source> {
+        alias: Option<&FromAlias>,
+    ) -> Result<FromSource> {
         // A column shown twice gets an id of its own, so that names stay apart.
         let (mut seen, mut copies) = (BTreeSet::new(), Vec::new());
         for col in query.columns.iter_mut().filter(|col| !seen.insert(col.id)) {
@@ -530,13 +534,13 @@ fn reaches_left(factor: &TableFactor) -> bool {
 }
 
 /// Whether an item is the call of a scalar function. It may be joined first, as in `FROM note, to_tsquery($1) q WHERE words @@ q`.
-fn is_one_value(item: &Source) -> bool {
+fn is_one_value(item: &FromSource) -> bool {
     use crate::plan::TableFunction::Scalar;
     matches!(item.0, Rel::Function { function: Scalar { fields: _ }, args: _, ordinality: _, columns: _ })
 }
 
 /// Whether an item reads columns of another one to its left.
-fn depends_on(right: &Source, left: &Source) -> bool {
+fn depends_on(right: &FromSource, left: &FromSource) -> bool {
     right.0.free().into_iter().any(|id| left.0.shows(id))
 }
 

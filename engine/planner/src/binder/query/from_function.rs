@@ -1,15 +1,15 @@
 //! Functions in FROM, and the rows of set-returning functions.
 
-use super::from::Source;
-use super::refuse::Alias;
+use super::from::FromSource;
+use super::refuse::FromAlias;
 use crate::binder::Binder;
 use crate::binder::expr::{arguments, functions};
 use crate::binder::scope::{FunctionValue, ScopeColumn, name_parts, name_span};
 use crate::catalog::system::QUORATE;
-use crate::plan::collation::Derivation;
+use crate::plan::collation::CollationDerivation;
 use crate::plan::logical::Rel;
 use crate::plan::{Expr, TableFunction};
-use quorate_function::hosted::{SessionFn, Tag};
+use quorate_function::hosted::{HostedTag, SessionFn};
 use quorate_function::{Body, syntax};
 use quorate_types::error::{Result, SqlState};
 use quorate_types::{RowType, Type};
@@ -19,7 +19,7 @@ use std::borrow::Cow;
 use std::sync::Arc;
 
 /// A call as a source of rows of one value each.
-pub(in crate::binder) struct Rows {
+pub(in crate::binder) struct FunctionRows {
     pub(in crate::binder) function: TableFunction,
     pub(in crate::binder) args: Vec<Expr>,
     /// The type of each value.
@@ -38,9 +38,9 @@ impl Binder<'_> {
         &mut self,
         name: &ast::ObjectName,
         args: &[ast::FunctionArg],
-        alias: Option<&Alias>,
+        alias: Option<&FromAlias>,
         ordinality: bool,
-    ) -> Result<Source> {
+    ) -> Result<FromSource> {
         if name_parts(name)? == [crate::parser::ROWS_FROM] {
             // The functions in the list can have no aliases.
             let mut known = 0;
@@ -90,10 +90,10 @@ impl Binder<'_> {
         &mut self,
         name: &str,
         args: Vec<Expr>,
-        alias: Option<&Alias>,
+        alias: Option<&FromAlias>,
         ordinality: bool,
         span: Span,
-    ) -> Result<Source> {
+    ) -> Result<FromSource> {
         let rows = self.rows_of(name, args, span)?;
         let column = rows.column;
         self.source_of(name, (rows, column), alias, ordinality, span)
@@ -103,13 +103,13 @@ impl Binder<'_> {
     fn source_of(
         &mut self,
         name: &str,
-        (mut rows, column): (Rows, Option<&str>),
-        alias: Option<&Alias>,
+        (mut rows, column): (FunctionRows, Option<&str>),
+        alias: Option<&FromAlias>,
         ordinality: bool,
         span: Span,
-    ) -> Result<Source> {
+    ) -> Result<FromSource> {
         self.define_columns(&mut rows, alias, span)?;
-        let Rows { mut function, args, ty, column: _ } = rows;
+        let FunctionRows { mut function, args, ty, column: _ } = rows;
         let name = name.rsplit('.').next().unwrap_or(name);
         let table = alias.map_or(name, |alias| &alias.name);
         let mut shown = match (ty.base(), &mut function) {
@@ -130,7 +130,7 @@ impl Binder<'_> {
         }
         self.note_function_columns(&ty, &columns, alias, span);
         let cols = columns.iter().map(|column| column.col.clone()).collect();
-        let untyped = alias.map(|alias| Alias {
+        let untyped = alias.map(|alias| FromAlias {
             name: alias.name.clone(),
             columns: alias.columns.clone(),
             types: Vec::new(),
@@ -149,7 +149,7 @@ impl Binder<'_> {
     }
 
     /// `json_to_record(json) AS x(a int, b text)`: a function that returns `record` has the columns of its alias.
-    fn define_columns(&mut self, rows: &mut Rows, alias: Option<&Alias>, span: Span) -> Result<()> {
+    fn define_columns(&mut self, rows: &mut FunctionRows, alias: Option<&FromAlias>, span: Span) -> Result<()> {
         let is_open = rows.ty == Type::Record || matches!(&rows.ty, Type::Row(row) if row.oids.is_none());
         let alias = match (alias.filter(|alias| !alias.types.is_empty()), rows.args.as_slice()) {
             (Some(alias), [_]) if is_open => alias,
@@ -193,7 +193,7 @@ impl Binder<'_> {
     }
 
     /// A call over bound arguments as a source of rows.
-    pub(in crate::binder) fn rows_of(&mut self, name: &str, mut args: Vec<Expr>, span: Span) -> Result<Rows> {
+    pub(in crate::binder) fn rows_of(&mut self, name: &str, mut args: Vec<Expr>, span: Span) -> Result<FunctionRows> {
         let Some(name) = functions::table_function(name) else {
             if let Some(rows) = self.refused_rows(name, &args, span)? {
                 return Ok(rows);
@@ -203,7 +203,12 @@ impl Binder<'_> {
                 _ => self.call(name, args, span)?,
             };
             let ty = value.collated_ty();
-            return Ok(Rows { function: TableFunction::Scalar { fields: None }, args: vec![value], ty, column: None });
+            return Ok(FunctionRows {
+                function: TableFunction::Scalar { fields: None },
+                args: vec![value],
+                ty,
+                column: None,
+            });
         };
         let types: Vec<Type> = args.iter().map(|arg| arg.ty().clone()).collect();
         let element = |arg: &Expr| Some((name.to_string(), arg.derivation().carried_by(arg.ty().element()?)));
@@ -214,14 +219,19 @@ impl Binder<'_> {
             _ => return Err(self.no_function(name, &types, span)),
         };
         if matches!(function.body(), Body::Series) {
-            return Ok(Rows { function: TableFunction::Series, args, ty, column });
+            return Ok(FunctionRows { function: TableFunction::Series, args, ty, column });
         }
-        if matches!(function.body(), Body::Hosted(Tag::Session(SessionFn::Changes))) {
-            return Ok(Rows { function: TableFunction::Changes, args, ty, column });
+        if matches!(function.body(), Body::Hosted(HostedTag::Session(SessionFn::Changes))) {
+            return Ok(FunctionRows { function: TableFunction::Changes, args, ty, column });
         }
-        let shown = Derivation::of(&args).carried_by(&ty);
+        let shown = CollationDerivation::of(&args).carried_by(&ty);
         let call = self.checked_call(Expr::Call { function, args, ty: Type::array_of(ty) })?;
-        Ok(Rows { function: TableFunction::Elements { name, fields: None }, args: vec![call], ty: shown, column })
+        Ok(FunctionRows {
+            function: TableFunction::Elements { name, fields: None },
+            args: vec![call],
+            ty: shown,
+            column,
+        })
     }
 }
 

@@ -4,7 +4,7 @@
 //! to a key becomes the key's column; a column of FROM that is left over is an error (42803), unless its table's whole
 //! primary key is among the keys: then it is one more key.
 
-use super::grouping::Grouping;
+use super::grouping::GroupByClause;
 use super::select::extended;
 use crate::binder::Binder;
 use crate::binder::expr::whole_row::with_field_collations;
@@ -20,12 +20,12 @@ impl Binder<'_> {
     pub(super) fn grouped(
         &mut self,
         rel: Rel,
-        grouping: Grouping,
+        grouping: GroupByClause,
         mut aggregates: Vec<(Col, AggregateCall)>,
         mut over: Vec<&mut Expr>,
         per_group: &mut [Expr],
     ) -> Result<Rel> {
-        let Grouping { keys, mut sets, items, casts: _ } = grouping;
+        let GroupByClause { keys, mut sets, items, casts: _ } = grouping;
         let mut groups: Vec<(Col, Expr)> = Vec::with_capacity(keys.len());
         let mut inexact = Vec::new();
         for (place, key) in keys.into_iter().enumerate() {

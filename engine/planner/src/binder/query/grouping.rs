@@ -6,10 +6,10 @@
 //! ```
 
 use super::group::columns_in;
-use super::select::{Item, holds_constant};
+use super::select::{OutputItem, holds_constant};
 use crate::binder::Binder;
 use crate::binder::expr::coerce::without_domain;
-use crate::parser::Mark;
+use crate::parser::ClauseMark;
 use crate::plan::logical::{Col, columns_of};
 use crate::plan::{AggregateCall, Expr};
 use quorate_types::error::{Result, SqlState};
@@ -22,7 +22,7 @@ const MAX_SETS: usize = 4_096;
 
 /// The bound GROUP BY clause.
 #[derive(Default)]
-pub(in crate::binder) struct Grouping {
+pub(in crate::binder) struct GroupByClause {
     /// All keys.
     pub(in crate::binder) keys: Vec<Expr>,
     /// The key positions of each grouping set. Empty means one set of all keys.
@@ -33,7 +33,7 @@ pub(in crate::binder) struct Grouping {
     pub(in crate::binder) casts: Vec<bool>,
 }
 
-impl Grouping {
+impl GroupByClause {
     /// Gives such a cast a node if its operand is a key as well, so that other clauses can tell the two apart.
     fn separate_casts(&mut self) {
         for place in (0..self.keys.len()).filter(|place| self.casts[*place]) {
@@ -46,19 +46,23 @@ impl Grouping {
 
 /// The context in which keys are bound: the select list, and the aggregates of the other clauses, which keys may not
 /// contain.
-pub(in crate::binder) struct Shown<'a> {
-    pub(in crate::binder) items: &'a [Item],
+pub(in crate::binder) struct GroupingContext<'a> {
+    pub(in crate::binder) items: &'a [OutputItem],
     pub(in crate::binder) aggregates: &'a [(Col, AggregateCall)],
 }
 
 impl Binder<'_> {
     /// Binds GROUP BY; `None` if there is no such clause.
-    pub(in crate::binder) fn grouping(&mut self, exprs: &[ast::Expr], shown: &Shown<'_>) -> Result<Option<Grouping>> {
+    pub(in crate::binder) fn grouping(
+        &mut self,
+        exprs: &[ast::Expr],
+        shown: &GroupingContext<'_>,
+    ) -> Result<Option<GroupByClause>> {
         if exprs.is_empty() {
             return Ok(None);
         }
-        let is_distinct = Mark::of(&exprs[0]) == Some(Mark::Distinct);
-        let mut grouping = Grouping::default();
+        let is_distinct = ClauseMark::of(&exprs[0]) == Some(ClauseMark::Distinct);
+        let mut grouping = GroupByClause::default();
         let (mut sets, mut is_plain) = (vec![Vec::new()], true);
         for expr in &exprs[usize::from(is_distinct)..] {
             let choices = self.choices(expr, shown, &mut grouping)?;
@@ -84,7 +88,12 @@ impl Binder<'_> {
     }
 
     /// The sets of keys that one element of GROUP BY stands for.
-    fn choices(&mut self, expr: &ast::Expr, shown: &Shown<'_>, grouping: &mut Grouping) -> Result<Vec<Vec<usize>>> {
+    fn choices(
+        &mut self,
+        expr: &ast::Expr,
+        shown: &GroupingContext<'_>,
+        grouping: &mut GroupByClause,
+    ) -> Result<Vec<Vec<usize>>> {
         Ok(match expr {
             ast::Expr::GroupingSets(parts) => {
                 let mut sets = Vec::with_capacity(parts.len());
@@ -117,14 +126,19 @@ impl Binder<'_> {
     fn parts(
         &mut self,
         parts: &[Vec<ast::Expr>],
-        shown: &Shown<'_>,
-        grouping: &mut Grouping,
+        shown: &GroupingContext<'_>,
+        grouping: &mut GroupByClause,
     ) -> Result<Vec<Vec<usize>>> {
         parts.iter().map(|part| self.places(part, shown, grouping)).collect()
     }
 
     /// Binds keys, and returns their positions among all keys.
-    fn places(&mut self, exprs: &[ast::Expr], shown: &Shown<'_>, grouping: &mut Grouping) -> Result<Vec<usize>> {
+    fn places(
+        &mut self,
+        exprs: &[ast::Expr],
+        shown: &GroupingContext<'_>,
+        grouping: &mut GroupByClause,
+    ) -> Result<Vec<usize>> {
         let mut places = Vec::with_capacity(exprs.len());
         for expr in exprs {
             let named =
@@ -137,7 +151,7 @@ impl Binder<'_> {
                 Some(place) => shown.items[place].leaves_domain,
                 None => self.is_cast_to_base(expr, &key)?,
             };
-            let is_key = |item: &Item| item.expr == key && item.leaves_domain == is_cast;
+            let is_key = |item: &OutputItem| item.expr == key && item.leaves_domain == is_cast;
             let item = named.or_else(|| shown.items.iter().position(is_key));
             let key = self.decided(key)?;
             let mut holds_aggregate = false;
@@ -168,7 +182,7 @@ impl Binder<'_> {
     }
 
     /// The output column that a bare name means, unless it is a column of FROM.
-    fn item_named(&self, expr: &ast::Expr, items: &[Item]) -> Option<usize> {
+    fn item_named(&self, expr: &ast::Expr, items: &[OutputItem]) -> Option<usize> {
         let ast::Expr::Identifier(name) = expr else { return None };
         let wanted = crate::binder::scope::ident(name);
         let is_column = self.levels.last().is_some_and(|level| level.scope.names_column(&wanted));

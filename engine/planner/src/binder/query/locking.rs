@@ -5,8 +5,8 @@
 use super::refuse::QueryClauses;
 use crate::binder::Binder;
 use crate::binder::scope::{name_parts, name_span};
-use crate::parser::{Mark, WEAK};
-use crate::plan::Lock;
+use crate::parser::{ClauseMark, WEAK};
+use crate::plan::LockSpec;
 use crate::plan::logical::{Col, Rel};
 use quorate_base::{LockMode, LockWait};
 use quorate_types::error::{Result, SqlState};
@@ -44,7 +44,7 @@ impl Binder<'_> {
             if weak {
                 names.remove(0);
             }
-            let lock = Lock {
+            let lock = LockSpec {
                 mode: match (lock_type, weak) {
                     (ast::LockType::Update, false) => LockMode::Update,
                     (ast::LockType::Update, true) => LockMode::NoKeyUpdate,
@@ -61,7 +61,7 @@ impl Binder<'_> {
             if names.is_empty() {
                 mark_tables(rel, &|_, _| true, lock);
             }
-            let is_comma = |name: &String| Mark::of_name(name) == Some(Mark::Next);
+            let is_comma = |name: &String| ClauseMark::of_name(name) == Some(ClauseMark::Next);
             if names.iter().any(is_comma) {
                 self.note_addition();
             }
@@ -78,7 +78,7 @@ impl Binder<'_> {
     }
 
     /// Marks the tables of the item of FROM with this name; says whether there are any.
-    fn mark_named(&self, rel: &mut Rel, name: &str, lock: Lock) -> bool {
+    fn mark_named(&self, rel: &mut Rel, name: &str, lock: LockSpec) -> bool {
         let is_meant = |alias: &str, columns: &[Col]| {
             meter::step(self.from_subqueries.len() / 16);
             let around = self
@@ -107,13 +107,13 @@ fn is_below(rel: &Rel, test: fn(&Rel) -> bool) -> bool {
 }
 
 /// The lock on a table that two clauses name: the stronger mode, and NOWAIT before SKIP LOCKED before waiting.
-fn strictest(one: Lock, other: Lock) -> Lock {
+fn strictest(one: LockSpec, other: LockSpec) -> LockSpec {
     let wait = [LockWait::NoWait, LockWait::SkipLocked].into_iter().find(|it| [one.wait, other.wait].contains(it));
-    Lock { mode: one.mode.max(other.mode), wait: wait.unwrap_or_default(), must_hold: true }
+    LockSpec { mode: one.mode.max(other.mode), wait: wait.unwrap_or_default(), must_hold: true }
 }
 
 /// Marks the tables of FROM that `is_meant` accepts by alias and columns; says whether one was found.
-fn mark_tables(rel: &mut Rel, is_meant: &dyn Fn(&str, &[Col]) -> bool, wanted: Lock) -> bool {
+fn mark_tables(rel: &mut Rel, is_meant: &dyn Fn(&str, &[Col]) -> bool, wanted: LockSpec) -> bool {
     descend(|| match rel {
         Rel::Table { alias, columns, lock, .. } if is_meant(alias, columns) => {
             *lock = Some(lock.map_or(wanted, |known| strictest(known, wanted)));

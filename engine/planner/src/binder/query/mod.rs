@@ -28,13 +28,13 @@ mod view_function;
 pub(super) mod with;
 
 use super::Binder;
-use super::scope::{Level, Scope, ScopeColumn, ScopeTable};
-use crate::plan::collation::Derivation;
+use super::scope::{QueryLevel, Scope, ScopeColumn, ScopeTable};
+use crate::plan::collation::CollationDerivation;
 use crate::plan::logical::{Col, Query, Rel};
 use crate::plan::{Expr, SetOperation, SortKey};
 use quorate_types::error::{Error, Result, SqlState};
 use quorate_types::{CastKind, Type, Value, meter, stack};
-use refuse::{Limit, QueryClauses, SortBy};
+use refuse::{QueryClauses, RowLimit, SortBy};
 use sqlparser::ast::{self, SetExpr, Spanned};
 use sqlparser::tokenizer::Span;
 
@@ -56,7 +56,7 @@ impl Binder<'_> {
     }
 
     fn query_body(&mut self, clauses: &QueryClauses<'_>, whole: &ast::Query) -> Result<(Query, Vec<String>)> {
-        let is_limited = !matches!(clauses.limit, Limit::All);
+        let is_limited = !matches!(clauses.limit, RowLimit::All);
         let (bound, names) = match clauses.body {
             SetExpr::Select(select) => self.select(select, &clauses.order_by, is_limited)?,
             body => {
@@ -164,7 +164,7 @@ impl Binder<'_> {
         let mut columns = Vec::with_capacity(left.columns.len());
         for (a, b) in left.columns.iter().zip(&right.columns) {
             let (mut both, ty) = self.unify(vec![a.expr(), b.expr()], name, span)?;
-            columns.push(self.new_col(Derivation::of(&both).carried_by(&ty)));
+            columns.push(self.new_col(CollationDerivation::of(&both).carried_by(&ty)));
             rights.extend(both.pop());
             lefts.extend(both.pop());
         }
@@ -172,7 +172,7 @@ impl Binder<'_> {
     }
 
     fn values(&mut self, values: &ast::Values) -> Result<(Query, Vec<String>)> {
-        self.levels.push(Level::new("VALUES"));
+        self.levels.push(QueryLevel::new("VALUES"));
         let bound = self.values_rows(values);
         self.levels.pop();
         bound
@@ -198,7 +198,7 @@ impl Binder<'_> {
         for place in 0..width {
             let column = rows.iter_mut().map(|row| std::mem::replace(&mut row[place], Expr::bool(true))).collect();
             let (column, ty) = self.unify(column, "VALUES", Span::empty())?;
-            columns.push(self.new_col(Derivation::of(&column).carried_by(&ty)));
+            columns.push(self.new_col(CollationDerivation::of(&column).carried_by(&ty)));
             for (row, value) in cast.iter_mut().zip(column) {
                 row.push(value);
             }
@@ -218,7 +218,7 @@ impl Binder<'_> {
             .map(|(name, col)| ScopeColumn { name: name.clone(), col: col.clone(), hidden: false })
             .collect();
         let scope = Scope::of_table(ScopeTable { schema: None, alias: String::new(), columns, row_type: None });
-        self.levels.push(Level::with_scope("ORDER BY", scope));
+        self.levels.push(QueryLevel::with_scope("ORDER BY", scope));
         let sort = self.output_keys(&query, keys);
         self.levels.pop();
         Ok(Query { rel: Rel::Sort { input: Box::new(query.rel), keys: sort? }, columns: query.columns })
@@ -264,9 +264,9 @@ impl Binder<'_> {
 
     fn limited(&mut self, rel: Rel, clauses: &QueryClauses<'_>, span: Span) -> Result<Rel> {
         let limit = match clauses.limit {
-            Limit::All => None,
-            Limit::One => Some(Expr::literal(Value::Int8(1), Type::Int8)),
-            Limit::Of(limit) => Some(self.count(limit, "LIMIT")?),
+            RowLimit::All => None,
+            RowLimit::One => Some(Expr::literal(Value::Int8(1), Type::Int8)),
+            RowLimit::Of(limit) => Some(self.count(limit, "LIMIT")?),
         };
         let offset = clauses.offset.map(|offset| self.count(offset, "OFFSET")).transpose()?;
         if limit.is_none() && offset.is_none() {
@@ -281,7 +281,7 @@ impl Binder<'_> {
     }
 
     fn count(&mut self, expr: &ast::Expr, clause: &'static str) -> Result<Expr> {
-        self.levels.push(Level::new(clause));
+        self.levels.push(QueryLevel::new(clause));
         let bound = self.expr(expr);
         self.levels.pop();
         self.coerce(bound?, &Type::Int8, CastKind::Assignment, expr.span())

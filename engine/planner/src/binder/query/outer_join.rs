@@ -6,9 +6,9 @@
 //! ```
 //! A marker is added before the clauses that could read it are bound, and is taken out again if none did.
 
-use super::from::Source;
+use super::from::FromSource;
 use crate::binder::Binder;
-use crate::binder::scope::{Optional, ScopeTable};
+use crate::binder::scope::{NullableTable, ScopeTable};
 use crate::plan::Expr;
 use crate::plan::logical::{Col, ColId, Rel};
 use crate::plan::walk::parts_mut;
@@ -17,7 +17,7 @@ use std::collections::BTreeSet;
 
 impl Binder<'_> {
     /// Makes a source the optional side of an outer join.
-    pub(super) fn optional_side(&mut self, (rel, mut scope): Source) -> Source {
+    pub(super) fn optional_side(&mut self, (rel, mut scope): FromSource) -> FromSource {
         // In a chain of joins, the first tables are listed already.
         let known = scope.optional.iter().zip(&scope.tables).take_while(|(it, table)| it.is_of(table)).count();
         let (rel, witness) = self.with_witness(rel);
@@ -25,7 +25,7 @@ impl Binder<'_> {
         for table in &scope.tables[known..] {
             meter::step(inner.len() / 16);
             let own = inner.iter().find(|it| it.is_of(table)).cloned();
-            scope.optional.push(own.unwrap_or_else(|| Optional::new(table, witness.clone())));
+            scope.optional.push(own.unwrap_or_else(|| NullableTable::new(table, witness.clone())));
         }
         (rel, scope)
     }
@@ -50,7 +50,7 @@ impl Binder<'_> {
         let scopes = self.levels.iter().rev().map(|level| &level.scope);
         let mut own = scopes.filter(|scope| scope.tables.iter().any(|it| std::ptr::eq(it, table)));
         let optional = own.next().and_then(|scope| scope.optional.iter().find(|it| it.is_of(table)));
-        let Some(Optional { witness, .. }) = optional else { return value };
+        let Some(NullableTable { witness, .. }) = optional else { return value };
         self.unread_markers.borrow_mut().remove(&witness.id);
         let (ty, is_missing) = (value.ty().clone(), Expr::IsNull { input: Box::new(witness.expr()), negated: false });
         Expr::Case { branches: vec![(is_missing, Expr::null(ty.clone()))], otherwise: Some(Box::new(value)), ty }

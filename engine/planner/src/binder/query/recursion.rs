@@ -2,8 +2,8 @@
 //!
 //! Only `step` may do so, once, and where more rows of the last round cannot mean fewer rows of this one.
 
-use super::refuse::{Limit, QueryClauses};
-use super::with::{Definition, Meaning};
+use super::refuse::{QueryClauses, RowLimit};
+use super::with::{CteDefinition, CteMeaning};
 use crate::binder::Binder;
 use crate::plan::logical::{Col, Query, Rel};
 use crate::plan::{JoinKind, SetOperation};
@@ -21,9 +21,9 @@ impl Binder<'_> {
     pub(super) fn recursive_query(
         &mut self,
         place: usize,
-        definition: &Definition<'_>,
+        definition: &CteDefinition<'_>,
     ) -> Result<(Query, Vec<String>)> {
-        let Definition { alias, query, is_materialized: _ } = definition;
+        let CteDefinition { alias, query, is_materialized: _ } = definition;
         let clauses = self.query_clauses(query)?;
         let SetExpr::SetOperation {
             left,
@@ -33,29 +33,29 @@ impl Binder<'_> {
         } = clauses.body
         else {
             self.ctes[place].meaning =
-                Meaning::Forbidden("needs the form non-recursive-term UNION [ALL] recursive-term");
+                CteMeaning::Forbidden("needs the form non-recursive-term UNION [ALL] recursive-term");
             return self.subquery(query);
         };
-        self.ctes[place].meaning = Meaning::Forbidden(IN_SUBQUERY);
+        self.ctes[place].meaning = CteMeaning::Forbidden(IN_SUBQUERY);
         if let Some(with) = clauses.with {
             self.with(with)?;
         }
-        self.ctes[place].meaning = Meaning::Forbidden("must not appear within its non-recursive term");
+        self.ctes[place].meaning = CteMeaning::Forbidden("must not appear within its non-recursive term");
         let (start, names) = self.set_body(left)?;
         let mut columns = self.cte_columns(alias, &start, names.clone())?;
         columns.iter_mut().filter(|(_, ty)| *ty == Type::Unknown).for_each(|(_, ty)| *ty = Type::Text);
         let work = self.new_col(Type::Record);
         self.ctes[place].columns = columns;
-        self.ctes[place].meaning = Meaning::WorkTable(work.clone(), 0);
+        self.ctes[place].meaning = CteMeaning::WorkTable(work.clone(), 0);
         let (step, _) = self.set_body(right)?;
         let (all, span) = (*quantifier == SetQuantifier::All, right.span());
-        match std::mem::replace(&mut self.ctes[place].meaning, Meaning::Forbidden(IN_SUBQUERY)) {
-            Meaning::WorkTable(_, 0) => {
+        match std::mem::replace(&mut self.ctes[place].meaning, CteMeaning::Forbidden(IN_SUBQUERY)) {
+            CteMeaning::WorkTable(_, 0) => {
                 let union = self.set_operation(SetOperation::Union, all, start, step, span)?;
                 let union = self.sort_output(union, &names, &clauses.order_by)?;
                 Ok((self.limit_and_lock(union, &clauses, span)?, names))
             }
-            Meaning::WorkTable(_, 1) => {
+            CteMeaning::WorkTable(_, 1) => {
                 self.refuse_in_recursion(&clauses, span)?;
                 let mut search = Search { work: &work, ctes: &self.cte_queries, seen: BTreeSet::new() };
                 if let Err(reason) = search.reference(&step.rel).unwrap_or(Err(IN_SUBQUERY)) {
@@ -75,7 +75,7 @@ impl Binder<'_> {
         let hint = "Put it into the query that reads the rows.";
         self.refuse(!clauses.order_by.is_empty(), "ORDER BY in a recursive query", hint, span)?;
         self.refuse(clauses.offset.is_some(), "OFFSET in a recursive query", hint, span)?;
-        self.refuse(!matches!(clauses.limit, Limit::All), "LIMIT in a recursive query", hint, span)?;
+        self.refuse(!matches!(clauses.limit, RowLimit::All), "LIMIT in a recursive query", hint, span)?;
         self.refuse(!clauses.locks.is_empty(), "FOR UPDATE/SHARE in a recursive query", hint, span)
     }
 

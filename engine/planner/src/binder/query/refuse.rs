@@ -6,7 +6,7 @@
 
 use crate::binder::Binder;
 use crate::binder::scope::{ident, name_parts};
-use crate::parser::Mark;
+use crate::parser::ClauseMark;
 use quorate_types::error::{Error, Result, SqlState};
 use sqlparser::ast::{self, Spanned};
 use sqlparser::tokenizer::Span;
@@ -29,7 +29,7 @@ pub(in crate::binder) struct QueryClauses<'a> {
     pub(in crate::binder) with: Option<&'a ast::With>,
     pub(in crate::binder) body: &'a ast::SetExpr,
     pub(in crate::binder) order_by: Vec<SortBy<'a>>,
-    pub(in crate::binder) limit: Limit<'a>,
+    pub(in crate::binder) limit: RowLimit<'a>,
     pub(in crate::binder) with_ties: bool,
     pub(in crate::binder) offset: Option<&'a ast::Expr>,
     pub(in crate::binder) locks: Vec<&'a ast::LockClause>,
@@ -37,7 +37,7 @@ pub(in crate::binder) struct QueryClauses<'a> {
 
 /// How many rows LIMIT or FETCH asks for.
 #[derive(Clone, Copy)]
-pub(in crate::binder) enum Limit<'a> {
+pub(in crate::binder) enum RowLimit<'a> {
     All,
     /// `FETCH FIRST ROW ONLY`
     One,
@@ -53,7 +53,7 @@ pub(in crate::binder) struct SortBy<'a> {
 }
 
 /// The name that an item of FROM gets, and those of its columns.
-pub(in crate::binder) struct Alias {
+pub(in crate::binder) struct FromAlias {
     pub(in crate::binder) name: String,
     pub(in crate::binder) columns: Vec<String>,
     /// Types of all columns, for functions that return records.
@@ -151,7 +151,7 @@ impl Binder<'_> {
         let mut all = self.own_clauses(query)?;
         while let ast::SetExpr::Query(inner) = all.body {
             let QueryClauses { with, body, order_by, limit, with_ties, offset, locks } = self.own_clauses(inner)?;
-            let has_limit = |limit| !matches!(limit, Limit::All);
+            let has_limit = |limit| !matches!(limit, RowLimit::All);
             let twice = [
                 (all.with.is_some() && with.is_some(), "WITH"),
                 (!all.order_by.is_empty() && !order_by.is_empty(), "ORDER BY"),
@@ -199,34 +199,34 @@ impl Binder<'_> {
         )?;
         let (mut limit, offset) = self.limit_clause(limit_clause.as_ref())?;
         let mut with_ties = false;
-        if let Limit::Of(ast::Expr::BinaryOp { left, op: _, right }) = limit
-            && Mark::of(left) == Some(Mark::Ties)
+        if let RowLimit::Of(ast::Expr::BinaryOp { left, op: _, right }) = limit
+            && ClauseMark::of(left) == Some(ClauseMark::Ties)
         {
             self.note_addition();
-            (limit, with_ties) = (Limit::Of(right), true);
+            (limit, with_ties) = (RowLimit::Of(right), true);
         }
         if let Some(ast::Fetch { with_ties: ties, percent, quantity }) = fetch {
             self.refuse(*percent, "FETCH ... PERCENT", "Use a number of rows.", query.span())?;
-            if !matches!(limit, Limit::All) {
+            if !matches!(limit, RowLimit::All) {
                 return self.fail(SqlState::SYNTAX_ERROR, "multiple LIMIT clauses not allowed".into(), query.span());
             }
-            limit = quantity.as_ref().map_or(Limit::One, Limit::Of);
+            limit = quantity.as_ref().map_or(RowLimit::One, RowLimit::Of);
             with_ties = *ties;
         }
         let order_by = self.order_by(order_by.as_ref())?;
         let locks = locks.iter().collect();
-        let is_mark = |cte: &ast::Cte| Mark::of_name(&cte.alias.name.value) == Some(Mark::Source);
+        let is_mark = |cte: &ast::Cte| ClauseMark::of_name(&cte.alias.name.value) == Some(ClauseMark::Source);
         let with = with.as_ref().filter(|with| !with.cte_tables.iter().any(is_mark));
         Ok(QueryClauses { with, body, order_by, limit, with_ties, offset, locks })
     }
 
-    fn limit_clause<'a>(&self, clause: Option<&'a ast::LimitClause>) -> Result<(Limit<'a>, Option<&'a ast::Expr>)> {
+    fn limit_clause<'a>(&self, clause: Option<&'a ast::LimitClause>) -> Result<(RowLimit<'a>, Option<&'a ast::Expr>)> {
         match clause {
-            None => Ok((Limit::All, None)),
+            None => Ok((RowLimit::All, None)),
             Some(ast::LimitClause::LimitOffset { limit, offset, limit_by }) if limit_by.is_empty() => {
                 // ROW and ROWS after OFFSET say nothing.
                 let offset = offset.as_ref().map(|ast::Offset { value, rows: _ }| value);
-                Ok((limit.as_ref().map_or(Limit::All, Limit::Of), offset))
+                Ok((limit.as_ref().map_or(RowLimit::All, RowLimit::Of), offset))
             }
             Some(other) => Err(self
                 .at(Error::unsupported("this form of LIMIT is not supported", "Use LIMIT n OFFSET m."), other.span())),
@@ -279,7 +279,7 @@ impl Binder<'_> {
         }
     }
 
-    pub(in crate::binder) fn alias(&self, alias: &ast::TableAlias) -> Result<Alias> {
+    pub(in crate::binder) fn alias(&self, alias: &ast::TableAlias) -> Result<FromAlias> {
         // AS may be left out.
         let ast::TableAlias { explicit: _, name, columns, at } = alias;
         self.refuse(at.is_some(), "AT in an alias", "Use WITH ORDINALITY.", name.span)?;
@@ -291,11 +291,11 @@ impl Binder<'_> {
         }
         let is_mixed = !types.is_empty() && types.len() < renamed.len();
         self.refuse(is_mixed, "a list of some column types", "Give the types of all columns, or of none.", name.span)?;
-        Ok(Alias { name: ident(name), columns: renamed, types, span: name.span })
+        Ok(FromAlias { name: ident(name), columns: renamed, types, span: name.span })
     }
 
     /// Refuses types in the alias of an item whose columns already have types.
-    pub(super) fn refuse_types(&self, alias: &Alias) -> Result<()> {
+    pub(super) fn refuse_types(&self, alias: &FromAlias) -> Result<()> {
         self.refuse(!alias.types.is_empty(), "a list of column types", "Cast the columns.", alias.span)
     }
 

@@ -1,7 +1,7 @@
 //! `ROWS FROM (f(), g())`: the rows of several functions side by side, as a full join by their ordinality.
 
-use super::from::Source;
-use super::refuse::Alias;
+use super::from::FromSource;
+use super::refuse::FromAlias;
 use crate::binder::Binder;
 use crate::binder::routine::sorted_argument::sort_argument;
 use crate::binder::scope::ScopeColumn;
@@ -16,9 +16,9 @@ impl Binder<'_> {
     pub(in crate::binder) fn rows_from(
         &mut self,
         calls: &[ast::FunctionArg],
-        alias: Option<&Alias>,
+        alias: Option<&FromAlias>,
         ordinality: bool,
-    ) -> Result<Source> {
+    ) -> Result<FromSource> {
         let sorted: Vec<_> = calls.iter().map(sorted_call).collect();
         let calls = calls.iter().zip(&sorted).map(|(call, sorted)| plain_call(sorted.as_ref().unwrap_or(call)));
         let calls = calls.collect::<Result<Vec<_>>>()?;

@@ -2,13 +2,13 @@
 //!
 //! With REPEATABLE, a hash of the seed and the row's key decides, so the sample depends neither on the plan nor on the node.
 
-use super::from::Source;
+use super::from::FromSource;
 use crate::binder::Binder;
 use crate::binder::expr::arguments::positional;
 use crate::binder::routine::sorted_argument::sort_argument;
-use crate::binder::scope::{Level, name_parts};
+use crate::binder::scope::{QueryLevel, name_parts};
 use crate::catalog::{Column, Table};
-use crate::parser::Sample;
+use crate::parser::SampledTable;
 use crate::plan::logical::{Col, Rel};
 use crate::plan::{CompareOp, Expr};
 use quorate_function::syntax::{IN_SAMPLE, SAMPLE_FRACTION};
@@ -18,8 +18,8 @@ use sqlparser::ast::{self, Spanned, TableFactor};
 
 impl Binder<'_> {
     /// Binds a table with TABLESAMPLE; `None` for any other item of FROM.
-    pub(super) fn sampled(&mut self, factor: &TableFactor) -> Result<Option<Source>> {
-        let Some(Sample { plain, name, method, seed }) = Sample::of(factor) else { return Ok(None) };
+    pub(super) fn sampled(&mut self, factor: &TableFactor) -> Result<Option<FromSource>> {
+        let Some(SampledTable { plain, name, method, seed }) = SampledTable::of(factor) else { return Ok(None) };
         self.note_addition();
         let (rel, scope) = self.factor(&plain, None)?;
         let (table, columns) = match table_below(&rel) {
@@ -84,7 +84,7 @@ impl Binder<'_> {
 
     /// A number that is computed once for all rows.
     fn sample_argument(&mut self, written: &ast::Expr, clause: &'static str) -> Result<Expr> {
-        self.levels.push(Level::new("functions in FROM"));
+        self.levels.push(QueryLevel::new("functions in FROM"));
         let bound = self.expr(written);
         self.levels.pop();
         let (bound, span) = (bound?, written.span());

@@ -6,12 +6,12 @@
 //! ```
 
 use super::column_name::name_of;
-use super::grouping::Shown;
+use super::grouping::GroupingContext;
 use super::refuse::{SelectClauses, SortBy};
 use super::set_calls::{SetCall, multiplied, reads_set, take_needed};
 use crate::binder::Binder;
 use crate::binder::expr::whole_row::with_field_collations;
-use crate::binder::scope::{Level, ident, name_parts, name_span};
+use crate::binder::scope::{QueryLevel, ident, name_parts, name_span};
 use crate::plan::logical::{Col, Query, Rel};
 use crate::plan::{AggregateCall, Expr, SortKey};
 use quorate_types::error::{Error, Result, SqlState};
@@ -20,16 +20,16 @@ use sqlparser::ast::{self, SelectItem, Spanned};
 use sqlparser::tokenizer::Span;
 
 /// An output column before it has an id.
-pub(in crate::binder) struct Item {
+pub(in crate::binder) struct OutputItem {
     pub(in crate::binder) expr: Expr,
     pub(in crate::binder) name: String,
     /// Whether it casts a domain to its base type, which leaves no node in the expression.
     pub(super) leaves_domain: bool,
 }
 
-impl Item {
-    fn new(name: String, expr: Expr) -> Item {
-        Item { expr, name, leaves_domain: false }
+impl OutputItem {
+    fn new(name: String, expr: Expr) -> OutputItem {
+        OutputItem { expr, name, leaves_domain: false }
     }
 }
 
@@ -70,7 +70,7 @@ impl Binder<'_> {
         let clauses = self.select_clauses(select)?;
         let first = self.next_col;
         let (rel, scope) = self.bind_from(clauses.from)?;
-        self.levels.push(Level::with_scope("SELECT", scope));
+        self.levels.push(QueryLevel::with_scope("SELECT", scope));
         let bound = self.select_body(&clauses, order_by, rel, is_limited);
         self.levels.pop();
         let (mut query, names) = bound?;
@@ -134,10 +134,11 @@ impl Binder<'_> {
         let mut on =
             self.gathering("DISTINCT ON", &mut calls, |binder| binder.keys(on.iter(), &items, "DISTINCT ON"))?;
         let aggregates = std::mem::take(&mut calls.aggregates);
-        let shown = Shown { items: &items, aggregates: &aggregates };
+        let shown = GroupingContext { items: &items, aggregates: &aggregates };
         let grouping = self.gathering("GROUP BY", &mut calls, |binder| binder.grouping(clauses.group_by, &shown))?;
         let Calls { aggregates: _, mut sets } = calls;
-        let taken = |level: &mut Level| (std::mem::take(&mut level.windows.used), std::mem::take(&mut level.per_group));
+        let taken =
+            |level: &mut QueryLevel| (std::mem::take(&mut level.windows.used), std::mem::take(&mut level.per_group));
         let (mut windows, mut per_group) = self.levels.last_mut().map(taken).unwrap_or_default();
         // Equal calls are one call, which matters if it is a key as well.
         self.needs_literals(sets.len() > shown_sets || sets.len() > 1 && (grouping.is_some() || !windows.is_empty()))?;
@@ -209,7 +210,7 @@ impl Binder<'_> {
     fn finish_select(
         &mut self,
         mut rel: Rel,
-        items: Vec<Item>,
+        items: Vec<OutputItem>,
         mut sets: Vec<SetCall>,
         order: Order<'_>,
     ) -> Result<(Query, Vec<String>)> {
@@ -325,7 +326,7 @@ impl Binder<'_> {
     fn keys<'e>(
         &mut self,
         exprs: impl Iterator<Item = &'e ast::Expr>,
-        items: &[Item],
+        items: &[OutputItem],
         clause: &'static str,
     ) -> Result<Vec<Key>> {
         let mut keys = Vec::new();
@@ -352,7 +353,7 @@ impl Binder<'_> {
     }
 
     /// The output column that a bare name means.
-    fn output_name(&self, expr: &ast::Expr, items: &[Item], clause: &str) -> Result<Option<usize>> {
+    fn output_name(&self, expr: &ast::Expr, items: &[OutputItem], clause: &str) -> Result<Option<usize>> {
         let ast::Expr::Identifier(name) = expr else { return Ok(None) };
         let wanted = ident(name);
         meter::step(items.len() / 4);
@@ -366,7 +367,7 @@ impl Binder<'_> {
     }
 
     /// The select list (also of RETURNING).
-    pub(in crate::binder) fn items(&mut self, projection: &[SelectItem]) -> Result<Vec<Item>> {
+    pub(in crate::binder) fn items(&mut self, projection: &[SelectItem]) -> Result<Vec<OutputItem>> {
         let mut items = Vec::with_capacity(projection.len());
         for item in projection {
             let before = items.len();
@@ -377,7 +378,7 @@ impl Binder<'_> {
                     let row = self.subscripts(root, &access_chain[..access_chain.len() - 1])?;
                     let star = access_chain.last().map_or(root.span(), Spanned::span);
                     let fields = self.all_fields(row, star, root.span())?;
-                    items.extend(fields.into_iter().map(|(name, expr)| Item::new(name, expr)));
+                    items.extend(fields.into_iter().map(|(name, expr)| OutputItem::new(name, expr)));
                 }
                 SelectItem::UnnamedExpr(expr) => {
                     let name = name_of(expr).unwrap_or_else(|| "?column?".to_string());
@@ -401,15 +402,15 @@ impl Binder<'_> {
                     );
                 }
             }
-            meter::keep((items.len() - before) * 2 * size_of::<Item>());
+            meter::keep((items.len() - before) * 2 * size_of::<OutputItem>());
         }
         Ok(items)
     }
 
-    fn item(&mut self, name: String, written: &ast::Expr) -> Result<Item> {
+    fn item(&mut self, name: String, written: &ast::Expr) -> Result<OutputItem> {
         let expr = self.expr(written)?;
         let leaves_domain = self.is_cast_to_base(written, &expr)?;
-        Ok(Item { expr, name, leaves_domain })
+        Ok(OutputItem { expr, name, leaves_domain })
     }
 
     fn refuse_wildcard(&self, options: &ast::WildcardAdditionalOptions) -> Result<()> {
@@ -431,7 +432,7 @@ impl Binder<'_> {
         self.refuse(foreign, "this clause after *", "Name the columns.", wildcard_token.0.span)
     }
 
-    fn wildcard(&mut self, items: &mut Vec<Item>, options: &ast::WildcardAdditionalOptions) -> Result<()> {
+    fn wildcard(&mut self, items: &mut Vec<OutputItem>, options: &ast::WildcardAdditionalOptions) -> Result<()> {
         let Some(level) = self.levels.last() else { return Ok(()) };
         if level.scope.tables.is_empty() {
             let message = "SELECT * with no tables specified is not valid".to_string();
@@ -440,7 +441,7 @@ impl Binder<'_> {
         self.see_all(&level.scope.columns, options.wildcard_token.0.span);
         let shown = level.scope.columns.iter().filter(|column| !column.hidden);
         let shown = shown.inspect(|column| self.reads(column.col.id));
-        items.extend(shown.map(|column| Item::new(column.name.clone(), column.col.expr())));
+        items.extend(shown.map(|column| OutputItem::new(column.name.clone(), column.col.expr())));
         Ok(())
     }
 
@@ -448,10 +449,10 @@ impl Binder<'_> {
         &mut self,
         name: &ast::ObjectName,
         star: sqlparser::tokenizer::Span,
-        items: &mut Vec<Item>,
+        items: &mut Vec<OutputItem>,
     ) -> Result<()> {
         if let Some((_, fields)) = self.variable_fields(name)? {
-            items.extend(fields.into_iter().map(|(name, expr)| Item::new(name, expr)));
+            items.extend(fields.into_iter().map(|(name, expr)| OutputItem::new(name, expr)));
             return Ok(());
         }
         let mut parts = name_parts(name)?;
@@ -463,7 +464,7 @@ impl Binder<'_> {
         self.see_all(&found.columns, name_span(name).union(&star));
         let shown = found.columns.iter().filter(|column| !column.hidden);
         let shown = shown.inspect(|column| self.reads(column.col.id));
-        items.extend(shown.map(|column| Item::new(column.name.clone(), column.col.expr())));
+        items.extend(shown.map(|column| OutputItem::new(column.name.clone(), column.col.expr())));
         Ok(())
     }
 }

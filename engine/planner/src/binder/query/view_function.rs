@@ -1,7 +1,7 @@
 //! Functions that are behind system views in PostgreSQL. Here the views implement them.
 
-use super::from::Source;
-use super::refuse::Alias;
+use super::from::FromSource;
+use super::refuse::FromAlias;
 use crate::binder::Binder;
 use quorate_types::error::Result;
 use sqlparser::ast;
@@ -34,9 +34,14 @@ pub(super) fn view_behind(name: &[String]) -> Option<ViewFunction> {
 }
 
 impl Binder<'_> {
-    pub(super) fn view_as_function(&mut self, view: ViewFunction, alias: Option<&Alias>, span: Span) -> Result<Source> {
+    pub(super) fn view_as_function(
+        &mut self,
+        view: ViewFunction,
+        alias: Option<&FromAlias>,
+        span: Span,
+    ) -> Result<FromSource> {
         let name = ["pg_catalog", view.view].map(|part| ast::Ident::with_span(span, part));
-        let own = Alias { name: view.function.to_owned(), columns: Vec::new(), types: Vec::new(), span };
+        let own = FromAlias { name: view.function.to_owned(), columns: Vec::new(), types: Vec::new(), span };
         let (rel, scope) = self.named_table(&ast::ObjectName::from(name.to_vec()), None)?;
         let columns = scope.columns.into_iter().filter(|column| !view.without.contains(&&*column.name)).collect();
         Ok((rel, self.aliased(None, "", columns, Some(alias.unwrap_or(&own)))?))

@@ -3,8 +3,8 @@
 //! After RECURSIVE, a query may name those that follow it. Its binding then stops, and restarts once that query is
 //! bound.
 
-use super::from::Source;
-use super::refuse::Alias;
+use super::from::FromSource;
+use super::refuse::FromAlias;
 use crate::binder::Binder;
 use crate::binder::dml::changes::data_changing;
 use crate::binder::scope::ScopeColumn;
@@ -19,13 +19,13 @@ use std::collections::BTreeSet;
 #[derive(Clone, Debug)]
 pub(in crate::binder) struct CteName {
     pub(in crate::binder) name: String,
-    pub(super) meaning: Meaning,
+    pub(super) meaning: CteMeaning,
     pub(in crate::binder) columns: Vec<(String, Type)>,
 }
 
 /// The meaning of a WITH query's name at the point that is being bound.
 #[derive(Clone, Debug)]
-pub(super) enum Meaning {
+pub(super) enum CteMeaning {
     /// A query of the statement. The fields are those of [`Rel::Cte`].
     Query { index: usize, outer: Vec<Col>, shape: Option<usize> },
     /// A change of rows without RETURNING.
@@ -41,8 +41,8 @@ pub(super) enum Meaning {
 }
 
 /// One query of a WITH clause.
-pub(in crate::binder) struct Definition<'a> {
-    pub(in crate::binder) alias: Alias,
+pub(in crate::binder) struct CteDefinition<'a> {
+    pub(in crate::binder) alias: FromAlias,
     pub(in crate::binder) query: &'a ast::Query,
     pub(super) is_materialized: bool,
 }
@@ -73,8 +73,8 @@ impl Binder<'_> {
         Ok(())
     }
 
-    fn cte_definitions<'c>(&self, ctes: &'c [ast::Cte]) -> Result<Vec<Definition<'c>>> {
-        let mut definitions: Vec<Definition<'c>> = Vec::with_capacity(ctes.len());
+    fn cte_definitions<'c>(&self, ctes: &'c [ast::Cte]) -> Result<Vec<CteDefinition<'c>>> {
+        let mut definitions: Vec<CteDefinition<'c>> = Vec::with_capacity(ctes.len());
         let mut names = BTreeSet::new();
         for ast::Cte { alias, query, from, materialized, closing_paren_token: _ } in ctes {
             let alias = self.alias(alias)?;
@@ -86,29 +86,32 @@ impl Binder<'_> {
             }
             // NOT MATERIALIZED changes no answer, and a query that is used once becomes a part of the whole anyway.
             let is_materialized = *materialized == Some(ast::CteAsMaterialized::Materialized);
-            definitions.push(Definition { alias, query, is_materialized });
+            definitions.push(CteDefinition { alias, query, is_materialized });
         }
         Ok(definitions)
     }
 
     /// Binds the queries of WITH RECURSIVE, each after those that it names.
-    fn in_order_of_use(&mut self, definitions: &[Definition<'_>]) -> Result<()> {
+    fn in_order_of_use(&mut self, definitions: &[CteDefinition<'_>]) -> Result<()> {
         let first = self.ctes.len();
-        let later =
-            |it: &Definition<'_>| CteName { name: it.alias.name.clone(), meaning: Meaning::Later, columns: Vec::new() };
+        let later = |it: &CteDefinition<'_>| CteName {
+            name: it.alias.name.clone(),
+            meaning: CteMeaning::Later,
+            columns: Vec::new(),
+        };
         self.ctes.extend(definitions.iter().map(later));
         let own = first..self.ctes.len();
         let mut pending: Vec<usize> = own.clone().rev().collect();
         while let Some(place) = pending.pop() {
             meter::spend(own.len() / 16)?;
-            if matches!(self.ctes[place].meaning, Meaning::Query { .. }) {
+            if matches!(self.ctes[place].meaning, CteMeaning::Query { .. }) {
                 continue;
             }
             let (definition, levels, queries) =
                 (&definitions[place - first], self.levels.len(), self.cte_queries.len());
             let bound = match data_changing(definition.query) {
                 Some(statement) => {
-                    self.ctes[place].meaning = Meaning::Forbidden("must not appear in a data-modifying statement");
+                    self.ctes[place].meaning = CteMeaning::Forbidden("must not appear in a data-modifying statement");
                     self.changing_cte(definition.query, statement)
                 }
                 None => self.recursive_query(place, definition).map(Some),
@@ -117,7 +120,7 @@ impl Binder<'_> {
             if let Some(needed) = self.named_early.take_if(|needed| own.contains(needed)) {
                 self.levels.truncate(levels);
                 self.cte_queries.truncate(queries);
-                self.ctes[place].meaning = Meaning::Waiting;
+                self.ctes[place].meaning = CteMeaning::Waiting;
                 pending.extend([place, needed]);
                 continue;
             }
@@ -127,9 +130,13 @@ impl Binder<'_> {
     }
 
     /// Adds a bound query to those of the statement.
-    fn define_cte(&mut self, definition: &Definition<'_>, rows: Option<(Query, Vec<String>)>) -> Result<CteName> {
+    fn define_cte(&mut self, definition: &CteDefinition<'_>, rows: Option<(Query, Vec<String>)>) -> Result<CteName> {
         let Some((mut query, names)) = rows else {
-            return Ok(CteName { name: definition.alias.name.clone(), meaning: Meaning::NoRows, columns: Vec::new() });
+            return Ok(CteName {
+                name: definition.alias.name.clone(),
+                meaning: CteMeaning::NoRows,
+                columns: Vec::new(),
+            });
         };
         let columns = self.cte_columns(&definition.alias, &query, names)?;
         if definition.is_materialized || query.rel.is_volatile() {
@@ -138,7 +145,7 @@ impl Binder<'_> {
         let (index, outer) = (self.cte_queries.len(), query.outer_columns());
         let shape = self.shape_of(&query, &outer)?;
         self.cte_queries.push(query);
-        Ok(CteName { name: definition.alias.name.clone(), meaning: Meaning::Query { index, outer, shape }, columns })
+        Ok(CteName { name: definition.alias.name.clone(), meaning: CteMeaning::Query { index, outer, shape }, columns })
     }
 
     /// The number that equal WITH queries of subqueries have in common, unless each must run for its effects.
@@ -160,7 +167,7 @@ impl Binder<'_> {
     /// The columns of a query under the names that its alias gives.
     pub(super) fn cte_columns(
         &self,
-        alias: &Alias,
+        alias: &FromAlias,
         query: &Query,
         mut names: Vec<String>,
     ) -> Result<Vec<(String, Type)>> {
@@ -175,7 +182,12 @@ impl Binder<'_> {
     }
 
     /// A reference to a WITH query, if the name is one.
-    pub(super) fn cte_source(&mut self, name: &str, alias: Option<&Alias>, span: Span) -> Result<Option<Source>> {
+    pub(super) fn cte_source(
+        &mut self,
+        name: &str,
+        alias: Option<&FromAlias>,
+        span: Span,
+    ) -> Result<Option<FromSource>> {
         let Some(place) = self.ctes.iter().rposition(|cte| cte.name == name) else { return Ok(None) };
         meter::step((self.ctes.len() - place) / 4);
         let CteName { name, meaning, columns: named } = self.ctes[place].clone();
@@ -187,22 +199,22 @@ impl Binder<'_> {
         }
         let cols = columns.iter().map(|column| column.col.clone()).collect();
         let rel = match meaning {
-            Meaning::Query { index, outer, shape } => {
+            CteMeaning::Query { index, outer, shape } => {
                 meter::keep(2 * outer.len() * size_of::<(ColId, Col)>());
                 let outer = outer.into_iter().map(|col| (col.id, col)).collect();
                 Rel::Cte { index, name: name.clone(), columns: cols, outer, shape }
             }
-            Meaning::WorkTable(work, references) => {
-                self.ctes[place].meaning = Meaning::WorkTable(work.clone(), references + 1);
+            CteMeaning::WorkTable(work, references) => {
+                self.ctes[place].meaning = CteMeaning::WorkTable(work.clone(), references + 1);
                 Rel::WorkTable { name: name.clone(), work, columns: cols }
             }
-            Meaning::NoRows => {
+            CteMeaning::NoRows => {
                 let message = format!("WITH query \"{name}\" does not have a RETURNING clause");
                 return Err(self.at(Error::unsupported(message, "Add RETURNING to it."), span));
             }
-            Meaning::Forbidden(reason) => return self.bad_recursion(&name, reason, span),
-            Meaning::Later | Meaning::Waiting => {
-                if matches!(meaning, Meaning::Later) {
+            CteMeaning::Forbidden(reason) => return self.bad_recursion(&name, reason, span),
+            CteMeaning::Later | CteMeaning::Waiting => {
+                if matches!(meaning, CteMeaning::Later) {
                     self.named_early.get_or_insert(place);
                 }
                 let message = "mutual recursion between WITH items is not implemented";
@@ -216,6 +228,6 @@ impl Binder<'_> {
     pub(in crate::binder) fn is_read_by_cte(&self, id: ColId) -> bool {
         meter::step(self.ctes.len() / 4);
         let reads = |outer: &[Col]| outer.iter().any(|col| col.id == id);
-        self.ctes.iter().any(|cte| matches!(&cte.meaning, Meaning::Query { outer, .. } if reads(outer)))
+        self.ctes.iter().any(|cte| matches!(&cte.meaning, CteMeaning::Query { outer, .. } if reads(outer)))
     }
 }

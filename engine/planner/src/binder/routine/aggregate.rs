@@ -1,17 +1,17 @@
 //! Calls of the aggregates that users define.
 //!
-//! The operator folds the rows into the state with a [`Transition`]. The final function is an ordinary call above it.
+//! The operator folds the rows into the state with a [`AggregateTransition`]. The final function is an ordinary call above it.
 
 use super::super::Binder;
-use super::choose::{Arguments, Fit, choose};
-use crate::binder::expr::call::Call;
+use super::choose::{CallArguments, RoutineCandidate, choose};
+use crate::binder::expr::call::CallParts;
 use crate::binder::expr::functions;
 use crate::catalog::acl::{ObjectClass, Rights};
-use crate::catalog::routine::{Aggregate, Language, Mode, Parameter, Routine};
-use crate::catalog::stored::Name;
-use crate::catalog::{Actor, system};
-use crate::plan::collation::Derivation;
-use crate::plan::{AggregateCall, AggregateFunction, Expr, Need, Transition};
+use crate::catalog::routine::{AggregateDefinition, Language, Mode, Parameter, Routine};
+use crate::catalog::stored::NameTarget;
+use crate::catalog::{ActingRole, system};
+use crate::plan::collation::CollationDerivation;
+use crate::plan::{AggregateCall, AggregateFunction, AggregateTransition, Expr, RequiredPrivilege};
 use quorate_types::error::{Error, Result, SqlState};
 use quorate_types::{CastKind, Type, Value};
 use sqlparser::tokenizer::Span;
@@ -19,7 +19,7 @@ use std::sync::Arc;
 
 /// The way from the value of the operator to that of the call.
 #[derive(Default)]
-pub(in crate::binder) struct Finish {
+pub(in crate::binder) struct AggregateFinalizer {
     /// The initial state, if the operator only collects the elements that follow it.
     prefix: Option<Expr>,
     /// The final function, and its arguments after the state.
@@ -43,7 +43,10 @@ pub(super) fn built_in(oid: u32) -> Option<Arc<Routine>> {
 
 impl Binder<'_> {
     /// Binds a call of a user's aggregate; `None` if the call means anything else.
-    pub(in crate::binder) fn defined_aggregate(&mut self, call: &Call<'_>) -> Result<Option<(AggregateCall, Finish)>> {
+    pub(in crate::binder) fn defined_aggregate(
+        &mut self,
+        call: &CallParts<'_>,
+    ) -> Result<Option<(AggregateCall, AggregateFinalizer)>> {
         if self.context.catalog.all::<Routine>().next().is_none() {
             return Ok(None);
         }
@@ -61,8 +64,8 @@ impl Binder<'_> {
             return self.fail(SqlState::WRONG_OBJECT_TYPE, message, call.span);
         }
         let id = fit.routine.id;
-        self.need(Need::Object { class: ObjectClass::Function, id, rights: Rights::EXECUTE, any: false });
-        self.note_name(call.span, Name::Routine(id));
+        self.need(RequiredPrivilege::Object { class: ObjectClass::Function, id, rights: Rights::EXECUTE, any: false });
+        self.note_name(call.span, NameTarget::Routine(id));
         let typed = fit.call(self.context.catalog).map_err(|error| self.at(error, call.span))?;
         let args = self.inputs(&fit, &typed, arguments.values, call.span)?;
         let (mut bound, finish) = self.folded(&fit, aggregate, args, call.span)?;
@@ -75,15 +78,15 @@ impl Binder<'_> {
     /// The call without its clauses.
     fn folded(
         &mut self,
-        fit: &Fit,
-        aggregate: &Aggregate,
+        fit: &RoutineCandidate,
+        aggregate: &AggregateDefinition,
         args: Vec<Expr>,
         span: Span,
-    ) -> Result<(AggregateCall, Finish)> {
-        let (ty, collation) = (fit.resolved(self.context.catalog, aggregate.state)?, Derivation::of(&args));
+    ) -> Result<(AggregateCall, AggregateFinalizer)> {
+        let (ty, collation) = (fit.resolved(self.context.catalog, aggregate.state)?, CollationDerivation::of(&args));
         let initial = Expr::literal(aggregate.initial.as_deref().into(), Type::Unknown);
         let initial = self.coerce(initial, &ty, CastKind::Assignment, span)?;
-        let mut finish = Finish::default();
+        let mut finish = AggregateFinalizer::default();
         if aggregate.finish != 0 {
             let extra = args.iter().filter(|_| aggregate.has_extra).map(|arg| Expr::null(arg.declared_ty().clone()));
             finish.function = Some((self.support(&fit.routine, aggregate.finish)?, extra.collect()));
@@ -100,14 +103,22 @@ impl Binder<'_> {
             let next = self.coerce(next, &ty, CastKind::Assignment, span)?;
             let (name, is_strict) = (fit.routine.name.clone(), step.is_strict);
             let takes_first = is_strict && aggregate.initial.is_none();
-            (AggregateFunction::Defined, Some(Arc::new(Transition { name, initial, next, is_strict, takes_first })))
+            (
+                AggregateFunction::Defined,
+                Some(Arc::new(AggregateTransition { name, initial, next, is_strict, takes_first })),
+            )
         };
         let order_by = Vec::new();
         Ok((AggregateCall { function, args, distinct: false, order_by, filter: None, ty, transition }, finish))
     }
 
     /// The value of a call, from the column of its operator.
-    pub(in crate::binder) fn finished(&mut self, mut state: Expr, finish: Finish, span: Span) -> Result<Expr> {
+    pub(in crate::binder) fn finished(
+        &mut self,
+        mut state: Expr,
+        finish: AggregateFinalizer,
+        span: Span,
+    ) -> Result<Expr> {
         if let Some(prefix) = finish.prefix {
             state = self.call("array_cat", vec![prefix, state], span)?;
         }
@@ -121,7 +132,8 @@ impl Binder<'_> {
         let function = catalog.routine(id).cloned().or_else(|| built_in(id));
         let function = function.ok_or_else(|| Error::internal("a function of an aggregate is missing"))?;
         let owner = catalog.owner(ObjectClass::Function, aggregate.id);
-        let owner = owner.map_or_else(Actor::public, |role| Actor::new(catalog, self.context.path.database, role));
+        let owner =
+            owner.map_or_else(ActingRole::public, |role| ActingRole::new(catalog, self.context.path.database, role));
         if owner.rights_on(catalog, ObjectClass::Function, id).has(Rights::EXECUTE) {
             return Ok(function);
         }
@@ -132,7 +144,7 @@ impl Binder<'_> {
         if self.context.catalog.routine(function.id).is_none() {
             return self.built_in_call(function, values, span);
         }
-        let arguments = Arguments { values, is_spread: true, ..Arguments::default() };
+        let arguments = CallArguments { values, is_spread: true, ..CallArguments::default() };
         let Some(fit) = choose(self.context.catalog, std::slice::from_ref(function), &arguments).pop() else {
             let types: Vec<Type> = arguments.values.iter().map(|value| value.ty().clone()).collect();
             return Err(self.no_function(&function.name, &types, span));

@@ -5,13 +5,13 @@
 //! `Routine::trusted_path`.
 
 use super::super::deparse::members::with_schemas;
-use super::super::stored::Names;
+use super::super::stored::NameResolution;
 use super::super::{BindContext, view};
 use super::choose::typed;
-use super::variables::{Variables, takes_variables};
+use super::variables::{VisibleVariables, takes_variables};
 use crate::catalog::acl::ObjectClass;
 use crate::catalog::routine::Routine;
-use crate::catalog::{Actor, CatalogView, SearchPath, Stored};
+use crate::catalog::{ActingRole, CatalogView, SearchPath, StoredSql};
 use crate::parser::{self, Statement, StatementKind};
 use quorate_types::Type;
 use quorate_types::error::Result;
@@ -20,19 +20,19 @@ use std::sync::Arc;
 
 /// The statements of a standard body, with their names resolved in `context`. Returns none for a body that PostgreSQL
 /// refuses: one with polymorphic parameters, or with statements other than queries, DML and calls.
-pub fn resolve_body(routine: &Routine, context: BindContext<'_>) -> Result<Vec<Stored>> {
+pub fn resolve_body(routine: &Routine, context: BindContext<'_>) -> Result<Vec<StoredSql>> {
     resolve(routine, context, false)
 }
 
 /// With `is_in_use`, the body has been called without stored statements, and must keep giving the same results.
-fn resolve(routine: &Routine, context: BindContext<'_>, is_in_use: bool) -> Result<Vec<Stored>> {
+fn resolve(routine: &Routine, context: BindContext<'_>, is_in_use: bool) -> Result<Vec<StoredSql>> {
     if !routine.is_standard || routine.is_polymorphic() {
         return Ok(Vec::new());
     }
     quorate_types::meter::run(|| resolve_statements(routine, context, is_in_use))
 }
 
-fn resolve_statements(routine: &Routine, context: BindContext<'_>, is_in_use: bool) -> Result<Vec<Stored>> {
+fn resolve_statements(routine: &Routine, context: BindContext<'_>, is_in_use: bool) -> Result<Vec<StoredSql>> {
     let routine = Arc::new(Routine { statements: Vec::new(), ..routine.clone() });
     let call = typed(context.catalog, &routine, &[Type::Unknown, Type::Unknown])?;
     let (code, mut kept) = (call.code(context.catalog)?, Vec::new());
@@ -44,17 +44,17 @@ fn resolve_statements(routine: &Routine, context: BindContext<'_>, is_in_use: bo
         if creates || !takes_variables(&statement.kind) {
             return Ok(Vec::new());
         }
-        let variables = Variables::new(&code, sql.scope, &[]);
+        let variables = VisibleVariables::new(&code, sql.scope, &[]);
         let context = BindContext { sql: &sql.text, parameters: &types, literals: false, ..context };
         kept.push(view::with_room(context, statement.room.max(context.catalog.room()), |mut binder| {
             (binder.views.only_defines, binder.reads_as_stored) = (true, is_in_use);
-            let kept = binder.keep_statement(&sql.text, Names::Path, &|binder, text| {
+            let kept = binder.keep_statement(&sql.text, NameResolution::Path, &|binder, text| {
                 (binder.variables, binder.changes) = (Some(&variables), Default::default());
                 binder.statement(&parse(text)?).map(drop)
             });
             let is_allowed =
                 context.actor.map_or(Ok(()), |actor| binder.needs.borrow().check_schemas(context.catalog, actor));
-            (is_allowed.and(kept), binder.views.most_room)
+            (is_allowed.and(kept), binder.views.max_room)
         })?);
     }
     Ok(kept)
@@ -65,9 +65,9 @@ fn parse(text: &str) -> Result<Statement> {
 }
 
 /// The statements of a standard body without name references, resolved for its owner on its home path.
-pub(in crate::binder) fn statements_at_home(catalog: &CatalogView, routine: &Routine) -> Option<Vec<Stored>> {
+pub(in crate::binder) fn statements_at_home(catalog: &CatalogView, routine: &Routine) -> Option<Vec<StoredSql>> {
     let path = routine.home_path(catalog)?;
-    let owner = Actor::new(catalog, path.database, catalog.owner(ObjectClass::Function, routine.id)?);
+    let owner = ActingRole::new(catalog, path.database, catalog.owner(ObjectClass::Function, routine.id)?);
     let context = BindContext { catalog, path: &path, sql: "", parameters: &[], literals: false, actor: Some(&owner) };
     resolve(routine, context, true).ok()
 }
@@ -94,7 +94,7 @@ fn name_extensions(catalog: &CatalogView, path: &SearchPath, routine: &Routine, 
     let call = typed(catalog, &routine, &[Type::Unknown, Type::Unknown])?;
     let (code, types) = (call.code(catalog)?, Vec::from_iter(call.given_types().into_iter().map(Some)));
     for (text, sql) in texts.iter_mut().zip(&code.sql) {
-        let (written, variables) = (std::mem::take(text), Variables::new(&code, sql.scope, &[]));
+        let (written, variables) = (std::mem::take(text), VisibleVariables::new(&code, sql.scope, &[]));
         let context = BindContext { catalog, path, sql: &written, parameters: &types, literals: false, actor: None };
         *text = with_schemas(context, &|binder| {
             binder.variables = Some(&variables);

@@ -1,21 +1,21 @@
 //! Calls of routines: in expressions, in FROM, and by CALL and DO.
 
-use super::super::scope::{Level, name_parts, name_span};
+use super::super::scope::{QueryLevel, name_parts, name_span};
 use super::super::{BindContext, Binder};
-use super::choose::{Arguments, Fit, choose, contest};
-use crate::binder::expr::call::Call;
+use super::choose::{CallArguments, RoutineCandidate, choose, contest};
+use crate::binder::expr::call::CallParts;
 use crate::binder::expr::functions;
-use crate::binder::query::from_function::Rows;
+use crate::binder::query::from_function::FunctionRows;
 use crate::catalog::SchemaId;
 use crate::catalog::acl::{ObjectClass, Rights};
 use crate::catalog::codec::version4::knows_type;
 use crate::catalog::routine::{Language, Mode, Routine, TRIGGER, is_syntax, polymorphic};
-use crate::catalog::stored::Name;
+use crate::catalog::stored::NameTarget;
 use crate::parser::Outline;
-use crate::plan::bound::Bound;
-use crate::plan::collation::Derivation;
+use crate::plan::bound::BoundPlan;
+use crate::plan::collation::CollationDerivation;
 use crate::plan::logical::{Col, Query, Rel, Subquery, SubqueryKind, columns_of};
-use crate::plan::{CompareOp, Expr, Need, RoutineCall, TableFunction, Volatility};
+use crate::plan::{CompareOp, Expr, RequiredPrivilege, RoutineCall, TableFunction, Volatility};
 use quorate_sort::IndirectSort;
 use quorate_types::error::{Error, Result, SqlState};
 use quorate_types::{CastKind, Type};
@@ -41,7 +41,7 @@ impl Binder<'_> {
     pub(in crate::binder) fn routines_named(&self, name: &ast::ObjectName) -> Result<Vec<Arc<Routine>>> {
         let ((schema, bare), catalog) = (self.qualified(name)?, self.context.catalog);
         if self.is_stored() {
-            let Some(Name::Routine(id)) = self.placed(name_span(name)) else { return Ok(Vec::new()) };
+            let Some(NameTarget::Routine(id)) = self.placed(name_span(name)) else { return Ok(Vec::new()) };
             let made_anew = || catalog.routines_named(&self.neutral_path(), schema.as_deref(), &bare);
             return Ok(catalog.routine(*id).map_or_else(made_anew, |routine| vec![routine.clone()]));
         }
@@ -59,7 +59,7 @@ impl Binder<'_> {
     pub(in crate::binder) fn routine_in_expression(
         &mut self,
         function: &ast::Function,
-        call: &Call<'_>,
+        call: &CallParts<'_>,
     ) -> Result<Option<Expr>> {
         let is_plain = !call.distinct && !call.star && call.filter.is_none() && call.order_by.is_empty();
         let has_list = matches!(function.args, ast::FunctionArguments::List(_));
@@ -94,7 +94,7 @@ impl Binder<'_> {
         name: &ast::ObjectName,
         trees: &[&ast::Expr],
         names: &[String],
-    ) -> Result<Option<(Rows, Option<String>)>> {
+    ) -> Result<Option<(FunctionRows, Option<String>)>> {
         let (candidates, span) = (self.routines_called(name)?, name_span(name));
         if candidates.is_empty() {
             return Ok(None);
@@ -116,7 +116,8 @@ impl Binder<'_> {
         if candidates.is_empty() {
             return Ok(None);
         }
-        let arguments = Arguments { values: types.iter().cloned().map(Expr::null).collect(), ..Arguments::default() };
+        let arguments =
+            CallArguments { values: types.iter().cloned().map(Expr::null).collect(), ..CallArguments::default() };
         let Some(fit) = self.best_function(&candidates, name, &arguments)? else { return Ok(None) };
         let parameters = fit.call(catalog)?.parameters;
         let wanted = |place: &usize| {
@@ -132,11 +133,11 @@ impl Binder<'_> {
         trees: &[&ast::Expr],
         names: &[String],
         span: Span,
-    ) -> Result<Arguments> {
+    ) -> Result<CallArguments> {
         if let Some((_, twice)) = names.iter().enumerate().find(|(at, name)| names[..*at].contains(name)) {
             return self.fail(SqlState::SYNTAX_ERROR, format!("argument name \"{twice}\" used more than once"), span);
         }
-        let mut arguments = Arguments { names: names.to_vec(), ..Arguments::default() };
+        let mut arguments = CallArguments { names: names.to_vec(), ..CallArguments::default() };
         for tree in trees {
             if arguments.is_spread {
                 return self.fail(SqlState::SYNTAX_ERROR, "VARIADIC must come before the last argument".into(), span);
@@ -159,7 +160,7 @@ impl Binder<'_> {
                 }
             }
         }
-        Ok(Arguments { is_stored: !self.is_new_text(), ..arguments })
+        Ok(CallArguments { is_stored: !self.is_new_text(), ..arguments })
     }
 
     /// The function that a call means; `None` if that is a built-in one.
@@ -167,8 +168,8 @@ impl Binder<'_> {
         &self,
         candidates: &[Arc<Routine>],
         name: &ast::ObjectName,
-        arguments: &Arguments,
-    ) -> Result<Option<Fit>> {
+        arguments: &CallArguments,
+    ) -> Result<Option<RoutineCandidate>> {
         if self.is_stored() {
             return self.only_fit(self.stored_fits(candidates, arguments), name, arguments, false).map(Some);
         }
@@ -181,8 +182,8 @@ impl Binder<'_> {
         if arguments.names.is_empty() {
             let best = self.beside_extension(candidates, &parts, arguments, fits.is_empty());
             // A shown text has lost its name references. A tie in it comes from a routine that was made later.
-            let is_tie = !self.is_new_text() && best.iter().any(Fit::is_of_extension);
-            if is_tie || !best.is_empty() && best.iter().all(Fit::is_of_extension) {
+            let is_tie = !self.is_new_text() && best.iter().any(RoutineCandidate::is_of_extension);
+            if is_tie || !best.is_empty() && best.iter().all(RoutineCandidate::is_of_extension) {
                 return Ok(None);
             } else if !best.is_empty() && rival.is_none() {
                 return self.only_fit(best, name, arguments, false).map(Some);
@@ -190,7 +191,7 @@ impl Binder<'_> {
                 return Ok(None);
             }
         }
-        let hides = |fit: &Fit, wanted: &[Option<Type>]| {
+        let hides = |fit: &RoutineCandidate, wanted: &[Option<Type>]| {
             self.context.catalog.precedes_built_ins(self.context.path, &fit.routine)
                 && (fit.is_exact() || fit.takes(wanted))
         };
@@ -204,7 +205,7 @@ impl Binder<'_> {
             choice.args.iter().zip(&types).all(|(wanted, given)| wanted.as_ref().is_some_and(|it| it.same_base(given)))
         });
         match rival.or(aggregate) {
-            Some(is_exact) if is_exact || !fits.iter().any(Fit::is_exact) => Ok(None),
+            Some(is_exact) if is_exact || !fits.iter().any(RoutineCandidate::is_exact) => Ok(None),
             _ => self.only_fit(fits, name, arguments, false).map(Some),
         }
     }
@@ -214,9 +215,9 @@ impl Binder<'_> {
         &self,
         candidates: &[Arc<Routine>],
         name: &[String],
-        arguments: &Arguments,
+        arguments: &CallArguments,
         has_no_rival: bool,
-    ) -> Vec<Fit> {
+    ) -> Vec<RoutineCandidate> {
         let BindContext { catalog, path, .. } = self.context;
         let Some((bare, schema)) = name.split_last() else { return Vec::new() };
         let mut own = catalog.extension_routines(path.database, bare);
@@ -249,7 +250,7 @@ impl Binder<'_> {
     }
 
     /// Whether a call still means a user's function, as it did in the releases without the built-in `rival`.
-    fn keeps_name(&self, fits: &[Fit], rival: &functions::Choice, given: &[Type]) -> bool {
+    fn keeps_name(&self, fits: &[RoutineCandidate], rival: &functions::OverloadChoice, given: &[Type]) -> bool {
         let schemas = || self.context.catalog.schemas_before_additions(self.context.path);
         rival.is_addition()
             && given.iter().all(knows_type)
@@ -258,7 +259,7 @@ impl Binder<'_> {
 
     /// The routine of a stored call. Other overloads in its schema are considered only if a column has got a type that
     /// it cannot take.
-    fn stored_fits(&self, bound_to: &[Arc<Routine>], arguments: &Arguments) -> Vec<Fit> {
+    fn stored_fits(&self, bound_to: &[Arc<Routine>], arguments: &CallArguments) -> Vec<RoutineCandidate> {
         let (catalog, fits) = (self.context.catalog, choose(self.context.catalog, bound_to, arguments));
         let Some(routine) = bound_to.first().filter(|_| fits.is_empty()) else { return fits };
         choose(
@@ -270,11 +271,11 @@ impl Binder<'_> {
 
     fn only_fit(
         &self,
-        mut fits: Vec<Fit>,
+        mut fits: Vec<RoutineCandidate>,
         name: &ast::ObjectName,
-        arguments: &Arguments,
+        arguments: &CallArguments,
         by_call: bool,
-    ) -> Result<Fit> {
+    ) -> Result<RoutineCandidate> {
         let noun = if by_call { "procedure" } else { "function" };
         let is_ambiguous = fits.len() > 1;
         let (state, wrong, hint) = match fits.pop() {
@@ -306,7 +307,12 @@ impl Binder<'_> {
     }
 
     /// The call as a source of rows. Its one argument is the expression of the call.
-    fn rows_of_routine(&mut self, fit: &Fit, arguments: Arguments, span: Span) -> Result<Rows> {
+    fn rows_of_routine(
+        &mut self,
+        fit: &RoutineCandidate,
+        arguments: CallArguments,
+        span: Span,
+    ) -> Result<FunctionRows> {
         let routine = &fit.routine;
         if routine.result == TRIGGER {
             return self.fail(
@@ -318,17 +324,27 @@ impl Binder<'_> {
         if routine.aggregate.is_some() {
             return self.fail(SqlState::GROUPING_ERROR, "aggregate functions are not allowed here".into(), span);
         }
-        self.need(Need::Object { class: ObjectClass::Function, id: routine.id, rights: Rights::EXECUTE, any: false });
-        self.note_name(span, Name::Routine(routine.id));
+        self.need(RequiredPrivilege::Object {
+            class: ObjectClass::Function,
+            id: routine.id,
+            rights: Rights::EXECUTE,
+            any: false,
+        });
+        self.note_name(span, NameTarget::Routine(routine.id));
         self.routine_rows(fit, arguments, span)
     }
 
     /// Like [`Self::rows_of_routine`], for a function that the statement does not name itself.
-    pub(super) fn routine_rows(&mut self, fit: &Fit, arguments: Arguments, span: Span) -> Result<Rows> {
+    pub(super) fn routine_rows(
+        &mut self,
+        fit: &RoutineCandidate,
+        arguments: CallArguments,
+        span: Span,
+    ) -> Result<FunctionRows> {
         let routine = &fit.routine;
         let mut call = fit.call(self.context.catalog).map_err(|error| self.at(error, span))?;
         let args = self.inputs(fit, &call, arguments.values, span)?;
-        let collation = Derivation::of(&args);
+        let collation = CollationDerivation::of(&args);
         // A standard body got its collations when it was made.
         if !routine.is_standard {
             call.parameters.iter_mut().for_each(|ty| *ty = collation.carried_by(ty));
@@ -341,7 +357,7 @@ impl Binder<'_> {
                 (TableFunction::Scalar { fields: None }, inlined.unwrap_or_else(|| self.calling(call, args)))
             }
         };
-        Ok(Rows { function, args: vec![value], ty, column: None })
+        Ok(FunctionRows { function, args: vec![value], ty, column: None })
     }
 
     /// The expression of a call. A function that returns rows gives them as an array.
@@ -355,7 +371,7 @@ impl Binder<'_> {
         }
         call.names_table = call.routine.volatility == Volatility::Immutable && self.names_table(&call.routine);
         let is_volatile = call.routine.volatility == Volatility::Volatile;
-        self.needs.borrow_mut().add(Need::Call { is_volatile });
+        self.needs.borrow_mut().add(RequiredPrivilege::Call { is_volatile });
         let ty = if call.routine.returns_set { Type::array_of(call.result.clone()) } else { call.result.clone() };
         Expr::Routine { call: Arc::new(call), args, ty }
     }
@@ -373,7 +389,13 @@ impl Binder<'_> {
     }
 
     /// One value for each input: given, gathered into an array, or the default.
-    pub(super) fn inputs(&mut self, fit: &Fit, call: &RoutineCall, values: Vec<Expr>, span: Span) -> Result<Vec<Expr>> {
+    pub(super) fn inputs(
+        &mut self,
+        fit: &RoutineCandidate,
+        call: &RoutineCall,
+        values: Vec<Expr>,
+        span: Span,
+    ) -> Result<Vec<Expr>> {
         let mut given: Vec<Vec<Expr>> = vec![Vec::new(); call.parameters.len()];
         values.into_iter().zip(&fit.places).for_each(|(value, place)| given[*place].push(value));
         let mut inputs = Vec::with_capacity(given.len());
@@ -452,7 +474,7 @@ impl Binder<'_> {
     }
 
     /// CALL: a query of one row, whose columns are the outputs.
-    pub(super) fn call_procedure(&mut self, function: &ast::Function) -> Result<Bound> {
+    pub(super) fn call_procedure(&mut self, function: &ast::Function) -> Result<BoundPlan> {
         self.tag = "CALL";
         let plain = super::sorted_argument::sort_argument(function);
         let function = plain.as_ref().unwrap_or(function);
@@ -465,7 +487,7 @@ impl Binder<'_> {
             );
         }
         let trees: Vec<&ast::Expr> = call.args.iter().map(|arg| &**arg).collect();
-        self.levels.push(Level::new("CALL arguments"));
+        self.levels.push(QueryLevel::new("CALL arguments"));
         let arguments = self.routine_arguments(&trees, &call.names, call.span);
         self.levels.pop();
         let arguments = arguments?;
@@ -477,12 +499,12 @@ impl Binder<'_> {
                 .outputs
                 .replace(outputs.map(|(at, _)| fit.places.iter().position(|place| *place == at)).collect());
         }
-        let Rows { args, ty, .. } = self.rows_of_routine(&fit, arguments, call.span)?;
+        let FunctionRows { args, ty, .. } = self.rows_of_routine(&fit, arguments, call.span)?;
         Ok(self.query_of_call(args, &ty))
     }
 
     /// DO: the call of a function that is in no catalog.
-    pub(super) fn anonymous_block(&mut self, language: &str, body: &str) -> Result<Bound> {
+    pub(super) fn anonymous_block(&mut self, language: &str, body: &str) -> Result<BoundPlan> {
         self.tag = "DO";
         if super::define::language_named(language)? == Language::Sql {
             return Err(Error::unsupported("language \"sql\" does not support inline code execution", "Use plpgsql."));
@@ -500,15 +522,18 @@ impl Binder<'_> {
         Ok(self.query_of_call(vec![self.calling(call, Vec::new())], &Type::Void))
     }
 
-    fn query_of_call(&mut self, args: Vec<Expr>, result: &Type) -> Bound {
+    fn query_of_call(&mut self, args: Vec<Expr>, result: &Type) -> BoundPlan {
         let Type::Row(row) = result else {
             let columns = vec![self.new_col(result.clone())];
-            return Bound::Query(Query { rel: Rel::Values { rows: vec![args], columns: columns.clone() }, columns });
+            return BoundPlan::Query(Query {
+                rel: Rel::Values { rows: vec![args], columns: columns.clone() },
+                columns,
+            });
         };
         let columns: Vec<Col> = row.fields.iter().map(|(_, ty)| self.new_col(ty.clone())).collect();
         self.result = Some(self.output_columns(&columns, row.fields.iter().map(|(name, _)| name.clone()).collect()));
         let function = TableFunction::Scalar { fields: Some(columns.len()) };
-        Bound::Query(Query {
+        BoundPlan::Query(Query {
             rel: Rel::Function { function, args, ordinality: false, columns: columns.clone() },
             columns,
         })

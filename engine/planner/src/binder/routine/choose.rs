@@ -2,7 +2,7 @@
 //! literals of unknown type.
 
 use crate::catalog::CatalogView;
-use crate::catalog::routine::{ANYENUM, Mode, Routine, Shape, polymorphic};
+use crate::catalog::routine::{ANYENUM, Mode, PolymorphicShape, Routine, polymorphic};
 use crate::plan::{Expr, RoutineCall};
 use quorate_types::error::{Error, Result, SqlState};
 use quorate_types::named::base::range::RangeType;
@@ -11,7 +11,7 @@ use std::sync::Arc;
 
 /// The arguments of a call.
 #[derive(Default)]
-pub(super) struct Arguments {
+pub(super) struct CallArguments {
     pub values: Vec<Expr>,
     /// The names of the last ones.
     pub names: Vec<String>,
@@ -23,7 +23,7 @@ pub(super) struct Arguments {
     pub is_stored: bool,
 }
 
-impl Arguments {
+impl CallArguments {
     /// The types that count for the choice.
     fn declared(&self) -> impl Iterator<Item = &Type> {
         self.values
@@ -39,7 +39,7 @@ impl Arguments {
 }
 
 /// A routine that can take the arguments.
-pub(super) struct Fit {
+pub(super) struct RoutineCandidate {
     pub routine: Arc<Routine>,
     /// For each argument, the position of its parameter.
     pub places: Vec<usize>,
@@ -51,7 +51,7 @@ pub(super) struct Fit {
     score: [usize; 5],
 }
 
-impl Fit {
+impl RoutineCandidate {
     /// Whether no argument needs a cast.
     pub fn is_exact(&self) -> bool {
         self.score[0] == self.places.len()
@@ -64,7 +64,7 @@ impl Fit {
     }
 
     /// Whether some arguments are of domains, and each parameter has exactly the type of its argument.
-    pub fn is_for_domains(&self, arguments: &Arguments) -> bool {
+    pub fn is_for_domains(&self, arguments: &CallArguments) -> bool {
         arguments.declared().any(Type::is_domain)
             && arguments.declared().zip(&self.places).all(|(ty, place)| self.routine.parameters[*place].ty == ty.oid())
     }
@@ -100,10 +100,12 @@ pub(super) fn resolved(catalog: &CatalogView, oid: u32, elements: &[Type; 2]) ->
     let Some(kind) = polymorphic(oid) else { return Ok(catalog.declared_type(oid).unwrap_or(Type::Record)) };
     match (&elements[usize::from(kind.is_compatible)], kind.shape) {
         (Type::Unknown, _) => Err(undetermined()),
-        (element, Shape::Array) => Ok(Type::array_of(element.clone())),
-        (element, Shape::Range) => RangeType::over(element).map(|it| it.range.ty()).ok_or_else(undetermined),
-        (element, Shape::Multirange) => RangeType::over(element).map(|it| it.multirange.ty()).ok_or_else(undetermined),
-        (element, Shape::Element | Shape::NonArray) => Ok(element.clone()),
+        (element, PolymorphicShape::Array) => Ok(Type::array_of(element.clone())),
+        (element, PolymorphicShape::Range) => RangeType::over(element).map(|it| it.range.ty()).ok_or_else(undetermined),
+        (element, PolymorphicShape::Multirange) => {
+            RangeType::over(element).map(|it| it.multirange.ty()).ok_or_else(undetermined)
+        }
+        (element, PolymorphicShape::Element | PolymorphicShape::NonArray) => Ok(element.clone()),
     }
 }
 
@@ -136,8 +138,13 @@ fn undetermined() -> Error {
 }
 
 /// The routines that fit best; several if the call is ambiguous.
-pub(super) fn choose(catalog: &CatalogView, candidates: &[Arc<Routine>], arguments: &Arguments) -> Vec<Fit> {
-    let mut fits: Vec<Fit> = candidates.iter().filter_map(|routine| fit(catalog, routine, arguments)).collect();
+pub(super) fn choose(
+    catalog: &CatalogView,
+    candidates: &[Arc<Routine>],
+    arguments: &CallArguments,
+) -> Vec<RoutineCandidate> {
+    let mut fits: Vec<RoutineCandidate> =
+        candidates.iter().filter_map(|routine| fit(catalog, routine, arguments)).collect();
     let best = fits.iter().map(|fit| fit.score).max();
     fits.retain(|fit| Some(fit.score) == best);
     // Among equally good routines, those in the first schema of the path win.
@@ -151,19 +158,19 @@ pub(super) fn choose(catalog: &CatalogView, candidates: &[Arc<Routine>], argumen
 pub(super) fn contest(
     catalog: &CatalogView,
     candidates: &[Arc<Routine>],
-    arguments: &Arguments,
+    arguments: &CallArguments,
     is_cast: bool,
-) -> Vec<Fit> {
+) -> Vec<RoutineCandidate> {
     type Wanted = Vec<Option<Type>>;
     let given: Vec<&Type> = arguments.values.iter().map(|value| value.ty().base()).collect();
     let count = |wanted: &Wanted, test: &dyn Fn(&Type, &Type) -> bool| {
         wanted.iter().zip(&given).filter(|(wanted, given)| wanted.as_ref().is_some_and(|it| test(it, given))).count()
     };
-    let (mut all, mut has_extension) = (Vec::<(Fit, Wanted)>::new(), false);
+    let (mut all, mut has_extension) = (Vec::<(RoutineCandidate, Wanted)>::new(), false);
     for fit in candidates.iter().filter_map(|routine| fit(catalog, routine, arguments)) {
         has_extension |= fit.is_of_extension();
         let wanted = fit.wanted(catalog);
-        let hides = |(earlier, types): &(Fit, Wanted)| {
+        let hides = |(earlier, types): &(RoutineCandidate, Wanted)| {
             *types == wanted && (earlier.routine.schema != fit.routine.schema || fit.gathers && !earlier.gathers)
         };
         let needs_cast = count(&wanted, &|it, given| *it != Type::Record && !it.base().same_base(given)) > 0;
@@ -174,7 +181,7 @@ pub(super) fn contest(
     if !has_extension {
         return Vec::new();
     }
-    let keep_best = |all: &mut Vec<(Fit, Wanted)>, score: &dyn Fn(&Fit, &Wanted) -> usize| {
+    let keep_best = |all: &mut Vec<(RoutineCandidate, Wanted)>, score: &dyn Fn(&RoutineCandidate, &Wanted) -> usize| {
         let best = all.iter().map(|(fit, wanted)| score(fit, wanted)).max();
         all.retain(|(fit, wanted)| Some(score(fit, wanted)) == best);
     };
@@ -204,7 +211,7 @@ pub(super) fn contest(
 }
 
 /// For each argument the position of its parameter, and whether the variadic parameter collects arguments.
-fn places(routine: &Routine, arguments: &Arguments) -> Option<(Vec<usize>, bool)> {
+fn places(routine: &Routine, arguments: &CallArguments) -> Option<(Vec<usize>, bool)> {
     let all = &routine.parameters;
     // CALL gives an argument for an OUT parameter too.
     let taking: Vec<usize> = (0..all.len()).filter(|at| all[*at].mode.is_input() || routine.is_procedure).collect();
@@ -222,7 +229,7 @@ fn places(routine: &Routine, arguments: &Arguments) -> Option<(Vec<usize>, bool)
     taking.iter().all(|at| places.contains(at) || all[*at].default.is_some()).then_some((places, gathers))
 }
 
-fn fit(catalog: &CatalogView, routine: &Arc<Routine>, arguments: &Arguments) -> Option<Fit> {
+fn fit(catalog: &CatalogView, routine: &Arc<Routine>, arguments: &CallArguments) -> Option<RoutineCandidate> {
     let (places, gathers) = places(routine, arguments)?;
     let (mut score, mut seen) = ([0, 0, 0, 0, usize::from(!gathers)], [Vec::new(), Vec::new()]);
     let mut bounds = Vec::new();
@@ -230,12 +237,13 @@ fn fit(catalog: &CatalogView, routine: &Arc<Routine>, arguments: &Arguments) -> 
         let (parameter, given) = (&routine.parameters[*place], value.ty());
         let is_element = gathers && parameter.mode == Mode::Variadic;
         if let Some(kind) = polymorphic(parameter.ty) {
-            let element = match (if is_element { Shape::Element } else { kind.shape }, given.element()) {
+            let element = match (if is_element { PolymorphicShape::Element } else { kind.shape }, given.element()) {
                 _ if *given == Type::Unknown => continue,
-                (Shape::Array, element) => element?,
-                (Shape::NonArray, Some(_)) => return None,
+                (PolymorphicShape::Array, element) => element?,
+                (PolymorphicShape::NonArray, Some(_)) => return None,
                 (shape, _) if shape.is_ranged() => {
-                    let ranged = given.range_type().filter(|_| given.is_range() == (shape == Shape::Range))?;
+                    let ranged =
+                        given.range_type().filter(|_| given.is_range() == (shape == PolymorphicShape::Range))?;
                     bounds.extend(kind.is_compatible.then_some(&ranged.element));
                     &ranged.element
                 }
@@ -267,5 +275,5 @@ fn fit(catalog: &CatalogView, routine: &Arc<Routine>, arguments: &Arguments) -> 
         return None;
     }
     let elements = [same.into_iter().next().unwrap_or(Type::Unknown), common];
-    Some(Fit { routine: routine.clone(), places, gathers, elements, score })
+    Some(RoutineCandidate { routine: routine.clone(), places, gathers, elements, score })
 }

@@ -9,12 +9,14 @@ use crate::binder::expr::functions;
 use crate::catalog::acl::{ObjectClass, Rights};
 use crate::catalog::extension::duplicates;
 use crate::catalog::routine::{
-    Language, Mode, Parameter, Polymorphic, Routine, Shape, TRIGGER, own_types, polymorphic,
+    Language, Mode, Parameter, PolymorphicShape, PolymorphicType, Routine, TRIGGER, own_types, polymorphic,
 };
-use crate::catalog::{Described, NameKind, SchemaId, system};
-use crate::parser::{Change, CreateRoutine, ParameterClause, RoutineName, RoutineStatement, Trait, TypeClause};
-use crate::plan::bound::Bound;
-use crate::plan::{Ddl, Expr, Need, RoutineChange};
+use crate::catalog::{CatalogObject, NameKind, SchemaId, system};
+use crate::parser::{
+    CreateRoutine, ObjectChange, ParameterClause, RoutineName, RoutineOption, RoutineStatement, TypeClause,
+};
+use crate::plan::bound::BoundPlan;
+use crate::plan::{Ddl, Expr, RequiredPrivilege, RoutineChange};
 use quorate_types::Type;
 use quorate_types::error::{Error, Result, SqlState};
 use sqlparser::ast;
@@ -44,7 +46,7 @@ fn tag_of(kind: &str, tags: [&'static str; 4]) -> &'static str {
 }
 
 impl Binder<'_> {
-    pub(in crate::binder) fn routine_statement(&mut self, statement: &RoutineStatement) -> Result<Bound> {
+    pub(in crate::binder) fn routine_statement(&mut self, statement: &RoutineStatement) -> Result<BoundPlan> {
         use RoutineStatement as S;
         if let S::Move(name, _) | S::Alter(name, _) = statement {
             self.tag = tag_of(name.kind, ["ALTER FUNCTION", "ALTER PROCEDURE", "ALTER AGGREGATE", "ALTER ROUTINE"]);
@@ -66,7 +68,7 @@ impl Binder<'_> {
             S::RenameTrigger { name, table, to } => self.rename_trigger(name, table, to)?,
             S::DropTrigger { name, table, if_exists } => self.drop_trigger(name, table, *if_exists)?,
         };
-        Ok(Bound::Ddl(Box::new(ddl), None))
+        Ok(BoundPlan::Ddl(Box::new(ddl), None))
     }
 
     /// The type of a variable.
@@ -141,14 +143,14 @@ impl Binder<'_> {
     pub(super) fn take_place(&self, routine: &mut Routine, or_replace: bool) -> Result<()> {
         match self.rival(routine) {
             Some(known) if or_replace => {
-                self.need(Need::Owner(ObjectClass::Function, known.id));
+                self.need(RequiredPrivilege::Owner(ObjectClass::Function, known.id));
                 self.check_replacement(&known, routine)?;
                 routine.id = known.id;
             }
             None if !self.duplicates_extension(routine) => {}
             // The routine hides the extension's function, which belongs to the first superuser in PostgreSQL.
             None if or_replace && !routine.is_procedure => {
-                self.need(Need::Superuser("must be superuser to replace a function of an extension"))
+                self.need(RequiredPrivilege::Superuser("must be superuser to replace a function of an extension"))
             }
             _ => return Err(duplicate_function(routine)),
         }
@@ -164,7 +166,9 @@ impl Binder<'_> {
     /// The routine that has the same name and inputs.
     fn rival(&self, routine: &Routine) -> Option<Arc<Routine>> {
         let catalog = self.context.catalog;
-        catalog.routine(catalog.id_named(NameKind::Routine, routine.schema.0, &Described::name(routine).text)?).cloned()
+        catalog
+            .routine(catalog.id_named(NameKind::Routine, routine.schema.0, &CatalogObject::name(routine).text)?)
+            .cloned()
     }
 
     /// A parameter that follows those which the routine has.
@@ -173,7 +177,7 @@ impl Binder<'_> {
         let (oid, mode) = (self.clause_oid(ty)?, *mode);
         let ty = self.context.catalog.declared_type(oid);
         let is_array = ty.as_ref().is_some_and(|ty| ty.element().is_some())
-            || polymorphic(oid).is_some_and(|kind| kind.shape == Shape::Array);
+            || polymorphic(oid).is_some_and(|kind| kind.shape == PolymorphicShape::Array);
         let clashes = |other: &Parameter| {
             other.name == *name
                 && (other.mode.is_input() && mode.is_input() || other.mode.is_output() && mode.is_output())
@@ -322,7 +326,8 @@ impl Binder<'_> {
 
     /// Like [`Self::named_routine`], but the role must own the routine.
     pub(in crate::binder) fn owned_routine(&self, name: &RoutineName) -> Result<Arc<Routine>> {
-        self.named_routine(name).inspect(|routine| self.need(Need::Owner(ObjectClass::Function, routine.id)))
+        self.named_routine(name)
+            .inspect(|routine| self.need(RequiredPrivilege::Owner(ObjectClass::Function, routine.id)))
     }
 
     fn drop_routines(&mut self, names: &[RoutineName], if_exists: bool, cascade: bool) -> Result<Ddl> {
@@ -348,13 +353,13 @@ impl Binder<'_> {
     }
 
     /// RENAME TO, SET SCHEMA and OWNER TO.
-    fn move_routine(&mut self, name: &RoutineName, change: &Change) -> Result<Ddl> {
+    fn move_routine(&mut self, name: &RoutineName, change: &ObjectChange) -> Result<Ddl> {
         let (known, catalog) = (self.owned_routine(name)?, self.context.catalog);
         let mut moved = Routine::clone(&known);
         match change {
-            Change::Owner(owner) => return Ok(self.set_owner(ObjectClass::Function, known.id, owner)),
-            Change::Rename(new) => moved.name = ident(new),
-            Change::SetSchema(new) => {
+            ObjectChange::Owner(owner) => return Ok(self.set_owner(ObjectClass::Function, known.id, owner)),
+            ObjectChange::Rename(new) => moved.name = ident(new),
+            ObjectChange::SetSchema(new) => {
                 let is_usable = |id: &SchemaId| system::schema_name(*id).is_none() && !catalog.is_temporary(*id);
                 let Some(schema) = catalog.schema_named(self.context.path.database, &ident(new)).filter(is_usable)
                 else {
@@ -368,7 +373,7 @@ impl Binder<'_> {
             }
         }
         self.need_on_schema(moved.schema, Rights::CREATE);
-        let is_new_place = moved.schema != known.schema || matches!(change, Change::Rename(_));
+        let is_new_place = moved.schema != known.schema || matches!(change, ObjectChange::Rename(_));
         if is_new_place && (self.rival(&moved).is_some() || self.duplicates_extension(&moved)) {
             let shown = self.rival(&moved).unwrap_or_else(|| Arc::new(moved.clone()));
             let (signature, schema) =
@@ -401,7 +406,7 @@ fn own_type(clause: &TypeClause) -> Option<u32> {
 
 pub(super) fn check_types(routine: &Routine) -> Result<()> {
     for kind in routine.outputs().map(|output| output.ty).chain([routine.result]).filter_map(polymorphic) {
-        let decides = |input: Polymorphic| {
+        let decides = |input: PolymorphicType| {
             input.is_compatible == kind.is_compatible && (input.shape.is_ranged() || !kind.shape.is_ranged())
         };
         if !routine.inputs().filter_map(|input| polymorphic(input.ty)).any(decides) {
@@ -426,26 +431,28 @@ pub(super) fn check_types(routine: &Routine) -> Result<()> {
 }
 
 /// Changes a routine; returns the settings that it is to get, which the executor checks.
-fn apply_traits(routine: &mut Routine, traits: &[Trait]) -> Result<Vec<(String, Option<Vec<String>>)>> {
+fn apply_traits(routine: &mut Routine, traits: &[RoutineOption]) -> Result<Vec<(String, Option<Vec<String>>)>> {
     let mut settings = Vec::new();
     for clause in traits {
-        if routine.is_procedure && !matches!(clause, Trait::Definer(_) | Trait::Set(..) | Trait::Reset(_)) {
+        if routine.is_procedure
+            && !matches!(clause, RoutineOption::Definer(_) | RoutineOption::Set(..) | RoutineOption::Reset(_))
+        {
             return invalid("invalid attribute in procedure definition");
         }
         match clause.clone() {
-            Trait::Volatility(volatility) => routine.volatility = volatility,
-            Trait::Strict(is) => routine.is_strict = is,
-            Trait::Definer(is) => routine.is_definer = is,
-            Trait::Leakproof(is) => routine.is_leakproof = is,
-            Trait::Parallel(letter) => routine.parallel = letter,
-            Trait::Cost(cost) => routine.cost = Some(cost),
-            Trait::Rows(rows) if routine.returns_set => routine.rows = Some(rows),
-            Trait::Rows(_) => {
+            RoutineOption::Volatility(volatility) => routine.volatility = volatility,
+            RoutineOption::Strict(is) => routine.is_strict = is,
+            RoutineOption::Definer(is) => routine.is_definer = is,
+            RoutineOption::Leakproof(is) => routine.is_leakproof = is,
+            RoutineOption::Parallel(letter) => routine.parallel = letter,
+            RoutineOption::Cost(cost) => routine.cost = Some(cost),
+            RoutineOption::Rows(rows) if routine.returns_set => routine.rows = Some(rows),
+            RoutineOption::Rows(_) => {
                 let message = "ROWS is not applicable when function does not return a set";
                 return Err(Error::new(SqlState::INVALID_PARAMETER_VALUE, message));
             }
-            Trait::Set(name, values) => settings.push((name, values)),
-            Trait::Reset(name) => {
+            RoutineOption::Set(name, values) => settings.push((name, values)),
+            RoutineOption::Reset(name) => {
                 let stays = |known: &String| name.as_ref().is_some_and(|name| !name.eq_ignore_ascii_case(known));
                 routine.settings.retain(|(known, _)| stays(known));
                 settings.retain(|(known, _)| stays(known));

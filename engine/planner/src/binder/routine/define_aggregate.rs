@@ -3,9 +3,9 @@
 use super::super::Binder;
 use super::super::scope::{name_parts, name_span};
 use super::aggregate::built_in;
-use super::choose::{Arguments, choose, resolved, typed};
+use super::choose::{CallArguments, choose, resolved, typed};
 use super::define::{check_types, invalid};
-use crate::catalog::routine::{Aggregate, Language, Mode, Routine, polymorphic};
+use crate::catalog::routine::{AggregateDefinition, Language, Mode, Routine, polymorphic};
 use crate::catalog::system;
 use crate::parser::{CreateAggregate, TypeClause};
 use crate::plan::{Ddl, Expr, RoutineChange, Volatility};
@@ -41,7 +41,7 @@ impl Binder<'_> {
                  compatible with input type",
             );
         }
-        let mut aggregate = Aggregate {
+        let mut aggregate = AggregateDefinition {
             transition: transition.id,
             state,
             initial: options.initial.clone(),
@@ -122,7 +122,7 @@ impl Binder<'_> {
         candidates.retain(|it| it.input_types().into_iter().zip(takes).all(is_general));
         let types = takes.iter().map(|oid| resolved(catalog, *oid, &SAMPLES)).collect::<Result<Vec<_>>>()?;
         let values: Vec<Expr> = types.iter().cloned().map(Expr::null).collect();
-        let arguments = Arguments { values: values.clone(), is_spread: true, ..Arguments::default() };
+        let arguments = CallArguments { values: values.clone(), is_spread: true, ..CallArguments::default() };
         let names: Vec<String> = takes.iter().map(|oid| catalog.declared_name(self.context.path, *oid)).collect();
         let shown = format!("function {}({})", parts.join("."), names.join(", "));
         let call = match candidates.iter().find(|it| it.input_types() == takes) {

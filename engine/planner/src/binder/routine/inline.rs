@@ -3,11 +3,11 @@
 
 use super::super::{BindContext, Binder};
 use super::call::MAX_EXPANDED;
-use super::variables::{Variables, only_value};
+use super::variables::{VisibleVariables, only_value};
 use crate::catalog::routine::Language;
 use crate::parser;
 use crate::plan::{Expr, RoutineCall};
-use quorate_types::stack::Room;
+use quorate_types::stack::StackAllowance;
 use quorate_types::{Type, interrupt, stack};
 use sqlparser::tokenizer::Span;
 
@@ -53,7 +53,7 @@ impl Binder<'_> {
         args.iter().for_each(|arg| self.pin(arg));
         substitute(&mut body, &|index, _| args[index].clone());
         needs.iter().for_each(|need| match need {
-            crate::plan::Need::Call { .. } => self.needs.borrow_mut().add(need.clone()),
+            crate::plan::RequiredPrivilege::Call { .. } => self.needs.borrow_mut().add(need.clone()),
             _ => self.need(need.clone()),
         });
         let is_null = |arg: &Expr| {
@@ -73,18 +73,18 @@ impl Binder<'_> {
     }
 
     /// The body as one expression over its parameters, with the rights that it needs.
-    fn body_value(&self, call: &RoutineCall) -> Option<(Expr, crate::plan::Needs)> {
+    fn body_value(&self, call: &RoutineCall) -> Option<(Expr, crate::plan::RequiredPrivileges)> {
         let code = call.code(self.context.catalog).ok()?;
         let [sql] = code.sql.as_slice() else { return None };
-        let statement = parser::parse(&sql.text).ok()?.pop().filter(|it| it.room <= Room::new(4, 16))?;
+        let statement = parser::parse(&sql.text).ok()?.pop().filter(|it| it.room <= StackAllowance::new(4, 16))?;
         let types: Vec<Option<Type>> = call.given_types().into_iter().map(Some).collect();
-        let variables = Variables::in_body(call, &code, 0);
+        let variables = VisibleVariables::in_body(call, &code, 0);
         let home = variables.home_path(self.context.catalog);
         let path = home.as_ref().unwrap_or(self.context.path);
         let context = BindContext { path, sql: &sql.text, parameters: &types, literals: false, ..self.context };
         statement.room.provide(|| {
             let mut binder = Binder::new(context);
-            binder.security.execute = super::super::access::Execute::Needed;
+            binder.security.execute = super::super::access::ExecuteCheck::Needed;
             binder.enter_body(&variables);
             binder.expanded_routines = self.expanded_routines + 1;
             let value = only_value(&binder.statement(&statement).ok()?)?;

@@ -9,25 +9,25 @@
 //! UPDATE know the function only. The conditions are PostgreSQL's; a body that does not bind is left to the call, which reports it.
 
 use super::super::{BindContext, Binder, view};
-use super::variables::Variables;
+use super::variables::VisibleVariables;
 use crate::catalog::routine::Language;
 use crate::parser::{self, Statement, StatementKind};
-use crate::plan::bound::Bound;
+use crate::plan::bound::BoundPlan;
 use crate::plan::logical::{Col, ColId, Query, Rel, Subquery, SubqueryKind};
 use crate::plan::walk::{parts_mut, queries_mut, rels_mut};
-use crate::plan::{Expr, Need, RoutineCall, TableFunction, Volatility};
+use crate::plan::{Expr, RequiredPrivilege, RoutineCall, TableFunction, Volatility};
 use quorate_types::error::Result;
-use quorate_types::stack::Room;
+use quorate_types::stack::StackAllowance;
 use quorate_types::{CastKind, Type, interrupt, stack};
 use sqlparser::ast;
 use sqlparser::tokenizer::Span;
 use std::collections::{BTreeMap, BTreeSet};
 
 /// Limits on the calls that are tried in one statement, and on nested bodies. Further calls are not inlined.
-const MOST_CALLS: usize = 200;
-const MOST_LEVELS: usize = 8;
+const MAX_CALLS: usize = 200;
+const MAX_LEVELS: usize = 8;
 /// Maximum nodes of an argument, which is copied to each of its uses.
-const MOST_NODES: usize = 64;
+const MAX_NODES: usize = 64;
 
 /// The state of inlining in one statement.
 #[derive(Default)]
@@ -41,21 +41,21 @@ struct Inlining {
 
 impl Binder<'_> {
     /// Replaces the calls of a statement. Returns the tables that their bodies have put behind policies.
-    pub(in crate::binder) fn inline_sets(&mut self, bound: &mut Bound) -> Result<BTreeSet<ColId>> {
+    pub(in crate::binder) fn inline_sets(&mut self, bound: &mut BoundPlan) -> Result<BTreeSet<ColId>> {
         let mut inlining = Inlining::default();
         // The query of a definition may run with other rights than those that it is bound with.
-        if self.calls_routines() && !matches!(bound, Bound::Ddl(..)) {
+        if self.calls_routines() && !matches!(bound, BoundPlan::Ddl(..)) {
             self.inline_in(bound, 0, &mut inlining)?;
         }
         Ok(inlining.guarded)
     }
 
     fn calls_routines(&self) -> bool {
-        self.needs.borrow().iter().any(|need| matches!(need, Need::Call { .. }))
+        self.needs.borrow().iter().any(|need| matches!(need, RequiredPrivilege::Call { .. }))
     }
 
     /// Replaces the calls in a statement, and in the WITH queries from `first_cte` on.
-    fn inline_in(&mut self, bound: &mut Bound, first_cte: usize, inlining: &mut Inlining) -> Result<()> {
+    fn inline_in(&mut self, bound: &mut BoundPlan, first_cte: usize, inlining: &mut Inlining) -> Result<()> {
         for place in first_cte..self.cte_queries.len() {
             let empty = Rel::Values { rows: Vec::new(), columns: Vec::new() };
             let mut rel = std::mem::replace(&mut self.cte_queries[place].rel, empty);
@@ -80,9 +80,7 @@ impl Binder<'_> {
 
     fn inline_call(&mut self, rel: &mut Rel, inlining: &mut Inlining) -> Result<()> {
         let (Some((call, args)), Rel::Function { columns, .. }) = (plain_call(rel), &*rel) else { return Ok(()) };
-        if inlining.tried >= MOST_CALLS
-            || inlining.open.len() >= MOST_LEVELS
-            || inlining.open.contains(&call.routine.id)
+        if inlining.tried >= MAX_CALLS || inlining.open.len() >= MAX_LEVELS || inlining.open.contains(&call.routine.id)
         {
             return Ok(());
         }
@@ -110,7 +108,7 @@ impl Binder<'_> {
         let [sql] = code.sql.as_slice() else { return None };
         let statement = parser::parse(&sql.text).ok()?.pop().filter(is_query)?;
         let types: Vec<Option<Type>> = call.given_types().into_iter().map(Some).collect();
-        let variables = Variables::in_body(call, &code, 0);
+        let variables = VisibleVariables::in_body(call, &code, 0);
         // The bodies that such a body calls in turn would be bound on its path instead of the session's.
         if variables.home_path(self.context.catalog).is_some() {
             return None;
@@ -128,7 +126,7 @@ impl Binder<'_> {
             let rel = query.and_then(|query| inner.as_result(query, call, columns, &mut inlining.guarded));
             let rel = rel.and_then(|rel| inner.with_arguments(rel, first_cte, args));
             ctes = std::mem::take(&mut inner.cte_queries);
-            let room = inner.views.most_room;
+            let room = inner.views.max_room;
             ((inner, rel), room)
         });
         let guarded = std::mem::replace(&mut inlining.guarded, outer_guarded);
@@ -137,8 +135,8 @@ impl Binder<'_> {
         let rel = rel?;
         inlining.guarded.extend(guarded);
         // The statement's own stack has room for an ordinary query in addition.
-        let own = if statement.room > Room::new(8, 64) { statement.room } else { Room::default() };
-        self.views.most_room = self.views.most_room.max(own.plus(inner.views.most_room));
+        let own = if statement.room > StackAllowance::new(8, 64) { statement.room } else { StackAllowance::default() };
+        self.views.max_room = self.views.max_room.max(own.plus(inner.views.max_room));
         self.next_col = inner.next_col;
         self.facts.extend(inner.facts);
         self.needs.borrow_mut().add_of_body(inner.needs.into_inner());
@@ -154,12 +152,12 @@ impl Binder<'_> {
             |query: &Query| query.rel.walk(&mut |rel| locks |= matches!(rel, Rel::Table { lock: Some(_), .. }));
         bound.queries(&mut look);
         self.cte_queries[first_cte..].iter().for_each(look);
-        if locks || !matches!(bound, Bound::Query(_)) {
+        if locks || !matches!(bound, BoundPlan::Query(_)) {
             return None;
         }
         inlining.guarded = self.guard(&mut bound, first_cte).ok()?;
         self.inline_in(&mut bound, first_cte, inlining).ok()?;
-        if let Bound::Query(query) = bound { Some(query) } else { None }
+        if let BoundPlan::Query(query) = bound { Some(query) } else { None }
     }
 
     /// The rows of a query as those of the call. A column that needs no cast takes the call's id, as if it were a view's.
@@ -275,7 +273,7 @@ fn may_be_copied(arg: &Expr) -> bool {
         nodes += 1;
         has_subquery |= matches!(part, Expr::Subquery(_));
     });
-    nodes <= MOST_NODES && !has_subquery && arg.volatility() != Volatility::Volatile
+    nodes <= MAX_NODES && !has_subquery && arg.volatility() != Volatility::Volatile
 }
 
 /// Replaces the parameters of an expression, but not those in the queries of its subqueries.

@@ -21,8 +21,8 @@ pub(super) mod sorted_argument;
 mod trigger;
 mod variables;
 
-pub(super) use aggregate::Finish;
+pub(super) use aggregate::AggregateFinalizer;
 pub(super) use body::statements_at_home;
 pub use body::{body_text, resolve_body};
 pub use trigger::bind_triggers;
-pub use variables::{Variables, bind_in_routine, rules_of, variable_types};
+pub use variables::{VisibleVariables, bind_in_routine, rules_of, variable_types};

@@ -1,16 +1,16 @@
 //! CREATE, ALTER and DROP TRIGGER, and the triggers that a statement fires.
 
-use super::super::scope::{Level, Scope, ident, name_parts, name_span};
+use super::super::scope::{QueryLevel, Scope, ident, name_parts, name_span};
 use super::super::{BindContext, Binder};
 use crate::binder::dml::conflict::slots;
-use crate::binder::dml::rules::Writes;
+use crate::binder::dml::rules::WriteKinds;
 use crate::catalog::acl::{ObjectClass, Rights};
 use crate::catalog::routine::TRIGGER;
-use crate::catalog::trigger::{Events, Firing, Timing, Trigger};
-use crate::catalog::{CatalogView, ColumnId, Relation, SearchPath, Stored, Table};
+use crate::catalog::trigger::{Events, FiringMode, Timing, Trigger};
+use crate::catalog::{CatalogView, ColumnId, Relation, SearchPath, StoredSql, Table};
 use crate::parser::CreateTrigger;
 use crate::plan::logical::{Col, Rel};
-use crate::plan::{BoundTrigger, Ddl, Expr, Need, RoutineCall, RoutineChange, Triggers};
+use crate::plan::{BoundTrigger, Ddl, Expr, RequiredPrivilege, RoutineCall, RoutineChange, TableTriggers};
 use quorate_sort::IndirectSort;
 use quorate_types::Type;
 use quorate_types::error::{Error, Result, SqlState};
@@ -24,7 +24,7 @@ pub fn bind_triggers(
     path: &SearchPath,
     table: &Arc<Table>,
     event: Events,
-) -> Result<Option<Arc<Triggers>>> {
+) -> Result<Option<Arc<TableTriggers>>> {
     let context = BindContext { catalog, path, sql: "", parameters: &[], literals: false, actor: None };
     catalog.room().provide(|| Binder::new(context).triggers_for(table, event, &[], true))
 }
@@ -34,9 +34,9 @@ impl Binder<'_> {
     pub(in crate::binder) fn triggers_of(
         &mut self,
         table: &Arc<Table>,
-        writes: Writes<'_>,
+        writes: WriteKinds<'_>,
         is_named: bool,
-    ) -> Result<Option<Arc<Triggers>>> {
+    ) -> Result<Option<Arc<TableTriggers>>> {
         let kinds = [
             (writes.inserts, Events::INSERT),
             (!writes.updates.is_empty(), Events::UPDATE),
@@ -52,14 +52,14 @@ impl Binder<'_> {
         events: Events,
         set: &[usize],
         is_named: bool,
-    ) -> Result<Option<Arc<Triggers>>> {
+    ) -> Result<Option<Arc<TableTriggers>>> {
         let (mut list, mut must_begin) = (Vec::new(), false);
         // Row triggers fire where the rows are stored: in a partition also those of the tables above it.
         let fires = |it: &Trigger| if it.for_each_row { table.partitioning.is_none() } else { is_named };
         let own = table.triggers.iter().map(|known| (table, known, known.firing));
         let inherited = self.context.catalog.inherited_triggers(table);
         let all = own.chain(inherited.iter().map(|it| (it.owner, it.trigger, it.firing())));
-        for (owner, known, firing) in all.filter(|(_, known, firing)| *firing != Firing::Disabled && fires(known)) {
+        for (owner, known, firing) in all.filter(|(_, known, firing)| *firing != FiringMode::Disabled && fires(known)) {
             let mut trigger = Trigger { events: Events(known.events.0 & events.0), firing, ..known.clone() };
             let is_set =
                 |column: &crate::catalog::Column| set.iter().any(|place| table.columns[*place].name == column.name);
@@ -74,7 +74,7 @@ impl Binder<'_> {
             }
         }
         list.indirect_sort_by(|one, other| one.trigger.name.cmp(&other.trigger.name));
-        Ok((must_begin || !list.is_empty()).then(|| Arc::new(Triggers { table: table.clone(), events, list })))
+        Ok((must_begin || !list.is_empty()).then(|| Arc::new(TableTriggers { table: table.clone(), events, list })))
     }
 
     fn bound_trigger(&mut self, table: &Arc<Table>, owner: &Table, trigger: Trigger) -> Result<BoundTrigger> {
@@ -109,7 +109,7 @@ impl Binder<'_> {
         let scope = self.trigger_scope(table);
         self.note(|notes| notes.trigger_rows.extend(scope.columns.iter().map(|column| column.col.id)));
         let slots = slots(scope.columns.iter().filter(|column| !column.hidden).map(|column| &column.col));
-        self.levels.push(Level::with_scope("trigger WHEN conditions", scope));
+        self.levels.push(QueryLevel::with_scope("trigger WHEN conditions", scope));
         let of_catalog = std::mem::replace(&mut self.of_catalog, true);
         let bound = self.expr(tree).and_then(|bound| self.condition(bound, "WHEN", Span::empty()));
         self.of_catalog = of_catalog;
@@ -135,7 +135,12 @@ impl Binder<'_> {
     pub(super) fn create_trigger(&mut self, create: &CreateTrigger) -> Result<Ddl> {
         self.tag = "CREATE TRIGGER";
         let table = self.table_or_view(&create.table)?;
-        self.need(Need::Object { class: ObjectClass::Table, id: table.id.0, rights: Rights::TRIGGER, any: false });
+        self.need(RequiredPrivilege::Object {
+            class: ObjectClass::Table,
+            id: table.id.0,
+            rights: Rights::TRIGGER,
+            any: false,
+        });
         check_kind(&table, create)?;
         check_transition_tables(&table, create)?;
         let mut trigger = Trigger {
@@ -155,7 +160,7 @@ impl Binder<'_> {
             old_table: create.old_table.clone(),
             new_table: create.new_table.clone(),
             deferral: create.is_constraint.then(|| self.deferral(Some(&create.characteristics))).transpose()?,
-            firing: Firing::Origin,
+            firing: FiringMode::Origin,
         };
         let mut triggers = table.triggers.clone();
         if let Some(at) = triggers.iter().position(|known| known.name == trigger.name) {
@@ -186,7 +191,12 @@ impl Binder<'_> {
                 format!("function {shown} must return type trigger"),
             ));
         }
-        self.need(Need::Object { class: ObjectClass::Function, id: routine.id, rights: Rights::EXECUTE, any: false });
+        self.need(RequiredPrivilege::Object {
+            class: ObjectClass::Function,
+            id: routine.id,
+            rights: Rights::EXECUTE,
+            any: false,
+        });
         Ok(routine.id)
     }
 
@@ -203,7 +213,12 @@ impl Binder<'_> {
         Ok(columns)
     }
 
-    fn store_trigger_condition(&mut self, table: &Table, create: &CreateTrigger, tree: &ast::Expr) -> Result<Stored> {
+    fn store_trigger_condition(
+        &mut self,
+        table: &Table,
+        create: &CreateTrigger,
+        tree: &ast::Expr,
+    ) -> Result<StoredSql> {
         let (bound, width) = (self.trigger_condition(table, tree)?, table.visible_columns().count());
         let reads = |test: &dyn Fn(usize) -> bool| {
             bound.any(&mut |part| matches!(part, Expr::Column { slot, .. } if test(*slot)))

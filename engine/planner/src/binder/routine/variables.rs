@@ -1,17 +1,17 @@
 //! SQL inside a body. Its variables are the parameters of the statement, by their slots.
 
 use super::super::scope::{ident, name_parts};
-use super::super::stored::Names;
+use super::super::stored::NameResolution;
 use super::super::{BindContext, Binder, view};
-use crate::binder::query::from::Source;
-use crate::binder::query::refuse::Alias;
+use crate::binder::query::from::FromSource;
+use crate::binder::query::refuse::FromAlias;
 use crate::catalog::routine::{Language, Routine};
-use crate::catalog::stored::{Name, NameRef};
+use crate::catalog::stored::{NameRef, NameTarget};
 use crate::catalog::{CatalogView, SearchPath};
-use crate::parser::plpgsql::{Code, Conflict, Purpose, Scope, SqlId, VariableType};
-use crate::parser::{Definition, RoutineStatement, Statement, StatementKind, bytes_of};
-use crate::plan::bound::{Bound, BoundStatement};
-use crate::plan::collation::Derivation;
+use crate::parser::plpgsql::{RoutineCode, SqlId, SqlPurpose, VariableConflict, VariableScope, VariableType};
+use crate::parser::{DdlStatement, RoutineStatement, Statement, StatementKind, bytes_of};
+use crate::plan::bound::{BoundPlan, BoundStatement};
+use crate::plan::collation::CollationDerivation;
 use crate::plan::logical::{Query, Rel};
 use crate::plan::{Expr, RoutineCall, ValueRule};
 use quorate_types::Type;
@@ -24,9 +24,9 @@ use std::sync::Arc;
 
 /// The variables that a statement sees.
 #[derive(Debug)]
-pub struct Variables<'a> {
-    code: &'a Code,
-    scope: Scope,
+pub struct VisibleVariables<'a> {
+    code: &'a RoutineCode,
+    scope: VariableScope,
     /// The names of transition tables. Their rows are the last parameters, each an array.
     tables: &'a [String],
     /// The routine, and the number of the statement in its body; `None` for dynamic SQL.
@@ -36,14 +36,17 @@ pub struct Variables<'a> {
     pub(super) outputs: RefCell<Vec<Option<usize>>>,
 }
 
-impl<'a> Variables<'a> {
-    pub fn new(code: &'a Code, scope: Scope, tables: &'a [String]) -> Variables<'a> {
-        Variables { code, scope, tables, body: None, used: RefCell::default(), outputs: RefCell::default() }
+impl<'a> VisibleVariables<'a> {
+    pub fn new(code: &'a RoutineCode, scope: VariableScope, tables: &'a [String]) -> VisibleVariables<'a> {
+        VisibleVariables { code, scope, tables, body: None, used: RefCell::default(), outputs: RefCell::default() }
     }
 
     /// The variables of the statement `id` in the body of a routine.
-    pub fn in_body(call: &'a RoutineCall, code: &'a Code, id: SqlId) -> Variables<'a> {
-        Variables { body: Some((&call.routine, id)), ..Variables::new(code, code.sql[id].scope, &call.tables) }
+    pub fn in_body(call: &'a RoutineCall, code: &'a RoutineCode, id: SqlId) -> VisibleVariables<'a> {
+        VisibleVariables {
+            body: Some((&call.routine, id)),
+            ..VisibleVariables::new(code, code.sql[id].scope, &call.tables)
+        }
     }
 
     /// Whether the statement is in the body of a routine in SQL, which is checked when it is created.
@@ -70,9 +73,9 @@ impl<'a> Variables<'a> {
 /// Binds a statement of a body. If it only computes one value, also returns the expression of that.
 pub fn bind_in_routine<'a>(
     statement: &Statement,
-    purpose: Purpose,
+    purpose: SqlPurpose,
     context: BindContext<'a>,
-    variables: &'a Variables<'a>,
+    variables: &'a VisibleVariables<'a>,
 ) -> Result<(BoundStatement, Option<Expr>)> {
     if let Some(path) = &variables.home_path(context.catalog)
         && let Ok(bound) = bind_on_path(statement, purpose, BindContext { path, ..context }, variables)
@@ -90,9 +93,9 @@ pub fn bind_in_routine<'a>(
 
 fn bind_on_path<'a>(
     statement: &Statement,
-    purpose: Purpose,
+    purpose: SqlPurpose,
     context: BindContext<'a>,
-    variables: &'a Variables<'a>,
+    variables: &'a VisibleVariables<'a>,
 ) -> Result<(BoundStatement, Option<Expr>)> {
     view::with_room(context, statement.room.max(context.catalog.room()), |mut binder| {
         match takes_variables(&statement.kind) {
@@ -100,12 +103,12 @@ fn bind_on_path<'a>(
             false => binder.parameters.clear(),
         }
         let bound =
-            if purpose == Purpose::Part { binder.part_assignment(statement) } else { binder.statement(statement) };
+            if purpose == SqlPurpose::Part { binder.part_assignment(statement) } else { binder.statement(statement) };
         let secured = bound.and_then(|bound| {
             let value = only_value(&bound).filter(|_| binder.result.is_some() && binder.cte_queries.is_empty());
             Ok((binder.secured(bound)?, value))
         });
-        let room = binder.views.most_room;
+        let room = binder.views.max_room;
         let done = secured.and_then(|(bound, value)| Ok((binder.finish(bound)?, value)));
         (done, room)
     })
@@ -118,14 +121,14 @@ pub(super) fn takes_variables(kind: &StatementKind) -> bool {
         StatementKind::Sql(tree) => {
             matches!(**tree, S::Query(_) | S::Insert(_) | S::Update(_) | S::Delete(_) | S::Merge(_) | S::CreateTable(_))
         }
-        StatementKind::Definition(it) => matches!(**it, Definition::Routine(RoutineStatement::Call(_))),
+        StatementKind::Definition(it) => matches!(**it, DdlStatement::Routine(RoutineStatement::Call(_))),
         _ => false,
     }
 }
 
 /// The expression of a query that is one value and reads no rows.
-pub(super) fn only_value(bound: &Bound) -> Option<Expr> {
-    let Bound::Query(Query { rel: Rel::Extend { input, columns: computed }, columns }) = bound else { return None };
+pub(super) fn only_value(bound: &BoundPlan) -> Option<Expr> {
+    let BoundPlan::Query(Query { rel: Rel::Extend { input, columns: computed }, columns }) = bound else { return None };
     let is_one_row = matches!(&**input, Rel::Values { rows, columns } if rows.len() == 1 && columns.is_empty());
     match (computed.as_slice(), columns.as_slice()) {
         ([(col, value)], [shown]) if is_one_row && col.id == shown.id => {
@@ -137,10 +140,11 @@ pub(super) fn only_value(bound: &Bound) -> Option<Expr> {
 }
 
 /// The type of each variable of a body, followed by those of the transition tables.
-pub fn variable_types(call: &RoutineCall, code: &Code, context: BindContext<'_>) -> Result<Vec<Type>> {
+pub fn variable_types(call: &RoutineCall, code: &RoutineCode, context: BindContext<'_>) -> Result<Vec<Type>> {
     let (binder, mut types) = (Binder::new(context), call.given_types());
     // Strings that are declared without a collation take that of the arguments.
-    let of_call = types.iter().find_map(Type::collation).map_or(Derivation::Default, Derivation::Implicit);
+    let of_call =
+        types.iter().find_map(Type::collation).map_or(CollationDerivation::Default, CollationDerivation::Implicit);
     // A parameter of type `record` begins with the type of its argument, and may be given any other.
     let given = call.routine.parameters.iter().zip(&mut types).filter(|_| call.routine.language == Language::Plpgsql);
     given.filter(|(parameter, _)| parameter.ty == Type::Record.oid()).for_each(|(_, ty)| *ty = Type::Record);
@@ -177,19 +181,22 @@ fn no_field(record: &str, field: &str) -> Error {
 
 impl<'a> Binder<'a> {
     /// Prepares for a statement of a body: sets its variables, and its name references if it is stored.
-    pub(super) fn enter_body(&mut self, variables: &'a Variables<'a>) {
+    pub(super) fn enter_body(&mut self, variables: &'a VisibleVariables<'a>) {
         self.variables = Some(variables);
         // An index may hold the results that an earlier release got from the body.
         self.reads_as_stored = variables.body.is_some_and(|(routine, _)| routine.is_unresolved());
-        self.names = variables.body.and_then(|(routine, id)| routine.statements.get(id)).map_or(Names::Path, Names::of);
+        self.names = variables
+            .body
+            .and_then(|(routine, id)| routine.statements.get(id))
+            .map_or(NameResolution::Path, NameResolution::of);
     }
 
     /// The variables, unless SQL of the catalog is being bound.
-    fn variables_in_sight(&self) -> Option<&'a Variables<'a>> {
+    fn variables_in_sight(&self) -> Option<&'a VisibleVariables<'a>> {
         self.variables.filter(|_| !self.of_catalog)
     }
 
-    fn variable_at(&self, variables: &Variables<'_>, slot: usize) -> Expr {
+    fn variable_at(&self, variables: &VisibleVariables<'_>, slot: usize) -> Expr {
         variables.used.borrow_mut().insert(slot);
         Expr::Parameter { index: slot, ty: self.parameters.get(slot).cloned().flatten().unwrap_or(Type::Text) }
     }
@@ -207,7 +214,7 @@ impl<'a> Binder<'a> {
     pub(in crate::binder) fn or_variable(&mut self, parts: &[ast::Ident], column: Result<Expr>) -> Result<Expr> {
         let Some(variables) = self.variables_in_sight() else { return column };
         let names: Vec<String> = parts.iter().map(ident).collect();
-        if let Some(NameRef { bytes, name: Name::Variable(slot) }) =
+        if let Some(NameRef { bytes, name: NameTarget::Variable(slot) }) =
             parts.first().and_then(|first| self.place_at(first.span))
         {
             let taken = parts.iter().filter(|part| bytes_of(part.span).is_some_and(|it| it.end <= bytes.end)).count();
@@ -217,7 +224,7 @@ impl<'a> Binder<'a> {
         let ty = self.parameters.get(slot).cloned().flatten().unwrap_or(Type::Text);
         let is_found = column.as_ref().map_or_else(|error| error.is(SqlState::AMBIGUOUS_COLUMN), |_| true);
         let is_row = matches!(ty.base(), Type::Row(_) | Type::Record);
-        if taken < names.len() && !is_row || is_found && variables.code.conflict == Conflict::UseColumn {
+        if taken < names.len() && !is_row || is_found && variables.code.conflict == VariableConflict::UseColumn {
             return column;
         }
         // A field's number does not compete with the name of a column.
@@ -231,12 +238,12 @@ impl<'a> Binder<'a> {
             Err(_) if is_found => return column,
             value => value?,
         };
-        if is_found && variables.code.conflict == Conflict::Error {
+        if is_found && variables.code.conflict == VariableConflict::Error {
             let message = format!("column reference \"{}\" is ambiguous", names.join("."));
             let error = Error::new(SqlState::AMBIGUOUS_COLUMN, message);
             return Err(error.with_detail("It could refer to either a PL/pgSQL variable or a table column."));
         }
-        self.note_name(parts[0].span.union(&parts[taken - 1].span), Name::Variable(slot));
+        self.note_name(parts[0].span.union(&parts[taken - 1].span), NameTarget::Variable(slot));
         Ok(value)
     }
 
@@ -301,18 +308,18 @@ impl<'a> Binder<'a> {
     pub(in crate::binder) fn transition_table(
         &mut self,
         name: &ast::ObjectName,
-        alias: Option<&Alias>,
-    ) -> Result<Option<Source>> {
+        alias: Option<&FromAlias>,
+    ) -> Result<Option<FromSource>> {
         let Some(variables) = self.variables_in_sight() else { return Ok(None) };
         let names = name_parts(name)?;
         let Some(at) = variables.tables.iter().position(|table| names == [table.as_str()]) else { return Ok(None) };
         let rows = self.variable_at(variables, self.context.parameters.len() - variables.tables.len() + at);
-        let own = Alias { name: names.concat(), columns: Vec::new(), types: Vec::new(), span: Span::empty() };
+        let own = FromAlias { name: names.concat(), columns: Vec::new(), types: Vec::new(), span: Span::empty() };
         self.function_of("unnest", vec![rows], alias.or(Some(&own)), false, Span::empty()).map(Some)
     }
 
     /// `SELECT a[i], (value)` as the query for the variable `a` after `a[i] := value`.
-    fn part_assignment(&mut self, statement: &Statement) -> Result<Bound> {
+    fn part_assignment(&mut self, statement: &Statement) -> Result<BoundPlan> {
         let wrong = || Error::new(SqlState::SYNTAX_ERROR, "this cannot be assigned to");
         let (target, value) = assigned(statement).ok_or_else(wrong)?;
         let (root, chain) = match target {
@@ -329,7 +336,7 @@ impl<'a> Binder<'a> {
         let (slot, taken) = variables.code.find(variables.scope, &texts).ok_or_else(wrong)?;
         let fields = names.drain(taken..).map(|name| ast::AccessExpr::Dot(ast::Expr::Identifier(name)));
         let steps: Vec<ast::AccessExpr> = fields.chain(chain.iter().cloned()).collect();
-        self.levels.push(super::super::scope::Level::new("assignments"));
+        self.levels.push(super::super::scope::QueryLevel::new("assignments"));
         let (old, value) = (self.variable_at(variables, slot), self.expr(value)?);
         let mut whole = self.with_part(old, &steps, value, &texts[taken - 1], Span::empty())?;
         // A variable with a declared type is checked as a whole when it is assigned.
@@ -339,7 +346,7 @@ impl<'a> Binder<'a> {
         let row = Query { rel: Rel::Values { rows: vec![Vec::new()], columns: Vec::new() }, columns: Vec::new() };
         let query = self.extend_query(row, vec![whole]);
         self.result = Some(self.output_columns(&query.columns, texts));
-        Ok(Bound::Query(query))
+        Ok(BoundPlan::Query(query))
     }
 }
 

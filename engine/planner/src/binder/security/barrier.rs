@@ -10,7 +10,7 @@
 //! ```
 //! A policy with a subquery, a routine or an effect is not evaluated in the scan, so its fence always stays.
 
-use crate::plan::bound::Bound;
+use crate::plan::bound::BoundPlan;
 use crate::plan::logical::{ColId, Query, Rel, columns_of};
 use crate::plan::safety::has_subquery;
 use crate::plan::walk::{queries_mut, rels_mut};
@@ -19,7 +19,7 @@ use quorate_types::error::Result;
 use std::collections::BTreeSet;
 
 /// Removes the fences of the `guarded` tables where that is safe, and copies leakproof conditions behind the others.
-pub(super) fn lower(bound: &mut Bound, ctes: &mut [Query], guarded: &BTreeSet<ColId>) -> Result<()> {
+pub(super) fn lower(bound: &mut BoundPlan, ctes: &mut [Query], guarded: &BTreeSet<ColId>) -> Result<()> {
     let mut each = |visit: &mut dyn FnMut(&mut Rel)| {
         let mut of_query = |query: &mut Query| {
             rels_mut(&mut query.rel, &mut |rel| {

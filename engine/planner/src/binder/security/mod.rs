@@ -9,16 +9,16 @@
 //! Policies are applied to the finished tree, so no way to name a table can miss them. The reader of a table below a view is
 //! the owner of the view.
 //!
-//! Invariant: the plan notes each table with row security in its `Needs`, which refuse it to a role with other policies.
+//! Invariant: the plan notes each table with row security in its `RequiredPrivileges`, which refuse it to a role with other policies.
 
 mod barrier;
 mod checks;
 mod ddl;
 
-use super::{Binder, Bound};
-use crate::catalog::{Actor, Policy, PolicyCommand, Table, TableId};
+use super::{Binder, BoundPlan};
+use crate::catalog::{ActingRole, Policy, PolicyCommand, Table, TableId};
 use crate::plan::logical::{Col, ColId, Rel};
-use crate::plan::security::Secured;
+use crate::plan::security::SecuredTable;
 use crate::plan::walk::{queries_mut, rels_mut};
 use crate::plan::{Ddl, Expr};
 use quorate_types::error::{Error, Result, SqlState};
@@ -27,7 +27,7 @@ use std::collections::{BTreeMap, BTreeSet};
 
 /// The state of row security in the statement that is being bound.
 #[derive(Default)]
-pub(super) struct Security {
+pub(super) struct SecurityState {
     /// The columns of the table that is being changed, if it has row security, and whether the statement reads each.
     target_columns: RefCell<BTreeMap<ColId, bool>>,
     /// The commands whose USING filters a table that is changed, by its first column.
@@ -41,16 +41,16 @@ pub(super) struct Security {
     /// The materialized view that the statement refreshes. Its owner stands for the current role.
     refreshed: Option<TableId>,
     /// How the catalog expressions that are being bound check EXECUTE.
-    pub(super) execute: super::access::Execute,
+    pub(super) execute: super::access::ExecuteCheck,
     /// The functions called by the catalog expression being bound, if it checks EXECUTE itself.
     pub(super) guarded_calls: RefCell<BTreeSet<u32>>,
 }
 
 /// A statement that has its policies. Only this module makes one, and only one of these becomes a plan.
-pub(super) struct Guarded(Bound);
+pub(super) struct SecuredStatement(BoundPlan);
 
-impl Guarded {
-    pub(super) fn into_bound(self) -> Bound {
+impl SecuredStatement {
+    pub(super) fn into_bound(self) -> BoundPlan {
         self.0
     }
 }
@@ -65,8 +65,8 @@ struct Conditions {
 
 impl Binder<'_> {
     /// The statement with the policies of all tables that it reads.
-    pub(super) fn secured(&mut self, mut bound: Bound) -> Result<Guarded> {
-        if let Bound::Ddl(ddl, _) = &bound
+    pub(super) fn secured(&mut self, mut bound: BoundPlan) -> Result<SecuredStatement> {
+        if let BoundPlan::Ddl(ddl, _) = &bound
             && let Ddl::Refresh { table, .. } = &**ddl
         {
             self.security.refreshed = Some(table.id);
@@ -78,11 +78,11 @@ impl Binder<'_> {
         }
         self.expand_virtual(&mut bound)?;
         self.end_needs(&bound);
-        Ok(Guarded(bound))
+        Ok(SecuredStatement(bound))
     }
 
     /// Puts the tables of a statement, and of the WITH queries from `first_cte` on, behind their policies; returns their first columns.
-    pub(super) fn guard(&mut self, bound: &mut Bound, first_cte: usize) -> Result<BTreeSet<ColId>> {
+    pub(super) fn guard(&mut self, bound: &mut BoundPlan, first_cte: usize) -> Result<BTreeSet<ColId>> {
         // No variable of a routine may stand for a name in a policy.
         self.variables = None;
         queries_mut(bound, &mut |query| self.guard_tables(&mut query.rel))?;
@@ -163,11 +163,11 @@ impl Binder<'_> {
         let catalog = self.context.catalog;
         let actor = match reader {
             Some(view) => catalog.owner_of_relation(view),
-            None => self.context.actor.cloned().unwrap_or_else(Actor::public),
+            None => self.context.actor.cloned().unwrap_or_else(ActingRole::public),
         };
         let policies = catalog.policies_for(&actor, table);
         let ids = policies.as_ref().map(|policies| policies.iter().map(|policy| policy.id).collect());
-        self.needs.borrow_mut().secure(Secured { table: table.id, reader, policies: ids });
+        self.needs.borrow_mut().secure(SecuredTable { table: table.id, reader, policies: ids });
         policies.map(|policies| policies.into_iter().cloned().collect())
     }
 

@@ -4,10 +4,10 @@
 //! beside nodes that could not bind it.
 
 use crate::binder::Binder;
-use crate::binder::expr::functions::Choice;
+use crate::binder::expr::functions::OverloadChoice;
 use crate::catalog::codec::version4::knows_type;
 use crate::catalog::codec::version5;
-use crate::catalog::stored::{Addition, Name};
+use crate::catalog::stored::{NameTarget, SyntaxVersion};
 use crate::parser::bytes_of;
 use quorate_types::{Type, Value, newer};
 use sqlparser::tokenizer::Span;
@@ -15,12 +15,12 @@ use sqlparser::tokenizer::Span;
 impl Binder<'_> {
     /// Notes that nodes of cluster version 4 cannot bind the text.
     pub(in crate::binder) fn note_addition(&self) {
-        self.note(|notes| notes.addition = notes.addition.max(Addition::OfVersion5));
+        self.note(|notes| notes.addition = notes.addition.max(SyntaxVersion::OfVersion5));
     }
 
     /// Notes that nodes of cluster version 5 cannot bind the text.
     pub(in crate::binder) fn note_newer(&self) {
-        self.note(|notes| notes.addition = Addition::OfVersion6);
+        self.note(|notes| notes.addition = SyntaxVersion::OfVersion6);
     }
 
     /// Like [`Binder::note_addition`], if `is_addition` holds. It is asked only while notes are taken.
@@ -39,7 +39,7 @@ impl Binder<'_> {
     }
 
     /// Notes the call of a built-in function.
-    pub(in crate::binder) fn note_built_in(&self, choice: &Choice) {
+    pub(in crate::binder) fn note_built_in(&self, choice: &OverloadChoice) {
         self.note_addition_if(|| choice.is_addition());
         let is_later_overload = choice.name == "age" && choice.args == [Some(Type::Xid)];
         if is_later_overload || !version5::knows_function(choice.name) {
@@ -79,7 +79,7 @@ impl Binder<'_> {
         };
         let ty = meant.filter(|ty| !ty.is_composite()).unwrap_or(built_in);
         self.note_addition_if(|| !knows_type(&ty));
-        self.note_name(span, Name::Cast(ty.oid()));
+        self.note_name(span, NameTarget::Cast(ty.oid()));
         ty
     }
 }

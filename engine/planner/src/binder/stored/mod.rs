@@ -1,4 +1,4 @@
-//! SQL that the catalog stores ([`Stored`]): how an expression is stored, and how any text is bound again.
+//! SQL that the catalog stores ([`StoredSql`]): how an expression is stored, and how any text is bound again.
 //!
 //! `notes.rs` collects the name references of a new text. `resolve.rs` records them for existing definitions.
 //! `additions.rs` has the rules for built-in names that earlier releases lacked.
@@ -28,8 +28,8 @@ pub(super) mod resolve;
 
 use super::Binder;
 use super::ddl::constraint::parse_expr;
-use crate::catalog::stored::{Name, NameRef};
-use crate::catalog::{Column, SearchPath, Stored, Table};
+use crate::catalog::stored::{NameRef, NameTarget};
+use crate::catalog::{Column, SearchPath, StoredSql, Table};
 use crate::parser::{ExpressionTexts, bytes_of};
 use crate::plan::Expr;
 use quorate_types::Type;
@@ -40,7 +40,7 @@ use std::rc::Rc;
 
 /// How names are resolved.
 #[derive(Clone, Debug, Default)]
-pub(super) enum Names {
+pub(super) enum NameResolution {
     /// By the search path, for the text of a statement.
     #[default]
     Path,
@@ -48,14 +48,14 @@ pub(super) enum Names {
     Stored(Rc<[NameRef]>),
 }
 
-impl Names {
-    pub(super) fn of(stored: &Stored) -> Names {
-        Names::Stored(stored.places().into())
+impl NameResolution {
+    pub(super) fn of(stored: &StoredSql) -> NameResolution {
+        NameResolution::Stored(stored.places().into())
     }
 
     /// The name reference that begins where `span` does.
     pub(super) fn place_at(&self, span: Span) -> Option<&NameRef> {
-        let Names::Stored(places) = self else { return None };
+        let NameResolution::Stored(places) = self else { return None };
         let start = bytes_of(span)?.start;
         places.get(places.binary_search_by_key(&start, |place| place.bytes.start).ok()?)
     }
@@ -67,7 +67,7 @@ pub(super) type BindTree<'f, 'a> = &'f dyn Fn(&mut Binder<'a>, &ast::Expr) -> Re
 impl<'a> Binder<'a> {
     /// Whether a stored text is being bound.
     pub(super) fn is_stored(&self) -> bool {
-        matches!(self.names, Names::Stored(_))
+        matches!(self.names, NameResolution::Stored(_))
     }
 
     /// Whether the forms in the table above have PostgreSQL's meanings, and not those of a stored text.
@@ -81,18 +81,18 @@ impl<'a> Binder<'a> {
     }
 
     /// The meaning that was stored for the name at `span`.
-    pub(super) fn placed(&self, span: Span) -> Option<&Name> {
+    pub(super) fn placed(&self, span: Span) -> Option<&NameTarget> {
         self.place_at(span).map(|place| &place.name)
     }
 
     /// Whether a stored text means a user's type at `span`, even if a built-in one has taken that name since.
     pub(super) fn has_placed_type(&self, span: Span) -> bool {
-        matches!(self.placed(span), Some(Name::Type(_)))
+        matches!(self.placed(span), Some(NameTarget::Type(_)))
     }
 
     /// The current name of the attribute or column that a stored text means at `span`.
     pub(super) fn placed_attribute(&self, span: Span) -> Option<&'a str> {
-        let Name::Attribute(holder, id) = self.placed(span)? else { return None };
+        let NameTarget::Attribute(holder, id) = self.placed(span)? else { return None };
         self.context.catalog.attribute_name(*holder, *id)
     }
 
@@ -105,7 +105,7 @@ impl<'a> Binder<'a> {
     /// oldest type of that name.
     pub(super) fn stored_type(&self, name: &str, span: Span) -> Option<Type> {
         let catalog = self.context.catalog;
-        if let Some(Name::Type(oid) | Name::Cast(oid)) = self.placed(span)
+        if let Some(NameTarget::Type(oid) | NameTarget::Cast(oid)) = self.placed(span)
             && let Some(ty) = catalog.type_by_oid(*oid, -1)
         {
             return Some(ty);
@@ -123,7 +123,7 @@ impl<'a> Binder<'a> {
     }
 
     /// Runs `bind` with these names, with no column or WITH query of the statement in scope, and without taking notes.
-    pub(super) fn apart<T>(&mut self, names: Names, bind: impl FnOnce(&mut Self) -> Result<T>) -> Result<T> {
+    pub(super) fn apart<T>(&mut self, names: NameResolution, bind: impl FnOnce(&mut Self) -> Result<T>) -> Result<T> {
         let (levels, ctes) = (std::mem::take(&mut self.levels), std::mem::take(&mut self.ctes));
         let (notes, seen) = (self.notes.take(), self.seen.len());
         let (variables, names) = (self.variables.take(), std::mem::replace(&mut self.names, names));
@@ -136,24 +136,29 @@ impl<'a> Binder<'a> {
     }
 
     /// An expression of the statement as the catalog keeps it.
-    pub(super) fn store(&mut self, tree: &ast::Expr, bind: BindTree<'_, 'a>) -> Result<Stored> {
+    pub(super) fn store(&mut self, tree: &ast::Expr, bind: BindTree<'_, 'a>) -> Result<StoredSql> {
         let texts = match self.expression_texts.take() {
             Some(texts) => texts,
             None => ExpressionTexts::of(self.context.sql, self.statement_bytes.clone())?,
         };
         let text = self.expression_texts.insert(texts).text(tree)?;
-        self.resolved_expr(text, Names::Path, bind)
+        self.resolved_expr(text, NameResolution::Path, bind)
     }
 
     /// The text of an expression with the meanings that its names have.
-    pub(super) fn resolved_expr(&mut self, text: &str, names: Names, bind: BindTree<'_, 'a>) -> Result<Stored> {
+    pub(super) fn resolved_expr(
+        &mut self,
+        text: &str,
+        names: NameResolution,
+        bind: BindTree<'_, 'a>,
+    ) -> Result<StoredSql> {
         let tree = crate::parser::parse_expr(text).map_err(Error::without_span)?;
-        let is_new = matches!(names, Names::Path);
+        let is_new = matches!(names, NameResolution::Path);
         let notes = self.noted(names, &mut |binder| bind(binder, &tree).map(drop))?;
         let edits = notes.spelling(&crate::parser::Outline::of(text));
         if is_new && !edits.is_empty() {
-            let spelled = Stored::bare(text).edited(edits);
-            return self.resolved_expr(spelled.written(), Names::Path, bind);
+            let spelled = StoredSql::bare(text).edited(edits);
+            return self.resolved_expr(spelled.written(), NameResolution::Path, bind);
         }
         Ok(self.kept_expression(text, &notes))
     }
@@ -165,7 +170,7 @@ impl<'a> Binder<'a> {
         table: Option<&Table>,
         tree: &ast::Expr,
         clause: &'static str,
-    ) -> Result<(Stored, Expr)> {
+    ) -> Result<(StoredSql, Expr)> {
         let bound = self.over(table, tree, clause)?;
         Ok((self.store(tree, &|binder, tree| binder.over(table, tree, clause))?, bound))
     }
@@ -176,7 +181,7 @@ impl<'a> Binder<'a> {
         table: &Table,
         tree: &ast::Expr,
         clause: &'static str,
-    ) -> Result<(Stored, Expr)> {
+    ) -> Result<(StoredSql, Expr)> {
         let bind = |binder: &mut Binder<'a>, tree: &ast::Expr| {
             let place = if clause == "CHECK" { "check constraints" } else { clause };
             let bound = binder.row_expr(table, tree, place)?;
@@ -197,23 +202,23 @@ impl<'a> Binder<'a> {
     pub(super) fn with_stored(
         &mut self,
         table: Option<&Table>,
-        stored: &Stored,
+        stored: &StoredSql,
         bind: impl FnOnce(&mut Self, &ast::Expr) -> Result<Expr>,
     ) -> Result<Expr> {
         let text = stored.current(self.context.catalog, table);
         let tree = parse_expr(text.written())?;
-        self.apart(Names::of(&text), |binder| binder.guarding_calls(|binder| bind(binder, &tree)))
+        self.apart(NameResolution::of(&text), |binder| binder.guarding_calls(|binder| bind(binder, &tree)))
     }
 
     /// Binds a catalog expression, with the positions of the columns of `table` as slots.
-    pub(super) fn stored_expr(&mut self, table: Option<&Table>, stored: &Stored) -> Result<Expr> {
+    pub(super) fn stored_expr(&mut self, table: Option<&Table>, stored: &StoredSql) -> Result<Expr> {
         let mut bound =
             self.with_stored(table, stored, |binder, tree| binder.over(table, tree, "expressions of the catalog"))?;
         table.map_or(Ok(()), |table| self.inline_virtual(table, 0, &mut bound)).map(|()| bound)
     }
 
     /// Like [`Binder::stored_expr`], for a condition.
-    pub(super) fn stored_condition(&mut self, table: &Table, stored: &Stored) -> Result<Expr> {
+    pub(super) fn stored_condition(&mut self, table: &Table, stored: &StoredSql) -> Result<Expr> {
         let bound = self.stored_expr(Some(table), stored)?;
         self.condition(bound, "CHECK", Span::empty())
     }

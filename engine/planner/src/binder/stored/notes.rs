@@ -1,16 +1,16 @@
-//! Notes: records what names and strings resolve to while a text is bound, and builds the [`Stored`] from that.
+//! Notes: records what names and strings resolve to while a text is bound, and builds the [`StoredSql`] from that.
 //!
 //! A string gets its type far from where it is written, and a bound expression has no source position. So while notes
 //! are taken, each string carries the number of its note after a NUL, which no text can contain. Its coercion removes
 //! the number.
 
-use super::Names;
+use super::NameResolution;
 use crate::binder::Binder;
 use crate::catalog::definition::{depends_on_session, names_object};
-use crate::catalog::spelling::Edits;
-use crate::catalog::stored::{Addition, Name, NameRef, Source, quoted};
+use crate::catalog::spelling::TextEdits;
+use crate::catalog::stored::{FromRelation, NameRef, NameTarget, SyntaxVersion, quoted};
 use crate::catalog::user_type::definer;
-use crate::catalog::{ColumnId, Stored, quote_ident};
+use crate::catalog::{ColumnId, StoredSql, quote_ident};
 use crate::parser::{Outline, bytes_of};
 use crate::plan::Expr;
 use crate::plan::logical::ColId;
@@ -23,7 +23,7 @@ use std::ops::Range;
 
 /// The names and constants that were met while a text was bound.
 #[derive(Debug, Default)]
-pub(in crate::binder) struct Notes {
+pub(in crate::binder) struct BindingNotes {
     /// Columns, and where they were named.
     pub(in crate::binder) columns: Vec<(ColId, Span)>,
     /// The subset of `columns` that are named as columns of a relation in FROM, not of a subquery.
@@ -35,7 +35,7 @@ pub(in crate::binder) struct Notes {
     /// The columns that are shown because their table's primary key is grouped by, or that make up a `ctid`.
     pub(in crate::binder) by_key: BTreeSet<ColId>,
     /// Relations in FROM: where they are named, and the ids of their columns.
-    pub(in crate::binder) sources: Vec<(Span, Source, Vec<(ColId, ColumnId)>)>,
+    pub(in crate::binder) sources: Vec<(Span, FromRelation, Vec<(ColId, ColumnId)>)>,
     /// Names and stars, spelled out with their relations.
     pub(in crate::binder) spelled: Vec<(Span, String)>,
     /// The alias and the name of each `(alias).name` that means a column.
@@ -56,17 +56,17 @@ pub(in crate::binder) struct Notes {
     pub(in crate::binder) values: Vec<(Span, String)>,
     /// The names of the whole rows that are arguments of functions in FROM.
     pub(in crate::binder) rows_in_from: Vec<Span>,
-    pub(in crate::binder) casts: Casts,
+    pub(in crate::binder) casts: ImpliedCasts,
     /// The columns of `old` and `new` in the condition of a trigger.
     pub(in crate::binder) trigger_rows: BTreeSet<ColId>,
     /// The newest built-in type, function or syntax that the text uses.
-    pub(super) addition: Addition,
+    pub(super) addition: SyntaxVersion,
     /// Attributes that are meant by their positions.
     positional: BTreeSet<(u32, ColumnId)>,
     /// All other names.
-    pub(in crate::binder) named: Vec<(Span, Name)>,
+    pub(in crate::binder) named: Vec<(Span, NameTarget)>,
     /// While a text is bound to be shown: the edits that give the members of extensions their schemas, by the places of those.
-    pub(in crate::binder) members: Option<BTreeMap<usize, Edits>>,
+    pub(in crate::binder) members: Option<BTreeMap<usize, TextEdits>>,
     /// Types whose names are keywords of other dialects, which sqlparser gives no span.
     keyword_types: BTreeMap<String, u32>,
     strings: Vec<StringNote>,
@@ -79,7 +79,7 @@ pub(in crate::binder) struct Notes {
 
 /// The casts that a new text implies and a stored text does not, which are therefore written out.
 #[derive(Clone, Debug, Default)]
-pub(in crate::binder) struct Casts {
+pub(in crate::binder) struct ImpliedCasts {
     /// The strings that make their array a `text[]`.
     pub(in crate::binder) text_strings: Vec<Span>,
     /// The right operands of each `OPERATOR(pg_catalog.op)` that takes a `citext` as `text`.
@@ -127,7 +127,7 @@ struct StringNote {
 }
 
 /// The edits that turn `OPERATOR(pg_catalog.=) ANY` into `= ANY`, the only form that nodes of cluster version 4 read.
-pub(in crate::binder) fn plain_operators(outline: &Outline<'_>) -> Edits {
+pub(in crate::binder) fn plain_operators(outline: &Outline<'_>) -> TextEdits {
     let edit = |at: usize| {
         let close = outline.closing(at + 1);
         let first = if outline.is(at + 3, ".") { at + 4 } else { at + 2 };
@@ -143,7 +143,7 @@ pub(in crate::binder) fn plain_operators(outline: &Outline<'_>) -> Edits {
 }
 
 /// The edits that turn `t.*` into `(t.*)`, for nodes of cluster version 4. With `only_cast`, only in `t.*::text`.
-pub(in crate::binder) fn enclosed_stars(outline: &Outline<'_>, rows: &[Span], only_cast: bool) -> Edits {
+pub(in crate::binder) fn enclosed_stars(outline: &Outline<'_>, rows: &[Span], only_cast: bool) -> TextEdits {
     let edits = |name: Range<usize>| {
         let dot = outline.at_byte(name.end);
         let is_meant = outline.is(dot, ".") && outline.is(dot + 1, "*") && (!only_cast || outline.is(dot + 2, ":"));
@@ -193,21 +193,21 @@ fn can_change(ty: &Type, is_folded: bool) -> bool {
 
 impl Binder<'_> {
     /// Takes a note, if a text is being bound for the catalog.
-    pub(in crate::binder) fn note(&self, take: impl FnOnce(&mut Notes)) {
+    pub(in crate::binder) fn note(&self, take: impl FnOnce(&mut BindingNotes)) {
         if let Some(notes) = self.notes.borrow_mut().as_mut() {
             take(notes);
         }
     }
 
     /// Notes the meaning of the name at `span`.
-    pub(in crate::binder) fn note_name(&self, span: Span, name: Name) {
+    pub(in crate::binder) fn note_name(&self, span: Span, name: NameTarget) {
         self.note(|notes| notes.named.push((span, name)));
     }
 
     /// Notes that a type of the catalog is named at `span`.
     pub(in crate::binder) fn note_type(&self, name: &str, span: Span, ty: &Type) {
         self.note(|notes| match bytes_of(span) {
-            Some(_) => notes.named.push((span, Name::Type(ty.oid()))),
+            Some(_) => notes.named.push((span, NameTarget::Type(ty.oid()))),
             None => drop(notes.keyword_types.insert(name.to_owned(), ty.oid())),
         });
     }
@@ -224,7 +224,7 @@ impl Binder<'_> {
         if let Some((holder, ids)) = self.attributes_to_note(row)
             && let Some(id) = ids.get(place)
         {
-            self.note_name(span, Name::Attribute(holder, *id));
+            self.note_name(span, NameTarget::Attribute(holder, *id));
         }
     }
 
@@ -296,7 +296,7 @@ impl Binder<'_> {
         }
     }
 
-    /// `ROW(...)` of these fields. Its strings are of the type `text`, until it is cast to a composite type.
+    /// `ROW_COST(...)` of these fields. Its strings are of the type `text`, until it is cast to a composite type.
     pub(in crate::binder) fn row_of_values(&mut self, fields: Vec<Expr>, place: RowPlace) -> Result<Expr> {
         let strings: Vec<_> = fields.iter().filter(|_| self.notes.borrow().is_some()).map(number_in).collect();
         let fields = fields.into_iter().map(|field| self.decided(field)).collect::<Result<Vec<_>>>()?;
@@ -325,47 +325,47 @@ impl Binder<'_> {
     /// Runs `bind` by itself with these names, and returns its notes.
     pub(in crate::binder) fn noted(
         &mut self,
-        names: Names,
+        names: NameResolution,
         bind: &mut dyn FnMut(&mut Self) -> Result<()>,
-    ) -> Result<Notes> {
+    ) -> Result<BindingNotes> {
         self.apart(names, |binder| {
             let (first, ctes) = (binder.seen.len(), binder.cte_queries.len());
             binder.notes.replace(Some(Box::default()));
             let bound = bind(binder);
             binder.cte_queries.truncate(ctes);
             let notes = binder.notes.take().unwrap_or_default();
-            bound.map(|()| Notes { columns: binder.seen.split_off(first), ..*notes })
+            bound.map(|()| BindingNotes { columns: binder.seen.split_off(first), ..*notes })
         })
     }
 
     /// The stored form of an expression over the row of a table or the rows of a trigger, with its name references.
-    pub(super) fn kept_expression(&self, text: &str, notes: &Notes) -> Stored {
+    pub(super) fn kept_expression(&self, text: &str, notes: &BindingNotes) -> StoredSql {
         let outline = Outline::of(text);
         // The names of a trigger's rows stay.
         let is_of_trigger = |col: &ColId| notes.trigger_rows.contains(col);
         let columns = notes.columns.iter().filter_map(|(col, span)| {
             let ((_, column), bytes) = (self.facts.get(col)?.origin?, bytes_of(*span)?);
             let bytes = if is_of_trigger(col) { outline.last_in(&bytes)? } else { bytes };
-            Some(NameRef { bytes, name: Name::Column(column) })
+            Some(NameRef { bytes, name: NameTarget::Column(column) })
         });
         let rows = notes.rows.iter().filter(|_| notes.trigger_rows.is_empty());
-        let rows = rows.filter_map(|span| Some(NameRef { bytes: bytes_of(*span)?, name: Name::OwnRow }));
+        let rows = rows.filter_map(|span| Some(NameRef { bytes: bytes_of(*span)?, name: NameTarget::OwnRow }));
         let edits = plain_operators(&outline).into_iter().chain(enclosed_stars(&outline, &notes.rows, true));
         notes.kept(&outline, columns.chain(rows).collect(), edits.collect())
     }
 }
 
-impl Notes {
+impl BindingNotes {
     /// The edits that add names, in order and each once. The names get their references when the text is bound again.
-    /// `ROW(t.*)` becomes `ROW(t.a, t.b)`, so that it keeps its fields when the table gets another column.
-    pub(in crate::binder) fn spelling(&self, outline: &Outline<'_>) -> Edits {
+    /// `ROW_COST(t.*)` becomes `ROW_COST(t.a, t.b)`, so that it keeps its fields when the table gets another column.
+    pub(in crate::binder) fn spelling(&self, outline: &Outline<'_>) -> TextEdits {
         let edit = |(name, columns): &(Span, String)| {
             let name = bytes_of(*name)?;
             let dot = outline.at_byte(name.end);
             let star = outline.pieces.get(dot + 1).filter(|_| outline.is(dot, ".") && outline.is(dot + 1, "*"))?;
             Some((name.start..star.bytes.end, columns.clone()))
         };
-        let mut edits: Edits = self.listed.iter().filter_map(edit).collect();
+        let mut edits: TextEdits = self.listed.iter().filter_map(edit).collect();
         let column = |(alias, name): &(Span, Span)| {
             let (alias, name) = (bytes_of(*alias)?, bytes_of(*name)?);
             let closed = (outline.at_byte(alias.end)..outline.at_byte(name.start)).filter(|at| outline.is(*at, ")"));
@@ -381,7 +381,7 @@ impl Notes {
 
     /// The edits that write the casts to built-in types. An operand of the type `citext` or `char(n)` is never the result of an
     /// operator, so the cast needs no parentheses.
-    fn text_casts(&self, outline: &Outline<'_>) -> Edits {
+    fn text_casts(&self, outline: &Outline<'_>) -> TextEdits {
         let end_of_left = |right: &Span| {
             let mut before = (0..outline.at_byte(bytes_of(*right)?.start)).rev();
             let operator = before.find(|at| outline.is_keyword(*at, "operator") && outline.is(at + 1, "("))?;
@@ -396,7 +396,12 @@ impl Notes {
 
     /// Builds the stored text from the references in `places` and those common to all texts, after applying `edits` and
     /// the edits that these references need.
-    pub(in crate::binder) fn kept(&self, outline: &Outline<'_>, mut places: Vec<NameRef>, mut edits: Edits) -> Stored {
+    pub(in crate::binder) fn kept(
+        &self,
+        outline: &Outline<'_>,
+        mut places: Vec<NameRef>,
+        mut edits: TextEdits,
+    ) -> StoredSql {
         places.extend(
             self.named.iter().filter_map(|(span, name)| Some(NameRef { bytes: bytes_of(*span)?, name: name.clone() })),
         );
@@ -409,13 +414,13 @@ impl Notes {
             if let Some((name, oid)) =
                 outline.name(at).filter(|_| is_type).and_then(|it| self.keyword_types.get_key_value(&it))
             {
-                places.push(NameRef { bytes: outline.bytes(at..at + 1), name: Name::Type(*oid) });
+                places.push(NameRef { bytes: outline.bytes(at..at + 1), name: NameTarget::Type(*oid) });
                 edits.push((outline.bytes(at..at + 1), format!("\"{name}\"")));
             }
         }
         for (place, holder, count) in &self.cast_rows {
             let end = place.closing(outline, *count).map(|at| outline.bytes(at..at + 1));
-            places.extend(end.map(|bytes| NameRef { bytes, name: Name::RowEnd(*holder, *count) }));
+            places.extend(end.map(|bytes| NameRef { bytes, name: NameTarget::RowEnd(*holder, *count) }));
         }
         let mut seen = BTreeSet::new();
         for StringNote { span, text, read_as } in &self.strings {
@@ -431,14 +436,14 @@ impl Notes {
             if !is_written && depends_on_session(ty) {
                 edits.push((bytes.end..bytes.end, format!("::{ty}")));
             }
-            places.push(NameRef { bytes, name: Name::Unsettled(ty.clone()) });
+            places.push(NameRef { bytes, name: NameTarget::Unsettled(ty.clone()) });
         }
         edits.extend(self.text_casts(outline));
         edits.extend(self.unaliased.iter().filter_map(|span| implicit_alias(outline, *span)));
         places.retain(|place| outline.text.get(place.bytes.clone()).is_some());
         edits.indirect_sort_by_key(|(bytes, _)| (bytes.start, bytes.end));
         edits.dedup();
-        let stored = Stored::new(outline.text.to_owned(), places).with_positional(positional.into_iter().collect());
+        let stored = StoredSql::new(outline.text.to_owned(), places).with_positional(positional.into_iter().collect());
         stored.with_addition(self.addition).edited(edits)
     }
 }

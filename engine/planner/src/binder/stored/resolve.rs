@@ -4,10 +4,10 @@
 //! The old references decide what each name means, so no search path is involved. A text that cannot be bound stays as
 //! it is.
 
-use super::{BindTree, Names};
+use super::{BindTree, NameResolution};
 use crate::binder::{BindContext, Binder, routine, view};
 use crate::catalog::routine::Routine;
-use crate::catalog::{CatalogView, Column, DatabaseId, Descriptor, SearchPath, Stored, Table, UserType};
+use crate::catalog::{CatalogView, Column, DatabaseId, Descriptor, SearchPath, StoredSql, Table, UserType};
 use quorate_types::meter;
 use std::sync::Arc;
 
@@ -16,7 +16,7 @@ pub fn resolve_again(
     catalog: &CatalogView,
     database: DatabaseId,
     descriptor: &mut Descriptor,
-    wants: fn(&Stored) -> bool,
+    wants: fn(&StoredSql) -> bool,
 ) {
     let path = SearchPath::new(database, Vec::new());
     let resolver = Resolver {
@@ -41,18 +41,18 @@ pub fn resolve_again(
 
 struct Resolver<'a> {
     context: BindContext<'a>,
-    wants: fn(&Stored) -> bool,
+    wants: fn(&StoredSql) -> bool,
 }
 
 impl<'a> Resolver<'a> {
-    fn replace(&self, text: &mut Stored, resolve: &dyn Fn(&mut Binder<'a>, &Stored) -> Option<Stored>) {
+    fn replace(&self, text: &mut StoredSql, resolve: &dyn Fn(&mut Binder<'a>, &StoredSql) -> Option<StoredSql>) {
         if text.is_bare() || !(self.wants)(text) {
             return;
         }
         let resolved = meter::run(|| {
             Ok(view::with_room(self.context, self.context.catalog.room(), |mut binder| {
                 binder.views.only_defines = true;
-                (resolve(&mut binder, text), binder.views.most_room)
+                (resolve(&mut binder, text), binder.views.max_room)
             }))
         });
         if let Ok(Some(resolved)) = resolved {
@@ -60,22 +60,22 @@ impl<'a> Resolver<'a> {
         }
     }
 
-    fn expression(&self, table: Option<&Table>, text: &mut Stored, bind: BindTree<'_, 'a>) {
+    fn expression(&self, table: Option<&Table>, text: &mut StoredSql, bind: BindTree<'_, 'a>) {
         self.replace(text, &|binder, text| {
             let text = text.current(self.context.catalog, table);
-            binder.resolved_expr(text.written(), Names::of(&text), bind).ok()
+            binder.resolved_expr(text.written(), NameResolution::of(&text), bind).ok()
         });
     }
 
-    fn over_row(&self, table: &Table, text: &mut Stored) {
+    fn over_row(&self, table: &Table, text: &mut StoredSql) {
         self.expression(Some(table), text, &|binder, tree| binder.row_expr(table, tree, "expressions of the catalog"));
     }
 
-    fn value(&self, table: Option<&Table>, column: &Column, text: &mut Stored) {
+    fn value(&self, table: Option<&Table>, column: &Column, text: &mut StoredSql) {
         self.expression(table, text, &|binder, tree| binder.column_value(table, column, tree));
     }
 
-    fn query(&self, text: &mut Stored) {
+    fn query(&self, text: &mut StoredSql) {
         self.replace(text, &|binder, text| binder.keep_query_again(text).ok());
     }
 

@@ -2,12 +2,12 @@
 //! `SELECT 1 FROM table WHERE condition`, and bound like that of a view.
 
 use super::super::Binder;
-use super::super::scope::{Level, Scope, ScopeColumn, ScopeTable};
-use super::super::stored::Names;
+use super::super::scope::{QueryLevel, Scope, ScopeColumn, ScopeTable};
+use super::super::stored::NameResolution;
 use super::{checked_as, with_query};
 use crate::binder::deparse::view as text;
-use crate::catalog::stored::{Name, NameRef};
-use crate::catalog::{CatalogView, Column, SearchPath, Stored, Table, TableId, View, quote_ident};
+use crate::catalog::stored::{NameRef, NameTarget};
+use crate::catalog::{CatalogView, Column, SearchPath, StoredSql, Table, TableId, View, quote_ident};
 use crate::parser::Outline;
 use crate::plan::Expr;
 use crate::plan::logical::{Col, ColId};
@@ -18,24 +18,24 @@ use sqlparser::tokenizer::Span;
 use std::sync::Arc;
 
 /// A stored condition with the current names, as a session with this search path would write it.
-pub fn condition_text(catalog: &CatalogView, path: &SearchPath, table: &Table, kept: &Stored) -> Option<String> {
+pub fn condition_text(catalog: &CatalogView, path: &SearchPath, table: &Table, kept: &StoredSql) -> Option<String> {
     // The table cannot get an alias, as a relation in a view does when it is renamed.
     let own = |place: &NameRef| {
         let id = match place.name {
-            Name::Field(0, id) => id,
-            Name::OwnRow => return Some((place.bytes.clone(), quote_ident(&table.name))),
+            NameTarget::Field(0, id) => id,
+            NameTarget::OwnRow => return Some((place.bytes.clone(), quote_ident(&table.name))),
             _ => return None,
         };
         Some((place.bytes.clone(), format!("{}.{}", quote_ident(&table.name), quote_ident(&table.column(id)?.name))))
     };
     let kept = kept.edited(kept.places().iter().filter_map(own));
     let mut places = kept.places().to_vec();
-    if let Some(NameRef { name: Name::Source(source), .. }) = places.first_mut() {
+    if let Some(NameRef { name: NameTarget::Source(source), .. }) = places.first_mut() {
         source.alias.clone_from(&table.name);
         source.columns = table.visible_columns().map(|(_, column)| (column.id, column.name.clone())).collect();
     }
     let column = Column::new("?column?", Type::Int4);
-    let (query, names) = (Stored::new(kept.written().to_owned(), places), vec![column.name.clone()]);
+    let (query, names) = (StoredSql::new(kept.written().to_owned(), places), vec![column.name.clone()]);
     let view = Some(Arc::new(View { query, names, ..View::default() }));
     let sql = text::with_names(catalog, path, &Table { view, columns: vec![column], ..Table::default() })?;
     let outline = Outline::of(&sql);
@@ -45,7 +45,7 @@ pub fn condition_text(catalog: &CatalogView, path: &SearchPath, table: &Table, k
 
 impl Binder<'_> {
     /// A condition in parentheses as the catalog keeps it.
-    pub(in crate::binder) fn keep_condition(&mut self, table: &Table, condition: &str) -> Result<Stored> {
+    pub(in crate::binder) fn keep_condition(&mut self, table: &Table, condition: &str) -> Result<StoredSql> {
         let schema = quote_ident(self.context.catalog.schema_name(table.schema).unwrap_or_default());
         let outer = self.needs.take();
         self.views.only_defines = true;
@@ -64,7 +64,7 @@ impl Binder<'_> {
         &mut self,
         table: &Table,
         columns: &[Col],
-        kept: &Stored,
+        kept: &StoredSql,
         finish: &mut dyn FnMut(&mut Self, &mut Expr) -> Result<()>,
     ) -> Result<Expr> {
         quorate_types::interrupt::spend(kept.written().len())?;
@@ -86,7 +86,7 @@ impl Binder<'_> {
         let outer_room = self.views.room;
         let bound = with_query(kept.written(), |tree, room| {
             self.take_room(room)?;
-            let mut bound = self.apart(Names::of(kept), |binder| binder.selection(tree, own))?;
+            let mut bound = self.apart(NameResolution::of(kept), |binder| binder.selection(tree, own))?;
             finish(self, &mut bound).map(|()| bound)
         });
         self.views.room = outer_room;
@@ -97,7 +97,7 @@ impl Binder<'_> {
     fn selection(&mut self, tree: &ast::Query, table: Scope) -> Result<Expr> {
         let selection = if let SetExpr::Select(select) = &*tree.body { select.selection.as_ref() } else { None };
         let selection = selection.ok_or_else(|| Error::internal("a kept query has lost its condition"))?;
-        self.levels.push(Level::with_scope("policy expressions", table));
+        self.levels.push(QueryLevel::with_scope("policy expressions", table));
         let bound = self.expr(selection)?;
         self.condition(bound, "POLICY", Span::empty())
     }

@@ -1,14 +1,14 @@
 //! CREATE, ALTER and REFRESH of views and materialized views.
 
 use super::super::scope::{ident, name_span};
-use super::super::{Binder, Bound};
+use super::super::{Binder, BoundPlan};
 use super::with_query;
 use crate::catalog::view_definition::truth;
 use crate::catalog::{Column, Relation, Table, View};
-use crate::parser::{CreateView, Options, Refresh, TableAction};
+use crate::parser::{CreateView, RefreshView, TableAction, ViewOptions};
 use crate::plan::ddl::{AlterAction, CreateTable};
 use crate::plan::logical::Query;
-use crate::plan::{Ddl, Need};
+use crate::plan::{Ddl, RequiredPrivilege};
 use quorate_types::Type;
 use quorate_types::error::{Error, Result, SqlState};
 use sqlparser::ast::{self, AlterColumnOperation as A, AlterTableOperation as Op};
@@ -16,7 +16,7 @@ use sqlparser::tokenizer::Span;
 use std::sync::Arc;
 
 impl Binder<'_> {
-    pub(in crate::binder) fn create_view(&mut self, create: &CreateView) -> Result<Bound> {
+    pub(in crate::binder) fn create_view(&mut self, create: &CreateView) -> Result<BoundPlan> {
         let fills = create.materialized && create.with_data;
         self.tag = if create.materialized { "CREATE MATERIALIZED VIEW" } else { "CREATE VIEW" };
         let span = name_span(&create.name);
@@ -36,7 +36,7 @@ impl Binder<'_> {
                 if create.materialized {
                     table.options = self.table_options(Vec::new(), &create.options, false)?;
                 }
-                return Ok(Bound::Ddl(Box::new(Ddl::CreateTable(Box::new(table))), fills.then_some(query)));
+                return Ok(BoundPlan::Ddl(Box::new(Ddl::CreateTable(Box::new(table))), fills.then_some(query)));
             }
             Some(relation) if create.or_replace => self.replace_view(&relation, columns, view, span)?,
             Some(_) if create.if_not_exists => {
@@ -46,7 +46,7 @@ impl Binder<'_> {
                 return self.fail(SqlState::DUPLICATE_TABLE, format!("relation \"{name}\" already exists"), span);
             }
         };
-        Ok(Bound::Ddl(Box::new(ddl), None))
+        Ok(BoundPlan::Ddl(Box::new(ddl), None))
     }
 
     /// The query of a new view, bound, and the view's definition. Only rows that are read at once need rights.
@@ -147,7 +147,7 @@ impl Binder<'_> {
     }
 
     /// Sets options of a view. Those of a materialized view belong to its table.
-    fn set_options(view: &mut View, options: &Options) -> Result<()> {
+    fn set_options(view: &mut View, options: &ViewOptions) -> Result<()> {
         if view.materialized {
             return Ok(());
         }
@@ -177,7 +177,7 @@ impl Binder<'_> {
     pub(in crate::binder) fn alter_options(
         &mut self,
         table: &Table,
-        options: &Options,
+        options: &ViewOptions,
         resets: bool,
     ) -> Result<Option<AlterAction>> {
         let Some(mut view) = table.plain_view().cloned() else {
@@ -221,11 +221,11 @@ impl Binder<'_> {
         Err(self.at(Error::new(SqlState::WRONG_OBJECT_TYPE, message).with_detail(detail), span))
     }
 
-    pub(in crate::binder) fn refresh(&mut self, refresh: &Refresh) -> Result<Bound> {
+    pub(in crate::binder) fn refresh(&mut self, refresh: &RefreshView) -> Result<BoundPlan> {
         self.tag = "REFRESH MATERIALIZED VIEW";
-        let Refresh { name, concurrently, with_data } = refresh;
+        let RefreshView { name, concurrently, with_data } = refresh;
         let table = self.table_or_view(name)?;
-        self.need(Need::Maintain(table.id.0));
+        self.need(RequiredPrivilege::Maintain(table.id.0));
         let Some(view) = table.view.as_deref().filter(|view| view.materialized) else {
             let message = format!("\"{}\" is not a materialized view", table.name);
             return self.fail(SqlState::FEATURE_NOT_SUPPORTED, message, name_span(name));
@@ -234,7 +234,7 @@ impl Binder<'_> {
             self.refuse_concurrent(&table, view, *with_data)?;
         }
         let query = with_data.then(|| self.expand(&table)).transpose()?;
-        Ok(Bound::Ddl(Box::new(Ddl::Refresh { table, in_place: *concurrently, source: None }), query))
+        Ok(BoundPlan::Ddl(Box::new(Ddl::Refresh { table, in_place: *concurrently, source: None }), query))
     }
 
     fn refuse_concurrent(&self, table: &Table, view: &View, with_data: bool) -> Result<()> {

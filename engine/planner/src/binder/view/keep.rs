@@ -8,15 +8,15 @@
 
 use super::super::Binder;
 use super::super::scope::{Scope, ScopeColumn, name_span};
-use super::super::stored::Names;
+use super::super::stored::NameResolution;
 use super::with_query;
 use crate::binder::deparse::view::name_of_item;
-use crate::binder::query::refuse::Alias;
-use crate::binder::stored::notes::{Notes, enclosed_stars, implicit_alias, plain_operators};
+use crate::binder::query::refuse::FromAlias;
+use crate::binder::stored::notes::{BindingNotes, enclosed_stars, implicit_alias, plain_operators};
 use crate::catalog::row_stamp::STAMP_COLUMN;
-use crate::catalog::spelling::Edits;
-use crate::catalog::stored::{Name, NameRef, Source};
-use crate::catalog::{ColumnId, Stored, Table, TableId, quote_ident};
+use crate::catalog::spelling::TextEdits;
+use crate::catalog::stored::{FromRelation, NameRef, NameTarget};
+use crate::catalog::{ColumnId, StoredSql, Table, TableId, quote_ident};
 use crate::parser::{Outline, bytes_of};
 use crate::plan::logical::ColId;
 use quorate_sort::IndirectSort;
@@ -29,13 +29,13 @@ use std::ops::Range;
 
 impl<'a> Binder<'a> {
     /// The text of a query with the meanings of its names.
-    pub(super) fn keep_query(&mut self, sql: &str) -> Result<Stored> {
-        self.keep_statement(sql, Names::Path, &Binder::query_of_text)
+    pub(super) fn keep_query(&mut self, sql: &str) -> Result<StoredSql> {
+        self.keep_statement(sql, NameResolution::Path, &Binder::query_of_text)
     }
 
     /// A stored query with its name references recomputed.
-    pub(in crate::binder) fn keep_query_again(&mut self, kept: &Stored) -> Result<Stored> {
-        self.keep_statement(kept.written(), Names::of(kept), &Binder::query_of_text)
+    pub(in crate::binder) fn keep_query_again(&mut self, kept: &StoredSql) -> Result<StoredSql> {
+        self.keep_statement(kept.written(), NameResolution::of(kept), &Binder::query_of_text)
     }
 
     fn query_of_text(&mut self, text: &str) -> Result<()> {
@@ -46,12 +46,12 @@ impl<'a> Binder<'a> {
     pub(in crate::binder) fn keep_statement(
         &mut self,
         sql: &str,
-        names: Names,
+        names: NameResolution,
         bind: &dyn Fn(&mut Self, &str) -> Result<()>,
-    ) -> Result<Stored> {
+    ) -> Result<StoredSql> {
         let mut text = sql.to_owned();
-        if matches!(names, Names::Path) {
-            let notes = self.noted(Names::Path, &mut |binder| bind(binder, sql))?;
+        if matches!(names, NameResolution::Path) {
+            let notes = self.noted(NameResolution::Path, &mut |binder| bind(binder, sql))?;
             let outline = Outline::of(sql);
             let mut edits = column_lists(&outline, &notes);
             edits.extend(notes.spelling(&outline));
@@ -59,7 +59,7 @@ impl<'a> Binder<'a> {
             edits.extend(in_order(sql, notes.spelled));
             edits.indirect_sort_by_key(|(bytes, _)| (bytes.start, bytes.end));
             edits.dedup();
-            Stored::bare(sql).edited(edits).written().clone_into(&mut text);
+            StoredSql::bare(sql).edited(edits).written().clone_into(&mut text);
         }
         let notes = self.noted(names, &mut |binder| bind(binder, &text))?;
         let outline = Outline::of(&text);
@@ -72,7 +72,7 @@ impl<'a> Binder<'a> {
     }
 
     /// The name references for the columns of functions in FROM, and for those of the relations that are changed.
-    fn attribute_places(&self, outline: &Outline<'_>, notes: &Notes) -> Vec<NameRef> {
+    fn attribute_places(&self, outline: &Outline<'_>, notes: &BindingNotes) -> Vec<NameRef> {
         let of_sources: BTreeSet<ColId> =
             notes.sources.iter().flat_map(|(.., cols)| cols).map(|(col, _)| *col).collect();
         let of_target = |col: &ColId| {
@@ -85,7 +85,7 @@ impl<'a> Binder<'a> {
             // A list of names after an alias hides those of the attributes.
             let is_own = outline.name(outline.at_byte(bytes.start)).as_deref()
                 == self.context.catalog.attribute_name(holder, id);
-            is_own.then_some(NameRef { bytes, name: Name::Attribute(holder, id) })
+            is_own.then_some(NameRef { bytes, name: NameTarget::Attribute(holder, id) })
         };
         notes.fields.iter().filter_map(place).collect()
     }
@@ -95,7 +95,7 @@ impl<'a> Binder<'a> {
         &self,
         row: &Type,
         columns: &[ScopeColumn],
-        alias: Option<&Alias>,
+        alias: Option<&FromAlias>,
         span: Span,
     ) {
         let Some((holder, ids)) = self.attributes_to_note(row) else { return };
@@ -122,7 +122,7 @@ impl<'a> Binder<'a> {
         self.note(|notes| {
             let table = self.named(table);
             let column = table.place_of_name(name).map(|place| table.columns[place].id);
-            notes.named.extend(column.map(|id| (span, Name::Attribute(table.id.0, id))));
+            notes.named.extend(column.map(|id| (span, NameTarget::Attribute(table.id.0, id))));
         });
         name
     }
@@ -149,7 +149,7 @@ impl<'a> Binder<'a> {
         let (alias, schema) = (table.alias.clone(), table.schema.clone());
         notes.sources.push((
             name_span(name),
-            Source { relation, alias, schema, columns, read: Vec::new(), by_key: false },
+            FromRelation { relation, alias, schema, columns, read: Vec::new(), by_key: false },
             cols,
         ));
     }
@@ -224,7 +224,7 @@ fn in_order(text: &str, spelled: Vec<(Span, String)>) -> Vec<(Range<usize>, Stri
 
 /// The edits that preserve the names of items named after a function's alias, since the alias is spelled out as its
 /// column.
-fn value_labels(outline: &Outline<'_>, notes: &Notes) -> Edits {
+fn value_labels(outline: &Outline<'_>, notes: &BindingNotes) -> TextEdits {
     let edit = |(span, alias): &(Span, String)| {
         let at = outline.at_byte(bytes_of(*span)?.start);
         let selects = (0..at).rev().filter(|select| outline.is_keyword(*select, "select"));
@@ -237,7 +237,7 @@ fn value_labels(outline: &Outline<'_>, notes: &Notes) -> Edits {
 }
 
 /// In a query that joins by the names of columns, the edits that list those of each function in FROM after its alias.
-fn column_lists(outline: &Outline<'_>, notes: &Notes) -> Edits {
+fn column_lists(outline: &Outline<'_>, notes: &BindingNotes) -> TextEdits {
     let joins =
         |at: usize| outline.is_keyword(at, "natural") || outline.is_keyword(at, "using") && outline.is(at + 1, "(");
     let edit = |(span, is_alias, names): &(Span, bool, Vec<String>)| {
@@ -253,8 +253,8 @@ fn column_lists(outline: &Outline<'_>, notes: &Notes) -> Edits {
 
 /// The name references for the relations that a statement changes. One without an alias gets its name as an alias,
 /// which a rename leaves alone.
-fn targets(outline: &Outline<'_>, notes: &Notes) -> (Vec<NameRef>, Edits) {
-    let (mut places, mut edits) = (Vec::new(), Edits::new());
+fn targets(outline: &Outline<'_>, notes: &BindingNotes) -> (Vec<NameRef>, TextEdits) {
+    let (mut places, mut edits) = (Vec::new(), TextEdits::new());
     for (id, bytes) in notes.targets.iter().filter_map(|(id, span)| Some((*id, bytes_of(*span)?))) {
         let next = outline.at_byte(bytes.end);
         let clauses =
@@ -264,15 +264,15 @@ fn targets(outline: &Outline<'_>, notes: &Notes) -> (Vec<NameRef>, Edits) {
         let alias = outline.name(next - 1).filter(|_| has_none && !outline.follows(outline.at_byte(bytes.start), "("));
         let with_alias = |alias: &String| format!("{} AS {}", &outline.text[bytes.clone()], quote_ident(alias));
         edits.extend(alias.iter().map(|alias| (bytes.clone(), with_alias(alias))));
-        places.push(NameRef { bytes, name: Name::Target(id, alias) });
+        places.push(NameRef { bytes, name: NameTarget::Target(id, alias) });
     }
     (places, edits)
 }
 
 /// The name references for the relations in FROM and their columns.
-fn source_places(outline: &Outline<'_>, notes: &Notes) -> Vec<NameRef> {
+fn source_places(outline: &Outline<'_>, notes: &BindingNotes) -> Vec<NameRef> {
     // A part of a query may have been bound twice, so its relations are identified by their position in the text.
-    let mut sources: BTreeMap<usize, (Range<usize>, Source)> = BTreeMap::new();
+    let mut sources: BTreeMap<usize, (Range<usize>, FromRelation)> = BTreeMap::new();
     let mut origins: BTreeMap<ColId, (usize, ColumnId)> = BTreeMap::new();
     for (span, source, cols) in &notes.sources {
         // A function that stands for a system view is not a name of that view.
@@ -290,7 +290,8 @@ fn source_places(outline: &Outline<'_>, notes: &Notes) -> Vec<NameRef> {
         let is_qualified = outline.is(outline.at_byte(bytes.start) + 1, ".");
         // The alias of a join hides those of its relations.
         let is_own = outline.name(outline.at_byte(bytes.start)).as_ref() == Some(&sources.get(start)?.1.alias);
-        (is_qualified && is_own).then_some(NameRef { bytes, name: Name::Field(starts.binary_search(start).ok()?, *id) })
+        (is_qualified && is_own)
+            .then_some(NameRef { bytes, name: NameTarget::Field(starts.binary_search(start).ok()?, *id) })
     });
     let mut places: Vec<NameRef> = fields.collect();
     // The table of a policy cannot get an alias, so its whole row is shown under the current name.
@@ -300,7 +301,7 @@ fn source_places(outline: &Outline<'_>, notes: &Notes) -> Vec<NameRef> {
         called.next().is_some_and(|(number, _)| number == 0) && called.next().is_none()
     };
     let rows = notes.rows.iter().filter_map(|span| bytes_of(*span)).filter(is_first);
-    places.extend(rows.map(|bytes| NameRef { bytes, name: Name::OwnRow }));
-    places.extend(sources.into_values().map(|(bytes, source)| NameRef { bytes, name: Name::Source(source) }));
+    places.extend(rows.map(|bytes| NameRef { bytes, name: NameTarget::OwnRow }));
+    places.extend(sources.into_values().map(|(bytes, source)| NameRef { bytes, name: NameTarget::Source(source) }));
     places
 }

@@ -15,21 +15,21 @@ mod create;
 mod keep;
 mod written;
 
-use super::query::from::Source;
-use super::query::refuse::Alias;
+use super::query::from::FromSource;
+use super::query::refuse::FromAlias;
 use super::scope::{Scope, ScopeColumn, ScopeTable, name_span};
-use super::stored::Names;
+use super::stored::NameResolution;
 use super::{BindContext, Binder, ColumnFacts};
 use crate::catalog::acl::Rights;
-use crate::catalog::stored::Name;
-use crate::catalog::{CatalogView, ColumnId, SearchPath, Stored, Table, TableId, View};
+use crate::catalog::stored::NameTarget;
+use crate::catalog::{CatalogView, ColumnId, SearchPath, StoredSql, Table, TableId, View};
 use crate::parser::{self, StatementKind};
 use crate::plan::Expr;
 use crate::plan::logical::{Col, ColId, Query, Rel};
 use quorate_types::Type;
 use quorate_types::error::{Error, Result, SqlState};
 use quorate_types::named::base::tid::TID;
-use quorate_types::stack::Room;
+use quorate_types::stack::StackAllowance;
 use sqlparser::ast;
 use std::collections::BTreeMap;
 use std::ops::Range;
@@ -47,7 +47,7 @@ const MAX_EXPANDED: usize = 10_000;
 
 /// The views of the statement that is being bound.
 #[derive(Default)]
-pub(super) struct Views {
+pub(super) struct BoundViews {
     /// The views whose queries are being bound, the innermost last.
     open: Vec<TableId>,
     /// The views that were bound, each after those inside it.
@@ -56,11 +56,11 @@ pub(super) struct Views {
     /// no rows.
     pub(super) only_defines: bool,
     /// The stack that the queries of the open views take together, its peak, and the amount available.
-    room: Room,
-    pub(super) most_room: Room,
-    given_room: Room,
+    room: StackAllowance,
+    pub(super) max_room: StackAllowance,
+    given_room: StackAllowance,
     /// The view that the statement changes rows through.
-    written: Option<Rc<written::Written>>,
+    written: Option<Rc<written::UpdatableView>>,
     /// While that is being bound: the id of its first column, and the kind of change.
     changing: Option<(ColId, Rights)>,
     /// The values of its columns that are no columns of the table.
@@ -87,13 +87,13 @@ struct Expanded {
 /// binding restarts when the stack runs out.
 pub(super) fn with_room<'a, T>(
     context: BindContext<'a>,
-    own: Room,
-    mut bind: impl FnMut(Binder<'a>) -> (T, Room),
+    own: StackAllowance,
+    mut bind: impl FnMut(Binder<'a>) -> (T, StackAllowance),
 ) -> T {
-    let mut given = Room::default();
+    let mut given = StackAllowance::default();
     loop {
         let mut binder = Binder::new(context);
-        (binder.views.given_room, binder.security.execute) = (given, super::access::Execute::Needed);
+        (binder.views.given_room, binder.security.execute) = (given, super::access::ExecuteCheck::Needed);
         let (bound, wanted) = own.plus(given).provide(|| bind(binder));
         if wanted <= given {
             return bound;
@@ -105,16 +105,16 @@ pub(super) fn with_room<'a, T>(
 /// For each column of a view, the column of a table or another view that it shows unchanged, if any.
 pub fn view_origins(catalog: &CatalogView, path: &SearchPath, view: &View) -> Result<Vec<Option<(TableId, ColumnId)>>> {
     let context = BindContext { catalog, path, sql: "", parameters: &[], literals: false, actor: None };
-    with_room(context, Room::default(), |mut binder| {
+    with_room(context, StackAllowance::default(), |mut binder| {
         binder.views.only_defines = true;
         let bound = with_query(view.query.written(), |tree, room| binder.own_query(&view.query, tree, room));
         let origin = |col: &Col| binder.facts.get(&col.id)?.origin;
-        (bound.map(|(query, _)| query.columns.iter().map(origin).collect()), binder.views.most_room)
+        (bound.map(|(query, _)| query.columns.iter().map(origin).collect()), binder.views.max_room)
     })
 }
 
 /// Runs `bind` on the tree of a stored query, and passes it the stack that the tree takes.
-pub(super) fn with_query<T>(text: &str, bind: impl FnOnce(&ast::Query, Room) -> Result<T>) -> Result<T> {
+pub(super) fn with_query<T>(text: &str, bind: impl FnOnce(&ast::Query, StackAllowance) -> Result<T>) -> Result<T> {
     let statements = parser::parse(text)?;
     if let [statement] = statements.as_slice()
         && let StatementKind::Sql(sql) = &statement.kind
@@ -127,7 +127,7 @@ pub(super) fn with_query<T>(text: &str, bind: impl FnOnce(&ast::Query, Room) -> 
 
 impl Binder<'_> {
     /// A view in FROM.
-    pub(super) fn view_source(&mut self, table: &Arc<Table>, alias: Option<&Alias>) -> Result<Source> {
+    pub(super) fn view_source(&mut self, table: &Arc<Table>, alias: Option<&FromAlias>) -> Result<FromSource> {
         let shown = alias.map_or(table.name.as_str(), |alias| &alias.name);
         let Query { mut rel, columns: cols } = self.expand(table)?;
         rename_tables(&mut rel, shown);
@@ -176,10 +176,15 @@ impl Binder<'_> {
     }
 
     /// Binds the query of a view. Also returns the reason why rows cannot be changed through it, if there is one.
-    fn own_query(&mut self, text: &Stored, tree: &ast::Query, room: Room) -> Result<(Query, Option<&'static str>)> {
+    fn own_query(
+        &mut self,
+        text: &StoredSql,
+        tree: &ast::Query,
+        room: StackAllowance,
+    ) -> Result<(Query, Option<&'static str>)> {
         let outer = self.views.room;
         self.take_room(room)?;
-        let bound = self.apart(Names::of(text), |binder| binder.subquery(tree));
+        let bound = self.apart(NameResolution::of(text), |binder| binder.subquery(tree));
         self.views.room = outer;
         let (query, _) = bound?;
         let obstacle = self.obstacle(tree, &query.rel)?;
@@ -187,12 +192,12 @@ impl Binder<'_> {
     }
 
     /// Adds the stack of a kept query to that of the open ones.
-    fn take_room(&mut self, room: Room) -> Result<()> {
+    fn take_room(&mut self, room: StackAllowance) -> Result<()> {
         let room = self.views.room.plus(room);
-        if room > parser::most_room() {
+        if room > parser::max_room() {
             return Err(Error::new(SqlState::STATEMENT_TOO_COMPLEX, "views are nested too deeply"));
         }
-        self.views.most_room = self.views.most_room.max(room);
+        self.views.max_room = self.views.max_room.max(room);
         if room > self.views.given_room {
             return Err(Error::internal("the statement is to be bound again, with more stack"));
         }
@@ -215,14 +220,15 @@ impl Binder<'_> {
     }
 
     /// The relation that a name in the query of a view meant, as the query saw it.
-    pub(super) fn kept_source(&mut self, name: &ast::ObjectName) -> Result<Option<Source>> {
+    pub(super) fn kept_source(&mut self, name: &ast::ObjectName) -> Result<Option<FromSource>> {
         let names = self.names.clone();
-        let Some(Name::Source(source)) = names.place_at(name_span(name)).map(|place| &place.name) else {
+        let Some(NameTarget::Source(source)) = names.place_at(name_span(name)).map(|place| &place.name) else {
             return Ok(None);
         };
         let relation = self.context.catalog.relation(source.relation);
         let relation = relation.ok_or_else(|| Error::internal("a view reads a relation that does not exist"))?;
-        let alias = Alias { name: source.alias.clone(), columns: Vec::new(), types: Vec::new(), span: name_span(name) };
+        let alias =
+            FromAlias { name: source.alias.clone(), columns: Vec::new(), types: Vec::new(), span: name_span(name) };
         let (rel, now) = self.relation_source(relation.clone(), name, Some(&alias))?;
         let id_of = |column: &ScopeColumn| Some((self.facts.get(&column.col.id)?.origin?.1, column.col.clone()));
         let cols: BTreeMap<_, _> = now.columns.iter().filter_map(id_of).collect();

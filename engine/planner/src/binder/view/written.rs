@@ -12,16 +12,16 @@ use super::super::{BindContext, Binder, ColumnFacts};
 use super::{Expanded, checked_as, with_room};
 use crate::binder::ddl::generated;
 use crate::binder::dml::conflict::{RowScope, slots};
-use crate::binder::query::refuse::Limit;
+use crate::binder::query::refuse::RowLimit;
 use crate::catalog::acl::Rights;
 use crate::catalog::{CatalogView, CheckOption, ColumnId, SearchPath, Table};
 use crate::plan::logical::{Col, ColId, Query, Rel, renumber};
 use crate::plan::rules::{ViewCheck, ViewCondition};
 use crate::plan::safety::has_subquery;
-use crate::plan::{Expr, Needs};
+use crate::plan::{Expr, RequiredPrivileges};
 use quorate_sort::IndirectSort;
 use quorate_types::error::{Error, Result, SqlState};
-use quorate_types::stack::Room;
+use quorate_types::stack::StackAllowance;
 use sqlparser::ast::{self, SetExpr, TableFactor};
 use sqlparser::tokenizer::Span;
 use std::collections::BTreeMap;
@@ -32,7 +32,7 @@ use std::sync::Arc;
 const NOT_SINGLE: &str = "that do not select from a single table or view";
 
 /// A view that rows are changed through.
-pub(in crate::binder) struct Written {
+pub(in crate::binder) struct UpdatableView {
     /// The copy of the table.
     table: Arc<Table>,
     /// The view, then those below it.
@@ -46,7 +46,7 @@ pub(in crate::binder) struct Written {
     /// The values of the columns that the steps make, over those of the table.
     computed: BTreeMap<ColId, Expr>,
     /// The rights that it takes to read the view.
-    reading: Needs,
+    reading: RequiredPrivileges,
     /// A subquery of the views has WITH, whose uses the optimizer counts only in the statement's own query.
     has_ctes: bool,
     /// INSERT, UPDATE or DELETE.
@@ -91,7 +91,7 @@ fn inline(expr: &mut Expr, computed: &BTreeMap<ColId, Expr>) {
     });
 }
 
-impl Written {
+impl UpdatableView {
     /// The position in the table of the column that a column of a view shows, if that can be written.
     fn place_of(&self, col: &Col) -> Option<usize> {
         let id = match self.computed.get(&col.id) {
@@ -204,9 +204,9 @@ fn not_writable(view: &Table, column: &str, right: Rights) -> Error {
 pub fn updatable_columns(catalog: &CatalogView, path: &SearchPath, view: &Arc<Table>) -> Option<Vec<bool>> {
     view.plain_view()?;
     let context = BindContext { catalog, path, sql: "", parameters: &[], literals: false, actor: None };
-    with_room(context, Room::default(), |mut binder| {
+    with_room(context, StackAllowance::default(), |mut binder| {
         let written = binder.written(view, Rights::DELETE).ok().filter(|written| written.table.view.is_none());
-        (written.map(|written| written.places().map(|place| place.is_some()).collect()), binder.views.most_room)
+        (written.map(|written| written.places().map(|place| place.is_some()).collect()), binder.views.max_room)
     })
 }
 
@@ -225,9 +225,12 @@ impl Binder<'_> {
             (matches!(select.distinct, Some(ast::Distinct::Distinct | ast::Distinct::On(_))), "containing DISTINCT"),
             (!select.group_by.is_empty(), "containing GROUP BY"),
             (select.having.is_some(), "containing HAVING"),
-            (select.from.iter().any(|it| crate::parser::Sample::of(&it.relation).is_some()), "containing TABLESAMPLE"),
+            (
+                select.from.iter().any(|it| crate::parser::SampledTable::of(&it.relation).is_some()),
+                "containing TABLESAMPLE",
+            ),
             (clauses.with.is_some(), "containing WITH"),
-            (!matches!(clauses.limit, Limit::All) || clauses.offset.is_some(), "containing LIMIT or OFFSET"),
+            (!matches!(clauses.limit, RowLimit::All) || clauses.offset.is_some(), "containing LIMIT or OFFSET"),
             (matches!(bottom, Some(Rel::Aggregate { .. })), "that return aggregate functions"),
             (matches!(bottom, Some(Rel::Window { .. })), "that return window functions"),
             (matches!(bottom, Some(Rel::ExtendSet { .. })), "that return set-returning functions"),
@@ -291,7 +294,7 @@ impl Binder<'_> {
         self.views.written = None;
     }
 
-    fn written(&mut self, view: &Arc<Table>, right: Rights) -> Result<Written> {
+    fn written(&mut self, view: &Arc<Table>, right: Rights) -> Result<UpdatableView> {
         let (first, known, outer) = (self.next_col, self.views.expanded.len(), self.needs.take());
         let ctes = self.cte_queries.len();
         self.views.changing = Some((first, right));
@@ -330,13 +333,13 @@ impl Binder<'_> {
         self.needs.borrow_mut().add_all(&reading, reads_more);
         let has_ctes = self.cte_queries.len() > ctes;
         let (table, cols, made) = (table.clone(), columns.clone(), first..self.next_col);
-        let mut written = Written { table, levels, made, cols, steps, computed, reading, has_ctes, right };
+        let mut written = UpdatableView { table, levels, made, cols, steps, computed, reading, has_ctes, right };
         written.table = Arc::new(written.with_defaults(self.context.catalog));
         Ok(written)
     }
 
     /// The view in front of a table, if that is the copy which the statement changes.
-    pub(in crate::binder) fn through(&self, table: &Table) -> Option<Rc<Written>> {
+    pub(in crate::binder) fn through(&self, table: &Table) -> Option<Rc<UpdatableView>> {
         self.views.written.clone().filter(|written| std::ptr::eq(&*written.table, table))
     }
 
@@ -347,7 +350,12 @@ impl Binder<'_> {
     }
 
     /// The row of the table under the names of the view.
-    pub(in crate::binder) fn view_scope(&mut self, written: &Written, alias: &str, schema: Option<String>) -> RowScope {
+    pub(in crate::binder) fn view_scope(
+        &mut self,
+        written: &UpdatableView,
+        alias: &str,
+        schema: Option<String>,
+    ) -> RowScope {
         let shift = self.next_col - written.made.start;
         self.views.copies.push((self.next_col..self.next_col + written.made.len(), shift));
         self.next_col += written.made.len();
@@ -400,7 +408,7 @@ impl Binder<'_> {
     }
 
     /// The position in the table of the view's column at position `place`.
-    pub(in crate::binder) fn place_below(&self, written: &Written, place: usize, span: Span) -> Result<usize> {
+    pub(in crate::binder) fn place_below(&self, written: &UpdatableView, place: usize, span: Span) -> Result<usize> {
         written.places().nth(place).flatten().ok_or_else(|| {
             let view = &written.levels[0].view;
             self.at(not_writable(view, &view.columns[place].name, written.right), span)
@@ -408,7 +416,7 @@ impl Binder<'_> {
     }
 
     /// The positions in the table of the view's leading writable columns.
-    pub(in crate::binder) fn first_places(&self, written: &Written) -> Vec<usize> {
+    pub(in crate::binder) fn first_places(&self, written: &UpdatableView) -> Vec<usize> {
         let mut places = Vec::new();
         for place in written.places().map_while(|place| place) {
             if places.contains(&place) {

@@ -1,7 +1,7 @@
 //! The difference between two versions of the catalog. Versions share their maps, so a comparison costs what was changed.
 
 use super::CatalogView;
-use crate::catalog::Shared;
+use crate::catalog::SharedDescriptor;
 use imbl::ordmap::DiffItem;
 
 /// The key of a difference between two maps, with its value before and after.
@@ -15,22 +15,25 @@ fn sides<'m, K, V>(item: DiffItem<'m, 'm, K, V>) -> (&'m K, Option<&'m V>, Optio
 
 impl CatalogView {
     /// The objects that `later` adds, changes or drops, each as it is here and there.
-    pub fn differences<'c>(&'c self, later: &'c CatalogView) -> Vec<(Option<&'c Shared>, Option<&'c Shared>)> {
+    pub fn differences<'c>(
+        &'c self,
+        later: &'c CatalogView,
+    ) -> Vec<(Option<&'c SharedDescriptor>, Option<&'c SharedDescriptor>)> {
         self.descriptors.diff(&later.descriptors).map(sides).map(|(_, old, new)| (old, new)).collect()
     }
 
     /// The objects that `later` no longer has.
-    pub fn dropped_in<'c>(&'c self, later: &'c CatalogView) -> impl Iterator<Item = &'c Shared> {
+    pub fn dropped_in<'c>(&'c self, later: &'c CatalogView) -> impl Iterator<Item = &'c SharedDescriptor> {
         self.descriptors.diff(&later.descriptors).map(sides).filter_map(|(_, old, new)| old.filter(|_| new.is_none()))
     }
 
     /// Whether `later` changes a definition that decides which rows a role gets: row security, a view or a routine.
     pub fn access_differs_in(&self, later: &CatalogView) -> bool {
         self.descriptors.diff(&later.descriptors).map(sides).any(|(_, old, new)| match (old, new) {
-            (Some(Shared::Table(old)), Some(Shared::Table(new))) => {
+            (Some(SharedDescriptor::Table(old)), Some(SharedDescriptor::Table(new))) => {
                 old.security != new.security || old.plain_view() != new.plain_view()
             }
-            (Some(Shared::Routine(_)), _) => true,
+            (Some(SharedDescriptor::Routine(_)), _) => true,
             _ => false,
         })
     }

@@ -1,7 +1,7 @@
 //! The names of more than 63 bytes that earlier releases stored. A statement's names are cut unless they are among these, so such
 //! objects stay reachable.
 
-use super::{CatalogView, Lookup, Shared};
+use super::{CatalogLookup, CatalogView, SharedDescriptor};
 use crate::parser::cut_long_names;
 use quorate_types::Type;
 use quorate_types::identifier::MAX_NAME;
@@ -12,7 +12,7 @@ impl CatalogView {
     /// A text with its long names cut, and those names.
     pub fn cut_names<'t>(&self, sql: &'t str) -> (Cow<'t, str>, Vec<String>) {
         cut_long_names(sql, |name| {
-            self.note(|| Lookup::Everything);
+            self.note(|| CatalogLookup::Everything);
             let hash = hash_of(name);
             self.long_names.range((hash, 0)..=(hash, u32::MAX)).next().is_some()
         })
@@ -21,7 +21,7 @@ impl CatalogView {
 
 /// The entries for all long strings of a descriptor, so that no kind of name is missed. Some are no names, but bodies of routines;
 /// only their hashes are kept.
-pub(super) fn entries_of(descriptor: &Shared) -> Vec<(u64, u32)> {
+pub(super) fn entries_of(descriptor: &SharedDescriptor) -> Vec<(u64, u32)> {
     let mut entries = Vec::new();
     let mut add = |name: &String| entries.extend((name.len() > MAX_NAME).then(|| (hash_of(name), descriptor.id())));
     descriptor.visit(&mut |part| match part.downcast_ref::<Type>() {

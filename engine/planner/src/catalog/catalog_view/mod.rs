@@ -5,21 +5,21 @@
 mod changes;
 mod long_names;
 
-use super::basis::{Lookup, Trace};
-use super::depend::Graph;
+use super::basis::{CatalogLookup, LookupTrace};
+use super::depend::DependencyGraph;
 use super::descriptor::{
     ColumnId, Database, DatabaseId, IndexId, RoleId, Schema, SchemaId, SequenceId, Table, TableId,
 };
-use super::kind::{Described, Kind, NameKind, Shared};
-use super::object::{Dependency, Object, Part};
+use super::kind::{CatalogObject, DescriptorKind, NameKind, SharedDescriptor};
+use super::object::{Dependency, Object, ObjectPart};
 use super::role::{Ownership, Role};
 use super::sequence::Sequence;
-use super::{Descriptor, Record, SearchPath, VirtualTable, links, system};
+use super::{Descriptor, OwnershipRecord, SearchPath, VirtualTable, links, system};
 use crate::parser;
 use imbl::{OrdMap, OrdSet};
 use quorate_sort::IndirectSort;
 use quorate_types::identifier::{MAX_NAME, cut_name};
-use quorate_types::stack::Room;
+use quorate_types::stack::StackAllowance;
 use std::collections::BTreeMap;
 use std::ops::RangeInclusive;
 use std::sync::Arc;
@@ -83,7 +83,7 @@ impl Relation {
 pub struct CatalogView {
     version: u64,
     /// The descriptors, by the tag of their kind and their id.
-    descriptors: OrdMap<(u8, u32), Shared>,
+    descriptors: OrdMap<(u8, u32), SharedDescriptor>,
     /// The ids that names stand for, by kind and parent.
     names: OrdMap<(NameKind, u32), OrdMap<String, u32>>,
     /// For each index and constraint, the descriptor that holds it.
@@ -96,12 +96,12 @@ pub struct CatalogView {
     long_names: OrdSet<(u64, u32)>,
     /// The descriptors with SQL of an earlier release, which lacks some or all of its name references.
     unresolved: OrdSet<u32>,
-    graph: Graph,
+    graph: DependencyGraph,
     /// The sequences that belong to columns, as pairs of table id and sequence id.
     owned_sequences: OrdSet<(u32, u32)>,
     /// Records the look-ups while a plan is made (see `basis`).
-    trace: Option<Arc<Trace>>,
-    room: Room,
+    trace: Option<Arc<LookupTrace>>,
+    room: StackAllowance,
     /// The comments, by object id and column number.
     comments: OrdMap<(u32, u32), Arc<str>>,
     /// The owners and rights of the objects that have a record.
@@ -110,11 +110,11 @@ pub struct CatalogView {
 
 /// Stored rows of the catalog.
 #[derive(Debug, Default)]
-pub struct Entries {
+pub struct CatalogEntries {
     /// The descriptors by id.
     pub descriptors: BTreeMap<u32, Descriptor>,
     /// The records, with their record ids.
-    pub records: Vec<(u32, Record)>,
+    pub records: Vec<(u32, OwnershipRecord)>,
     /// The comments: object, column or 0, and text.
     pub comments: Vec<(u32, u32, String)>,
 }
@@ -123,18 +123,23 @@ impl CatalogView {
     /// The catalog made of these descriptors. `version` is the ID of the newest catalog change.
     pub fn new(version: u64, descriptors: impl IntoIterator<Item = Descriptor>) -> CatalogView {
         let descriptors = descriptors.into_iter().map(|descriptor| (descriptor.id(), descriptor)).collect();
-        CatalogView::default().updated(version, &[0..=u32::MAX], Entries { descriptors, ..Entries::default() })
+        CatalogView::default().updated(
+            version,
+            &[0..=u32::MAX],
+            CatalogEntries { descriptors, ..CatalogEntries::default() },
+        )
     }
 
     /// Another version, in which `entries` are all that is stored under the `changed` ids.
-    pub fn updated(&self, version: u64, changed: &[RangeInclusive<u32>], entries: Entries) -> CatalogView {
-        let Entries { mut descriptors, records, comments } = entries;
+    pub fn updated(&self, version: u64, changed: &[RangeInclusive<u32>], entries: CatalogEntries) -> CatalogView {
+        let CatalogEntries { mut descriptors, records, comments } = entries;
         let (mut view, mut gone) = (CatalogView { version, ..self.clone() }, Vec::new());
         for role in system::roles().filter(|role| changed.iter().any(|ids| ids.contains(&role.id.0))) {
             descriptors.entry(role.id.0).or_insert(Descriptor::Role(role));
         }
         for (first, last) in changed.iter().map(|ids| (*ids.start(), *ids.end())) {
-            let known = Shared::TAGS.iter().flat_map(|tag| self.descriptors.range((*tag, first)..=(*tag, last)));
+            let known =
+                SharedDescriptor::TAGS.iter().flat_map(|tag| self.descriptors.range((*tag, first)..=(*tag, last)));
             for ((_, id), descriptor) in known {
                 view.remove(*id);
                 gone.extend(Table::within(descriptor).map(Arc::as_ref));
@@ -153,7 +158,7 @@ impl CatalogView {
         for (id, additions) in links::additions(gone.into_iter(), read) {
             let before = self.table(id).map(Arc::as_ref);
             if let Some(table) = view.table(id).and_then(|table| additions.complete(table, before, was_read)) {
-                view.descriptors.insert((Table::TAG, id.0), Shared::Table(Arc::new(table)));
+                view.descriptors.insert((Table::TAG, id.0), SharedDescriptor::Table(Arc::new(table)));
             }
         }
         ids.into_iter().for_each(|id| view.link(id));
@@ -180,11 +185,11 @@ impl CatalogView {
     }
 
     /// A copy that notes its look-ups.
-    pub(super) fn traced(&self, trace: Arc<Trace>) -> CatalogView {
+    pub(super) fn traced(&self, trace: Arc<LookupTrace>) -> CatalogView {
         CatalogView { trace: Some(trace), ..self.clone() }
     }
 
-    fn note(&self, lookup: impl FnOnce() -> Lookup) {
+    fn note(&self, lookup: impl FnOnce() -> CatalogLookup) {
         if let Some(trace) = &self.trace {
             trace.note(lookup());
         }
@@ -200,30 +205,30 @@ impl CatalogView {
 
     /// The comment on an object (`column` 0) or a column.
     pub fn comment(&self, id: u32, column: u32) -> Option<&str> {
-        self.note(|| Lookup::Everything);
+        self.note(|| CatalogLookup::Everything);
         self.comments.get(&(id, column)).map(|comment| &**comment)
     }
 
     /// The comments on an object and its columns, by column.
     pub fn comments_on(&self, id: u32) -> impl Iterator<Item = (u32, &str)> {
-        self.note(|| Lookup::Everything);
+        self.note(|| CatalogLookup::Everything);
         self.comments.range((id, 0)..=(id, u32::MAX)).map(|((_, column), comment)| (*column, &**comment))
     }
 
     /// All comments: object, column or 0, text.
     pub fn comments(&self) -> impl Iterator<Item = (u32, u32, &str)> {
-        self.note(|| Lookup::Everything);
+        self.note(|| CatalogLookup::Everything);
         self.comments.iter().map(|((id, column), comment)| (*id, *column, &**comment))
     }
 
     /// Adds the record that is stored beside the descriptor of an object.
-    pub fn set_record(&mut self, id: u32, record: Record) {
+    pub fn set_record(&mut self, id: u32, record: OwnershipRecord) {
         match record {
-            Record::Object(ownership) => {
+            OwnershipRecord::Object(ownership) => {
                 self.ownerships.insert(id, Arc::new(ownership));
             }
-            Record::Role(record) => {
-                if let Some(Shared::Role(role)) = self.descriptors.get_mut(&(Role::TAG, id)) {
+            OwnershipRecord::Role(record) => {
+                if let Some(SharedDescriptor::Role(role)) = self.descriptors.get_mut(&(Role::TAG, id)) {
                     Arc::make_mut(role).record = record;
                 }
             }
@@ -232,13 +237,13 @@ impl CatalogView {
 
     /// The record of an object by its [`super::rights::record_id`].
     pub fn ownership_at(&self, id: u32) -> Option<&Arc<Ownership>> {
-        self.note(|| Lookup::Records(id, id));
+        self.note(|| CatalogLookup::Records(id, id));
         self.ownerships.get(&id)
     }
 
     /// The records of the objects whose record ids are in a range.
     pub(super) fn ownerships(&self, places: RangeInclusive<u32>) -> impl Iterator<Item = (u32, &Arc<Ownership>)> {
-        self.note(|| Lookup::Records(*places.start(), *places.end()));
+        self.note(|| CatalogLookup::Records(*places.start(), *places.end()));
         self.ownerships.range(places).map(|(id, ownership)| (*id, ownership))
     }
 
@@ -249,13 +254,13 @@ impl CatalogView {
 
     fn put(&mut self, descriptor: Descriptor) {
         let id = descriptor.id();
-        self.room = descriptor.texts().into_iter().map(parser::room_of).fold(self.room, Room::max);
+        self.room = descriptor.texts().into_iter().map(parser::room_of).fold(self.room, StackAllowance::max);
         for (name, oid) in descriptor.names() {
             self.names.entry((name.kind, name.parent)).or_default().insert(name.text, oid);
         }
         self.holders.extend(descriptor.members().into_iter().map(|member| (member, id)));
         self.constraint_names.extend(constraint_names(&*descriptor));
-        let shared = Shared::new(descriptor);
+        let shared = SharedDescriptor::new(descriptor);
         self.hidden_indexes.extend(hidden_index(&shared).map(|index| (index, id)));
         self.owned_sequences.extend(owned_sequence(&shared));
         self.long_names.extend(long_names::entries_of(&shared));
@@ -304,57 +309,57 @@ impl CatalogView {
 
     /// The edges that the descriptor with this id states.
     pub fn uses_of(&self, id: u32) -> &[Dependency] {
-        self.note(|| Lookup::Everything);
+        self.note(|| CatalogLookup::Everything);
         self.graph.stated_by(id)
     }
 
     /// The edges to an object; to a whole relation, also those to its columns.
     pub fn users_of(&self, object: Object) -> impl Iterator<Item = Dependency> {
-        self.note(|| Lookup::Everything);
-        self.graph.to(object.id).filter(move |edge| object.part == Part::Whole || edge.used == object)
+        self.note(|| CatalogLookup::Everything);
+        self.graph.to(object.id).filter(move |edge| object.part == ObjectPart::Whole || edge.used == object)
     }
 
     /// The ids that the names of one kind in a database or schema stand for.
     pub fn ids_in(&self, kind: NameKind, parent: u32) -> impl Iterator<Item = u32> {
-        self.note(|| Lookup::Everything);
+        self.note(|| CatalogLookup::Everything);
         self.names.get(&(kind, parent)).into_iter().flat_map(|names| names.values().copied())
     }
 
     /// The schemas of a database, or the objects of a schema.
-    pub fn contents(&self, parent: u32) -> impl Iterator<Item = &Shared> {
+    pub fn contents(&self, parent: u32) -> impl Iterator<Item = &SharedDescriptor> {
         let kinds = std::iter::once(NameKind::Schema).chain(NameKind::IN_SCHEMA);
         kinds.flat_map(move |kind| self.ids_in(kind, parent)).filter_map(|id| self.descriptor(id))
     }
 
     /// The descriptors of a database whose SQL lacks name references.
-    pub fn unresolved(&self, database: DatabaseId) -> impl Iterator<Item = &Shared> {
-        self.note(|| Lookup::Everything);
+    pub fn unresolved(&self, database: DatabaseId) -> impl Iterator<Item = &SharedDescriptor> {
+        self.note(|| CatalogLookup::Everything);
         let all = self.unresolved.iter().filter_map(|id| self.descriptor(*id));
         all.filter(move |it| it.schema().is_some_and(|schema| self.is_in(schema, database)))
     }
 
     /// Whether a check or foreign key in the schema has this name.
     pub fn has_constraint(&self, schema: SchemaId, name: &str) -> bool {
-        self.note(|| Lookup::Everything);
+        self.note(|| CatalogLookup::Everything);
         self.constraint_names.range((schema, name.to_owned(), 0)..=(schema, name.to_owned(), u32::MAX)).next().is_some()
     }
 }
 
-fn has_unresolved_sql(descriptor: &Shared) -> bool {
+fn has_unresolved_sql(descriptor: &SharedDescriptor) -> bool {
     descriptor.stored().into_iter().any(|text| text.is_bare() || !text.is_resolved())
-        || matches!(descriptor, Shared::Routine(routine) if routine.is_unresolved())
+        || matches!(descriptor, SharedDescriptor::Routine(routine) if routine.is_unresolved())
 }
 
-fn owned_sequence(descriptor: &Shared) -> Option<(u32, u32)> {
+fn owned_sequence(descriptor: &SharedDescriptor) -> Option<(u32, u32)> {
     let sequence = Sequence::within(descriptor)?;
     Some((sequence.owned_by?.0.0, sequence.id.0))
 }
 
-fn hidden_index(descriptor: &Shared) -> Option<u32> {
+fn hidden_index(descriptor: &SharedDescriptor) -> Option<u32> {
     Table::within(descriptor).filter(|table| !table.has_primary_key()).map(|table| table.primary.id.0)
 }
 
-fn constraint_names(descriptor: &dyn Described) -> Vec<(SchemaId, String, u32)> {
+fn constraint_names(descriptor: &dyn CatalogObject) -> Vec<(SchemaId, String, u32)> {
     let schema = descriptor.schema().unwrap_or_default();
     descriptor.constraints().into_iter().map(|(id, name)| (schema, name.to_owned(), id)).collect()
 }
@@ -362,19 +367,19 @@ fn constraint_names(descriptor: &dyn Described) -> Vec<(SchemaId, String, u32)> 
 /// Objects by id, and all of them in id order.
 impl CatalogView {
     /// The stack that the expressions which tables keep may take.
-    pub fn room(&self) -> Room {
+    pub fn room(&self) -> StackAllowance {
         self.room
     }
 
     /// The descriptor with this id, of whatever kind.
-    pub fn descriptor(&self, id: u32) -> Option<&Shared> {
-        self.note(|| Lookup::Id(id));
-        Shared::TAGS.iter().find_map(|tag| self.descriptors.get(&(*tag, id)))
+    pub fn descriptor(&self, id: u32) -> Option<&SharedDescriptor> {
+        self.note(|| CatalogLookup::Id(id));
+        SharedDescriptor::TAGS.iter().find_map(|tag| self.descriptors.get(&(*tag, id)))
     }
 
     /// The descriptor with this id, or the one that holds the index or constraint with this id.
-    pub fn holder(&self, id: u32) -> Option<&Shared> {
-        self.note(|| Lookup::Id(id));
+    pub fn holder(&self, id: u32) -> Option<&SharedDescriptor> {
+        self.note(|| CatalogLookup::Id(id));
         self.descriptor(self.holders.get(&id).copied().unwrap_or(id))
     }
 
@@ -387,20 +392,20 @@ impl CatalogView {
     }
 
     /// The descriptor of one kind with this id.
-    pub fn get<K: Kind>(&self, id: u32) -> Option<&Arc<K>> {
-        self.note(|| Lookup::Id(id));
+    pub fn get<K: DescriptorKind>(&self, id: u32) -> Option<&Arc<K>> {
+        self.note(|| CatalogLookup::Id(id));
         self.descriptors.get(&(K::TAG, id)).and_then(K::within)
     }
 
     /// The descriptors of one kind in all databases.
-    pub fn all<K: Kind>(&self) -> impl Iterator<Item = &Arc<K>> {
-        self.note(|| Lookup::Everything);
+    pub fn all<K: DescriptorKind>(&self) -> impl Iterator<Item = &Arc<K>> {
+        self.note(|| CatalogLookup::Everything);
         self.descriptors.range((K::TAG, 0)..=(K::TAG, u32::MAX)).filter_map(|(_, shared)| K::within(shared))
     }
 
     /// The descriptors of all kinds.
-    pub fn descriptors(&self) -> impl Iterator<Item = &Shared> {
-        self.note(|| Lookup::Everything);
+    pub fn descriptors(&self) -> impl Iterator<Item = &SharedDescriptor> {
+        self.note(|| CatalogLookup::Everything);
         self.descriptors.values()
     }
 
@@ -427,16 +432,18 @@ impl CatalogView {
     /// The relation with this id in `pg_class`.
     pub fn relation(&self, oid: u32) -> Option<Relation> {
         match self.holder(oid) {
-            Some(Shared::Table(table)) if table.id.0 == oid => Some(Relation::Table(table.clone())),
-            Some(Shared::Table(table)) => table.index(IndexId(oid)).map(|it| Relation::Index(table.clone(), it.id)),
-            Some(Shared::Sequence(sequence)) => Some(Relation::Sequence(sequence.clone())),
+            Some(SharedDescriptor::Table(table)) if table.id.0 == oid => Some(Relation::Table(table.clone())),
+            Some(SharedDescriptor::Table(table)) => {
+                table.index(IndexId(oid)).map(|it| Relation::Index(table.clone(), it.id))
+            }
+            Some(SharedDescriptor::Sequence(sequence)) => Some(Relation::Sequence(sequence.clone())),
             _ => system::by_oid(oid).map(Relation::Virtual),
         }
     }
 
     /// The table of the constraint with this id in `pg_constraint`.
     pub fn table_of_constraint(&self, oid: u32) -> Option<&Arc<Table>> {
-        self.note(|| Lookup::Id(oid));
+        self.note(|| CatalogLookup::Id(oid));
         self.get(*self.holders.get(&oid)?)
     }
 
@@ -447,7 +454,7 @@ impl CatalogView {
 
     /// The sequences that belong to the columns of a table, in the order of the columns' ids.
     pub fn sequences_owned_by(&self, table: u32) -> impl Iterator<Item = &Arc<Sequence>> {
-        self.note(|| Lookup::Everything);
+        self.note(|| CatalogLookup::Everything);
         let owned = self.owned_sequences.range((table, 0)..=(table, u32::MAX));
         let mut sequences: Vec<&Arc<Sequence>> = owned.filter_map(|(_, id)| self.get(*id)).collect();
         sequences.indirect_sort_by_key(|sequence| sequence.owned_by);
@@ -510,7 +517,7 @@ impl CatalogView {
     /// The id of the object with this name in a schema or database (or 0). A long name that was not cut, as in a string or at a
     /// login, also finds the object with its first 63 bytes.
     pub fn id_named(&self, kind: NameKind, parent: u32, name: &str) -> Option<u32> {
-        self.note(|| Lookup::Name(kind, parent, name.to_owned()));
+        self.note(|| CatalogLookup::Name(kind, parent, name.to_owned()));
         let found = self.names.get(&(kind, parent))?.get(name).copied();
         // The name of a routine ends with its argument types.
         let is_long = name.len() > MAX_NAME && kind != NameKind::Routine;
@@ -519,7 +526,7 @@ impl CatalogView {
 
     /// The ids of the routines with this name in a schema. A long name is cut as in [`CatalogView::id_named`].
     pub(super) fn overloads(&self, schema: u32, name: &str) -> Vec<u32> {
-        self.note(|| Lookup::Overloads(schema, name.to_owned()));
+        self.note(|| CatalogLookup::Overloads(schema, name.to_owned()));
         let names = self.names.get(&(NameKind::Routine, schema)).into_iter();
         let found: Vec<u32> = names
             .flat_map(|names| names.range(format!("{name}\0")..format!("{name}\u{1}")))

@@ -16,40 +16,40 @@ use std::sync::Arc;
 
 /// The bytes are no value of the expected type.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
-pub struct Unreadable;
+pub struct UnreadableField;
 
 /// A value that can be part of a descriptor. Structs and enums implement it with `tagged!`.
-pub trait Field: Sized {
+pub trait DescriptorField: Sized {
     /// Appends the value.
     fn write(&self, out: &mut Vec<u8>);
 
     /// The value that takes all of `bytes`.
-    fn read(bytes: &[u8]) -> Result<Self, Unreadable>;
+    fn read(bytes: &[u8]) -> Result<Self, UnreadableField>;
 
     /// Replaces each OID in it, for RESTORE. Every `u32` from `FIRST_USER_OID` on counts as one: keep other large numbers in
     /// another width. Parts that are shared with another value are left as they are.
     fn renumber(&mut self, _new_oid: &mut dyn FnMut(u32) -> u32) {}
 
-    /// Visits each `Type`, `Stored` and `String` in the value, so that no kind of descriptor can forget one.
+    /// Visits each `Type`, `StoredSql` and `String` in the value, so that no kind of descriptor can forget one.
     fn visit<'f>(&'f self, _see: &mut dyn FnMut(&'f dyn Any)) {}
 
-    /// Like [`Field::visit`], to change the first two. Parts that are shared with another value are copied.
+    /// Like [`DescriptorField::visit`], to change the first two. Parts that are shared with another value are copied.
     fn visit_mut(&mut self, _change: &mut dyn FnMut(&mut dyn Any)) {}
 }
 
 /// The types, or the stored texts, in a value.
-pub fn parts_of<T: Any>(value: &impl Field) -> Vec<&T> {
+pub fn parts_of<T: Any>(value: &impl DescriptorField) -> Vec<&T> {
     let mut parts = Vec::new();
     value.visit(&mut |part| parts.extend(part.downcast_ref::<T>()));
     parts
 }
 
 /// Changes the types, or the stored texts, in a value.
-pub fn change_parts<T: Any>(value: &mut impl Field, change: &mut dyn FnMut(&mut T)) {
+pub fn change_parts<T: Any>(value: &mut impl DescriptorField, change: &mut dyn FnMut(&mut T)) {
     value.visit_mut(&mut |part| part.downcast_mut::<T>().into_iter().for_each(&mut *change));
 }
 
-/// Implements [`Field`]. A tag is never changed or used again.
+/// Implements [`DescriptorField`]. A tag is never changed or used again.
 ///
 /// ```text
 ///   tagged! { struct Index { 1 id, 2 name } }
@@ -60,65 +60,65 @@ pub fn change_parts<T: Any>(value: &mut impl Field, change: &mut dyn FnMut(&mut 
 /// ```
 macro_rules! tagged {
     (struct $name:ident { $($tag:literal $field:ident),* $(,)? } $(without $skipped:ident)?) => {
-        impl $crate::catalog::codec::Field for $name {
+        impl $crate::catalog::codec::DescriptorField for $name {
             fn write(&self, out: &mut Vec<u8>) {
                 $($crate::catalog::codec::fields::write_field($tag, &self.$field, out);)*
             }
 
-            fn read(bytes: &[u8]) -> std::result::Result<Self, $crate::catalog::codec::Unreadable> {
+            fn read(bytes: &[u8]) -> std::result::Result<Self, $crate::catalog::codec::UnreadableField> {
                 const { assert!($crate::catalog::codec::fields::are_distinct(&[$($tag),*]), "a tag is used twice") };
                 let [$($field),*] = $crate::catalog::codec::fields::split(bytes, [$($tag),*])?;
                 Ok($name {
-                    $($field: $crate::catalog::codec::Field::read($field)?,)*
+                    $($field: $crate::catalog::codec::DescriptorField::read($field)?,)*
                     $($skipped: Default::default(),)?
                 })
             }
 
             fn renumber(&mut self, _new_oid: &mut dyn FnMut(u32) -> u32) {
-                $($crate::catalog::codec::Field::renumber(&mut self.$field, _new_oid);)*
+                $($crate::catalog::codec::DescriptorField::renumber(&mut self.$field, _new_oid);)*
             }
 
             fn visit<'f>(&'f self, _see: &mut dyn FnMut(&'f dyn std::any::Any)) {
-                $($crate::catalog::codec::Field::visit(&self.$field, _see);)*
+                $($crate::catalog::codec::DescriptorField::visit(&self.$field, _see);)*
             }
 
             fn visit_mut(&mut self, _change: &mut dyn FnMut(&mut dyn std::any::Any)) {
-                $($crate::catalog::codec::Field::visit_mut(&mut self.$field, _change);)*
+                $($crate::catalog::codec::DescriptorField::visit_mut(&mut self.$field, _change);)*
             }
         }
     };
     (enum $name:ident {
         $($tag:literal $variant:ident $(($($value:ident),+))? $({ $($field:ident),+ $(,)? })?),+ $(,)?
     }) => {
-        impl $crate::catalog::codec::Field for $name {
+        impl $crate::catalog::codec::DescriptorField for $name {
             fn write(&self, out: &mut Vec<u8>) {
                 match self {
                     $($name::$variant $(($($value),+))? $({ $($field),+ })? => {
-                        let values = $crate::catalog::codec::fields::Tuple::default()
+                        let values = $crate::catalog::codec::fields::FieldTuple::default()
                             $($(.with($value))+)? $($(.with($field))+)?;
                         values.write_as_variant($tag, out);
                     })+
                 }
             }
 
-            fn read(bytes: &[u8]) -> std::result::Result<Self, $crate::catalog::codec::Unreadable> {
+            fn read(bytes: &[u8]) -> std::result::Result<Self, $crate::catalog::codec::UnreadableField> {
                 const { assert!($crate::catalog::codec::fields::are_distinct(&[$($tag),+]), "a tag is used twice") };
                 match $crate::catalog::codec::fields::variant(bytes)? {
                     $(($tag, values) => {
                         let [$($($value),+)? $($($field),+)?] = $crate::catalog::codec::fields::split_tuple(values)?;
                         Ok($name::$variant
-                            $(($($crate::catalog::codec::Field::read($value)?),+))?
-                            $({ $($field: $crate::catalog::codec::Field::read($field)?),+ })?)
+                            $(($($crate::catalog::codec::DescriptorField::read($value)?),+))?
+                            $({ $($field: $crate::catalog::codec::DescriptorField::read($field)?),+ })?)
                     })+
-                    _ => Err($crate::catalog::codec::Unreadable),
+                    _ => Err($crate::catalog::codec::UnreadableField),
                 }
             }
 
             fn renumber(&mut self, _new_oid: &mut dyn FnMut(u32) -> u32) {
                 match self {
                     $($name::$variant $(($($value),+))? $({ $($field),+ })? => {
-                        $($($crate::catalog::codec::Field::renumber($value, _new_oid);)+)?
-                        $($($crate::catalog::codec::Field::renumber($field, _new_oid);)+)?
+                        $($($crate::catalog::codec::DescriptorField::renumber($value, _new_oid);)+)?
+                        $($($crate::catalog::codec::DescriptorField::renumber($field, _new_oid);)+)?
                     })+
                 }
             }
@@ -126,8 +126,8 @@ macro_rules! tagged {
             fn visit<'f>(&'f self, _see: &mut dyn FnMut(&'f dyn std::any::Any)) {
                 match self {
                     $($name::$variant $(($($value),+))? $({ $($field),+ })? => {
-                        $($($crate::catalog::codec::Field::visit($value, _see);)+)?
-                        $($($crate::catalog::codec::Field::visit($field, _see);)+)?
+                        $($($crate::catalog::codec::DescriptorField::visit($value, _see);)+)?
+                        $($($crate::catalog::codec::DescriptorField::visit($field, _see);)+)?
                     })+
                 }
             }
@@ -135,21 +135,21 @@ macro_rules! tagged {
             fn visit_mut(&mut self, _change: &mut dyn FnMut(&mut dyn std::any::Any)) {
                 match self {
                     $($name::$variant $(($($value),+))? $({ $($field),+ })? => {
-                        $($($crate::catalog::codec::Field::visit_mut($value, _change);)+)?
-                        $($($crate::catalog::codec::Field::visit_mut($field, _change);)+)?
+                        $($($crate::catalog::codec::DescriptorField::visit_mut($value, _change);)+)?
+                        $($($crate::catalog::codec::DescriptorField::visit_mut($field, _change);)+)?
                     })+
                 }
             }
         }
     };
     (oid $name:ident) => {
-        impl $crate::catalog::codec::Field for $name {
+        impl $crate::catalog::codec::DescriptorField for $name {
             fn write(&self, out: &mut Vec<u8>) {
-                $crate::catalog::codec::Field::write(&self.0, out);
+                $crate::catalog::codec::DescriptorField::write(&self.0, out);
             }
 
-            fn read(bytes: &[u8]) -> std::result::Result<Self, $crate::catalog::codec::Unreadable> {
-                $crate::catalog::codec::Field::read(bytes).map($name)
+            fn read(bytes: &[u8]) -> std::result::Result<Self, $crate::catalog::codec::UnreadableField> {
+                $crate::catalog::codec::DescriptorField::read(bytes).map($name)
             }
 
             fn renumber(&mut self, new_oid: &mut dyn FnMut(u32) -> u32) {
@@ -158,28 +158,28 @@ macro_rules! tagged {
         }
     };
     (number $name:ident) => {
-        impl $crate::catalog::codec::Field for $name {
+        impl $crate::catalog::codec::DescriptorField for $name {
             fn write(&self, out: &mut Vec<u8>) {
-                $crate::catalog::codec::Field::write(&self.0, out);
+                $crate::catalog::codec::DescriptorField::write(&self.0, out);
             }
 
-            fn read(bytes: &[u8]) -> std::result::Result<Self, $crate::catalog::codec::Unreadable> {
-                $crate::catalog::codec::Field::read(bytes).map($name)
+            fn read(bytes: &[u8]) -> std::result::Result<Self, $crate::catalog::codec::UnreadableField> {
+                $crate::catalog::codec::DescriptorField::read(bytes).map($name)
             }
         }
     };
     (wrapper $($name:ident),+ $(,)?) => {$(
-        impl $crate::catalog::codec::Field for $name {
+        impl $crate::catalog::codec::DescriptorField for $name {
             fn write(&self, out: &mut Vec<u8>) {
-                $crate::catalog::codec::Field::write(&self.0, out);
+                $crate::catalog::codec::DescriptorField::write(&self.0, out);
             }
 
-            fn read(bytes: &[u8]) -> std::result::Result<Self, $crate::catalog::codec::Unreadable> {
-                $crate::catalog::codec::Field::read(bytes).map($name)
+            fn read(bytes: &[u8]) -> std::result::Result<Self, $crate::catalog::codec::UnreadableField> {
+                $crate::catalog::codec::DescriptorField::read(bytes).map($name)
             }
 
             fn renumber(&mut self, new_oid: &mut dyn FnMut(u32) -> u32) {
-                $crate::catalog::codec::Field::renumber(&mut self.0, new_oid);
+                $crate::catalog::codec::DescriptorField::renumber(&mut self.0, new_oid);
             }
         }
     )+};
@@ -188,7 +188,7 @@ macro_rules! tagged {
 pub(crate) use tagged;
 
 /// The bytes of a value.
-pub fn bytes_of(value: &impl Field) -> Vec<u8> {
+pub fn bytes_of(value: &impl DescriptorField) -> Vec<u8> {
     let mut bytes = Vec::new();
     value.write(&mut bytes);
     bytes
@@ -202,16 +202,16 @@ fn write_number(mut number: u64, out: &mut Vec<u8>) {
     out.push(number as u8);
 }
 
-fn take_number(bytes: &mut &[u8]) -> Result<u64, Unreadable> {
+fn take_number(bytes: &mut &[u8]) -> Result<u64, UnreadableField> {
     let mut number = 0;
     for shift in (0..u64::BITS).step_by(7) {
-        let byte = bytes.split_off_first().ok_or(Unreadable)?;
+        let byte = bytes.split_off_first().ok_or(UnreadableField)?;
         number |= u64::from(byte & 0x7f) << shift;
         if byte & 0x80 == 0 {
             return Ok(number);
         }
     }
-    Err(Unreadable)
+    Err(UnreadableField)
 }
 
 fn write_sized(bytes: &[u8], out: &mut Vec<u8>) {
@@ -219,13 +219,13 @@ fn write_sized(bytes: &[u8], out: &mut Vec<u8>) {
     out.extend_from_slice(bytes);
 }
 
-fn take_sized<'b>(bytes: &mut &'b [u8]) -> Result<&'b [u8], Unreadable> {
-    let length = usize::try_from(take_number(bytes)?).map_err(|_| Unreadable)?;
-    bytes.split_off(..length).ok_or(Unreadable)
+fn take_sized<'b>(bytes: &mut &'b [u8]) -> Result<&'b [u8], UnreadableField> {
+    let length = usize::try_from(take_number(bytes)?).map_err(|_| UnreadableField)?;
+    bytes.split_off(..length).ok_or(UnreadableField)
 }
 
 /// Appends one field of a struct, unless it is zero.
-pub fn write_field(tag: u64, value: &impl Field, out: &mut Vec<u8>) {
+pub fn write_field(tag: u64, value: &impl DescriptorField, out: &mut Vec<u8>) {
     let bytes = bytes_of(value);
     if !bytes.is_empty() {
         write_number(tag, out);
@@ -234,23 +234,23 @@ pub fn write_field(tag: u64, value: &impl Field, out: &mut Vec<u8>) {
 }
 
 /// The bytes of each field of a struct, in the order of `tags`; none for a field that is absent.
-pub fn split<const N: usize>(mut bytes: &[u8], tags: [u64; N]) -> Result<[&[u8]; N], Unreadable> {
+pub fn split<const N: usize>(mut bytes: &[u8], tags: [u64; N]) -> Result<[&[u8]; N], UnreadableField> {
     let mut fields = [&[][..]; N];
     while !bytes.is_empty() {
         let tag = take_number(&mut bytes)?;
-        let place = tags.iter().position(|known| *known == tag).ok_or(Unreadable)?;
+        let place = tags.iter().position(|known| *known == tag).ok_or(UnreadableField)?;
         fields[place] = take_sized(&mut bytes)?;
     }
     Ok(fields)
 }
 
-/// The bytes of each value of a [`Tuple`].
-pub fn split_tuple<const N: usize>(bytes: &[u8]) -> Result<[&[u8]; N], Unreadable> {
+/// The bytes of each value of a [`FieldTuple`].
+pub fn split_tuple<const N: usize>(bytes: &[u8]) -> Result<[&[u8]; N], UnreadableField> {
     split(bytes, std::array::from_fn(|place| place as u64 + 1))
 }
 
 /// The tag of an enum's variant, and the bytes of its values.
-pub fn variant(mut bytes: &[u8]) -> Result<(u64, &[u8]), Unreadable> {
+pub fn variant(mut bytes: &[u8]) -> Result<(u64, &[u8]), UnreadableField> {
     let tag = if bytes.is_empty() { 0 } else { take_number(&mut bytes)? };
     Ok((tag, bytes))
 }
@@ -270,15 +270,15 @@ pub const fn are_distinct(tags: &[u64]) -> bool {
 
 /// Values that are written as fields with the tags 1, 2, 3, ...
 #[derive(Debug, Default)]
-pub struct Tuple {
+pub struct FieldTuple {
     count: u64,
     bytes: Vec<u8>,
 }
 
-impl Tuple {
+impl FieldTuple {
     /// The tuple with one more value.
     #[must_use]
-    pub fn with(mut self, value: &impl Field) -> Tuple {
+    pub fn with(mut self, value: &impl DescriptorField) -> FieldTuple {
         self.count += 1;
         write_field(self.count, value, &mut self.bytes);
         self
@@ -293,40 +293,40 @@ impl Tuple {
     }
 }
 
-impl Field for u64 {
+impl DescriptorField for u64 {
     fn write(&self, out: &mut Vec<u8>) {
         if *self != 0 {
             write_number(*self, out);
         }
     }
 
-    fn read(bytes: &[u8]) -> Result<u64, Unreadable> {
+    fn read(bytes: &[u8]) -> Result<u64, UnreadableField> {
         match variant(bytes)? {
             (number, []) => Ok(number),
-            _ => Err(Unreadable),
+            _ => Err(UnreadableField),
         }
     }
 }
 
-impl Field for i64 {
+impl DescriptorField for i64 {
     fn write(&self, out: &mut Vec<u8>) {
         ((self << 1) ^ (self >> 63)).cast_unsigned().write(out);
     }
 
-    fn read(bytes: &[u8]) -> Result<i64, Unreadable> {
+    fn read(bytes: &[u8]) -> Result<i64, UnreadableField> {
         u64::read(bytes).map(|zigzag| (zigzag >> 1).cast_signed() ^ -(zigzag & 1).cast_signed())
     }
 }
 
 macro_rules! narrow_numbers {
     ($($narrow:ty as $wide:ty),+) => {$(
-        impl Field for $narrow {
+        impl DescriptorField for $narrow {
             fn write(&self, out: &mut Vec<u8>) {
                 (*self as $wide).write(out);
             }
 
-            fn read(bytes: &[u8]) -> Result<$narrow, Unreadable> {
-                <$narrow>::try_from(<$wide>::read(bytes)?).map_err(|_| Unreadable)
+            fn read(bytes: &[u8]) -> Result<$narrow, UnreadableField> {
+                <$narrow>::try_from(<$wide>::read(bytes)?).map_err(|_| UnreadableField)
             }
         }
     )+};
@@ -334,13 +334,13 @@ macro_rules! narrow_numbers {
 
 narrow_numbers!(u8 as u64, u16 as u64, usize as u64, char as u32, i16 as i64, i32 as i64);
 
-impl Field for u32 {
+impl DescriptorField for u32 {
     fn write(&self, out: &mut Vec<u8>) {
         u64::from(*self).write(out);
     }
 
-    fn read(bytes: &[u8]) -> Result<u32, Unreadable> {
-        u32::try_from(u64::read(bytes)?).map_err(|_| Unreadable)
+    fn read(bytes: &[u8]) -> Result<u32, UnreadableField> {
+        u32::try_from(u64::read(bytes)?).map_err(|_| UnreadableField)
     }
 
     fn renumber(&mut self, new_oid: &mut dyn FnMut(u32) -> u32) {
@@ -350,27 +350,27 @@ impl Field for u32 {
     }
 }
 
-impl Field for bool {
+impl DescriptorField for bool {
     fn write(&self, out: &mut Vec<u8>) {
         u64::from(*self).write(out);
     }
 
-    fn read(bytes: &[u8]) -> Result<bool, Unreadable> {
+    fn read(bytes: &[u8]) -> Result<bool, UnreadableField> {
         match bytes {
             [] => Ok(false),
             [1] => Ok(true),
-            _ => Err(Unreadable),
+            _ => Err(UnreadableField),
         }
     }
 }
 
-impl Field for String {
+impl DescriptorField for String {
     fn write(&self, out: &mut Vec<u8>) {
         out.extend_from_slice(self.as_bytes());
     }
 
-    fn read(bytes: &[u8]) -> Result<String, Unreadable> {
-        str::from_utf8(bytes).map(str::to_owned).map_err(|_| Unreadable)
+    fn read(bytes: &[u8]) -> Result<String, UnreadableField> {
+        str::from_utf8(bytes).map(str::to_owned).map_err(|_| UnreadableField)
     }
 
     fn visit<'f>(&'f self, see: &mut dyn FnMut(&'f dyn Any)) {
@@ -378,7 +378,7 @@ impl Field for String {
     }
 }
 
-impl<T: Field> Field for Option<T> {
+impl<T: DescriptorField> DescriptorField for Option<T> {
     fn write(&self, out: &mut Vec<u8>) {
         if let Some(value) = self {
             out.push(1);
@@ -386,11 +386,11 @@ impl<T: Field> Field for Option<T> {
         }
     }
 
-    fn read(bytes: &[u8]) -> Result<Option<T>, Unreadable> {
+    fn read(bytes: &[u8]) -> Result<Option<T>, UnreadableField> {
         match bytes {
             [] => Ok(None),
             [1, value @ ..] => T::read(value).map(Some),
-            _ => Err(Unreadable),
+            _ => Err(UnreadableField),
         }
     }
 
@@ -407,12 +407,12 @@ impl<T: Field> Field for Option<T> {
     }
 }
 
-impl<T: Field> Field for Vec<T> {
+impl<T: DescriptorField> DescriptorField for Vec<T> {
     fn write(&self, out: &mut Vec<u8>) {
         self.iter().for_each(|element| write_sized(&bytes_of(element), out));
     }
 
-    fn read(mut bytes: &[u8]) -> Result<Vec<T>, Unreadable> {
+    fn read(mut bytes: &[u8]) -> Result<Vec<T>, UnreadableField> {
         let mut elements = Vec::new();
         while !bytes.is_empty() {
             elements.push(T::read(take_sized(&mut bytes)?)?);
@@ -435,12 +435,12 @@ impl<T: Field> Field for Vec<T> {
 
 macro_rules! pointers {
     ($($pointer:ident $(of $bound:ident)? by $unique:expr, $own:expr);+) => {$(
-        impl<T: Field $(+ $bound)?> Field for $pointer<T> {
+        impl<T: DescriptorField $(+ $bound)?> DescriptorField for $pointer<T> {
             fn write(&self, out: &mut Vec<u8>) {
                 T::write(self, out);
             }
 
-            fn read(bytes: &[u8]) -> Result<$pointer<T>, Unreadable> {
+            fn read(bytes: &[u8]) -> Result<$pointer<T>, UnreadableField> {
                 T::read(bytes).map($pointer::new)
             }
 
@@ -463,13 +463,13 @@ macro_rules! pointers {
 
 pointers!(Box by |boxed| Some(&mut **boxed), Box::as_mut; Arc of Clone by Arc::get_mut, Arc::make_mut);
 
-impl<A: Field, B: Field> Field for (A, B) {
+impl<A: DescriptorField, B: DescriptorField> DescriptorField for (A, B) {
     fn write(&self, out: &mut Vec<u8>) {
         write_field(1, &self.0, out);
         write_field(2, &self.1, out);
     }
 
-    fn read(bytes: &[u8]) -> Result<(A, B), Unreadable> {
+    fn read(bytes: &[u8]) -> Result<(A, B), UnreadableField> {
         let [first, second] = split_tuple(bytes)?;
         Ok((A::read(first)?, B::read(second)?))
     }
@@ -490,13 +490,13 @@ impl<A: Field, B: Field> Field for (A, B) {
     }
 }
 
-impl<T: Field + Copy> Field for Range<T> {
+impl<T: DescriptorField + Copy> DescriptorField for Range<T> {
     fn write(&self, out: &mut Vec<u8>) {
         (self.start, self.end).write(out);
     }
 
-    fn read(bytes: &[u8]) -> Result<Range<T>, Unreadable> {
-        Field::read(bytes).map(|(start, end)| start..end)
+    fn read(bytes: &[u8]) -> Result<Range<T>, UnreadableField> {
+        DescriptorField::read(bytes).map(|(start, end)| start..end)
     }
 }
 
@@ -534,7 +534,7 @@ mod tests {
         let mut new = New::read(&old).unwrap();
         assert_eq!((new.shapes.len(), bytes_of(&new)), (0, old));
         new.shapes.push(None);
-        assert_eq!(Old::read(&bytes_of(&new)), Err(Unreadable));
+        assert_eq!(Old::read(&bytes_of(&new)), Err(UnreadableField));
     }
 
     proptest! {

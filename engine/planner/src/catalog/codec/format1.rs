@@ -12,7 +12,7 @@
 //!   quorate.closed(0)                    writes to the table wait
 //! ```
 
-use super::fields::{Field, Unreadable, bytes_of, tagged};
+use super::fields::{DescriptorField, UnreadableField, bytes_of, tagged};
 use super::{decode, encode};
 use bincode::de::Decoder;
 use bincode::enc::Encoder;
@@ -20,7 +20,7 @@ use bincode::error::{DecodeError, EncodeError};
 use bincode::{Decode, Encode};
 
 /// The tagged bytes of a descriptor in format 1.
-pub fn to_tagged(bytes: &[u8]) -> Result<Vec<u8>, Unreadable> {
+pub fn to_tagged(bytes: &[u8]) -> Result<Vec<u8>, UnreadableField> {
     let mut descriptor = decode(bytes)?;
     if let Descriptor::Table(table) = &mut descriptor {
         table.take_carriers();
@@ -119,12 +119,12 @@ tagged! { enum Rule { 0 NoAction, 1 Restrict, 2 Cascade, 3 SetNull, 4 SetDefault
 /// A field that takes no bytes of its own in this format.
 struct Carried<T>(T);
 
-impl<T: Field> Field for Carried<T> {
+impl<T: DescriptorField> DescriptorField for Carried<T> {
     fn write(&self, out: &mut Vec<u8>) {
         self.0.write(out);
     }
 
-    fn read(bytes: &[u8]) -> Result<Carried<T>, Unreadable> {
+    fn read(bytes: &[u8]) -> Result<Carried<T>, UnreadableField> {
         T::read(bytes).map(Carried)
     }
 }

@@ -3,7 +3,7 @@
 //! ```text
 //!   descriptor   2   tagged fields (`fields`); each struct lists its tags beside its definition
 //!                1   positional (`format1`); written while the cluster has nodes that read nothing else
-//!   record       1   bincode of `Record`
+//!   record       1   bincode of `OwnershipRecord`
 //!                2   bincode of a `RoleRecord` and the limits of each membership; only if one has limits
 //! ```
 
@@ -17,7 +17,7 @@ use super::role::{MembershipLimits, Ownership, RoleRecord};
 use bincode::config::{self, Configuration, Limit, LittleEndian, Varint};
 use bincode::{Decode, Encode};
 pub(crate) use fields::tagged;
-pub use fields::{Field, Unreadable, change_parts, parts_of};
+pub use fields::{DescriptorField, UnreadableField, change_parts, parts_of};
 use quorate_types::Type;
 use quorate_types::error::{Error, Result, SqlState};
 use std::any::Any;
@@ -37,10 +37,10 @@ fn encode(value: &impl Encode) -> Result<Vec<u8>> {
         .map_err(|error| Error::internal("a catalog entry cannot be encoded").with_source(error))
 }
 
-fn decode<T: Decode<()>>(bytes: &[u8]) -> Result<T, Unreadable> {
+fn decode<T: Decode<()>>(bytes: &[u8]) -> Result<T, UnreadableField> {
     match bincode::decode_from_slice(bytes, BINCODE) {
         Ok((value, read)) if read == bytes.len() => Ok(value),
-        _ => Err(Unreadable),
+        _ => Err(UnreadableField),
     }
 }
 
@@ -52,17 +52,19 @@ fn stored(format: u8, bytes: &[u8]) -> Result<Vec<u8>> {
     Ok([&[format], bytes].concat())
 }
 
-impl Field for Type {
+impl DescriptorField for Type {
     fn write(&self, out: &mut Vec<u8>) {
         (self.oid(), self.typmod()).write(out);
         if self.has_named() {
-            fields::write_field(DEFINITION, &Definition(self.clone()), out);
+            fields::write_field(DEFINITION_TAG, &Definition(self.clone()), out);
         }
     }
 
-    fn read(bytes: &[u8]) -> Result<Type, Unreadable> {
-        match fields::split(bytes, [1, 2, DEFINITION])? {
-            [oid, typmod, []] => Type::from_oid(Field::read(oid)?, Field::read(typmod)?).ok_or(Unreadable),
+    fn read(bytes: &[u8]) -> Result<Type, UnreadableField> {
+        match fields::split(bytes, [1, 2, DEFINITION_TAG])? {
+            [oid, typmod, []] => {
+                Type::from_oid(DescriptorField::read(oid)?, DescriptorField::read(typmod)?).ok_or(UnreadableField)
+            }
             [_, _, definition] => Definition::read(definition).map(|Definition(ty)| ty),
         }
     }
@@ -81,17 +83,17 @@ impl Field for Type {
 }
 
 /// The tag of the definition that follows the OID and modifier of a named or composite type.
-const DEFINITION: u64 = 3;
+const DEFINITION_TAG: u64 = 3;
 
 struct Definition(Type);
 
-impl Field for Definition {
+impl DescriptorField for Definition {
     fn write(&self, out: &mut Vec<u8>) {
         // Encoding a type into a vector cannot fail.
         out.extend(encode(&self.0).unwrap_or_default());
     }
 
-    fn read(bytes: &[u8]) -> Result<Definition, Unreadable> {
+    fn read(bytes: &[u8]) -> Result<Definition, UnreadableField> {
         decode(bytes).map(Definition)
     }
 }
@@ -107,7 +109,7 @@ impl Descriptor {
     /// lack, or because rows have keys or partitions that they would not find.
     #[must_use]
     pub fn limit_to_version_4(&mut self) -> bool {
-        change_parts(self, &mut super::Stored::limit_to_version_4);
+        change_parts(self, &mut super::StoredSql::limit_to_version_4);
         if !version4::knows_all_of(self) {
             return false;
         }
@@ -145,10 +147,10 @@ impl Descriptor {
         let read = match bytes {
             [TAGGED, rest @ ..] => Descriptor::read(rest),
             [POSITIONAL, rest @ ..] => format1::to_tagged(rest).and_then(|tagged| Descriptor::read(&tagged)),
-            _ => Err(Unreadable),
+            _ => Err(UnreadableField),
         };
         let mut descriptor =
-            read.map_err(|Unreadable| Error::new(SqlState::DATA_CORRUPTED, "a catalog descriptor is damaged"))?;
+            read.map_err(|UnreadableField| Error::new(SqlState::DATA_CORRUPTED, "a catalog descriptor is damaged"))?;
         if let Descriptor::Role(role) = &mut descriptor {
             role.record = RoleRecord::unwritten(role.superuser);
         }
@@ -166,17 +168,17 @@ impl Descriptor {
 
 /// Owners and rights, which are stored beside the descriptor of an object. 0.1.0 does not read them.
 #[derive(Clone, Debug, PartialEq, Eq, Encode, Decode)]
-pub enum Record {
+pub enum OwnershipRecord {
     /// The record of a role.
     Role(RoleRecord),
     /// The record of any other object.
     Object(Ownership),
 }
 
-impl Record {
+impl OwnershipRecord {
     /// The stored bytes.
     pub fn to_bytes(&self) -> Result<Vec<u8>> {
-        if let Record::Role(record) = self {
+        if let OwnershipRecord::Role(record) = self {
             let limits = Vec::from_iter(record.member_of.iter().map(|membership| membership.limits));
             if limits.iter().any(|limits| *limits != MembershipLimits::default()) {
                 return stored(WITH_LIMITS, &encode(&(record, limits))?);
@@ -186,21 +188,23 @@ impl Record {
     }
 
     /// Reads stored bytes; XX001 if they are none of ours.
-    pub fn from_bytes(bytes: &[u8]) -> Result<Record> {
+    pub fn from_bytes(bytes: &[u8]) -> Result<OwnershipRecord> {
         let record = match bytes {
             [POSITIONAL, rest @ ..] => decode(rest),
-            [WITH_LIMITS, rest @ ..] => decode(rest).and_then(Record::with_limits),
-            _ => Err(Unreadable),
+            [WITH_LIMITS, rest @ ..] => decode(rest).and_then(OwnershipRecord::with_limits),
+            _ => Err(UnreadableField),
         };
-        record.map_err(|Unreadable| Error::new(SqlState::DATA_CORRUPTED, "a record of rights is damaged"))
+        record.map_err(|UnreadableField| Error::new(SqlState::DATA_CORRUPTED, "a record of rights is damaged"))
     }
 
-    fn with_limits((mut record, limits): (RoleRecord, Vec<MembershipLimits>)) -> Result<Record, Unreadable> {
+    fn with_limits(
+        (mut record, limits): (RoleRecord, Vec<MembershipLimits>),
+    ) -> Result<OwnershipRecord, UnreadableField> {
         if limits.len() != record.member_of.len() {
-            return Err(Unreadable);
+            return Err(UnreadableField);
         }
         record.member_of.iter_mut().zip(limits).for_each(|(membership, limits)| membership.limits = limits);
-        Ok(Record::Role(record))
+        Ok(OwnershipRecord::Role(record))
     }
 }
 
@@ -272,7 +276,7 @@ mod tests {
         assert_eq!(bytes, [1, 4, 251, 0x2a, 0x4e, 3, b'a', b'p', b'p', 1, 0, 0]);
         let Descriptor::Role(read) = Descriptor::from_bytes(&bytes).unwrap() else { panic!() };
         assert_eq!(read, Role { record: RoleRecord::unwritten(false), ..role.clone() });
-        let record = Record::Role(role.record);
-        assert_eq!(Record::from_bytes(&record.to_bytes().unwrap()).unwrap(), record);
+        let record = OwnershipRecord::Role(role.record);
+        assert_eq!(OwnershipRecord::from_bytes(&record.to_bytes().unwrap()).unwrap(), record);
     }
 }

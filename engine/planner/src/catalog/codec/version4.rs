@@ -3,8 +3,8 @@
 
 use super::parts_of;
 use crate::catalog::routine::polymorphic;
-use crate::catalog::stored::Addition;
-use crate::catalog::{Descriptor, Index, Stored};
+use crate::catalog::stored::SyntaxVersion;
+use crate::catalog::{Descriptor, Index, StoredSql};
 use quorate_types::Type;
 
 const BASE_TYPES: &str = "bit cidr citext inet regconfig regdictionary regprocedure timetz tsquery tsvector varbit";
@@ -25,7 +25,7 @@ pub(super) fn knows_all_of(descriptor: &Descriptor) -> bool {
         Descriptor::Routine(routine) => routine.aggregate.is_none() && routine.types().all(knows_oid),
         _ => true,
     };
-    let knows_texts = parts_of::<Stored>(descriptor).into_iter().all(|text| text.addition() == Addition::None);
+    let knows_texts = parts_of::<StoredSql>(descriptor).into_iter().all(|text| text.addition() == SyntaxVersion::None);
     knows_own && knows_texts && parts_of::<Type>(descriptor).into_iter().all(knows_type)
 }
 
@@ -54,14 +54,14 @@ fn is_listed(list: &str, name: &str) -> bool {
 mod tests {
     use super::*;
     use crate::catalog::routine::{Language, Routine};
-    use crate::catalog::{Clash, ColumnId, Database, DatabaseId, Extension, IndexMethod, SchemaId, Table};
+    use crate::catalog::{ColumnId, Database, DatabaseId, ExclusionOperator, Extension, IndexMethod, SchemaId, Table};
 
     #[test]
     fn later_indexes_and_templates_are_unknown() {
         let is_known =
             |index| Descriptor::Table(Table { indexes: vec![index], ..Table::default() }).limit_to_version_4();
         assert!(is_known(Index::default()));
-        assert!(!is_known(Index { exclusion: vec![Clash::Equal], ..Index::default() }));
+        assert!(!is_known(Index { exclusion: vec![ExclusionOperator::Equal], ..Index::default() }));
         assert!(!is_known(Index { method: IndexMethod::Gist, include: vec![ColumnId(1)], ..Index::default() }));
         for method in IndexMethod::ALL.into_iter().filter(|method| method.is_vector()) {
             assert!(!is_known(Index { method, ..Index::default() }));

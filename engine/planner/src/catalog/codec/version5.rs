@@ -3,8 +3,8 @@
 use super::parts_of;
 use crate::catalog::acl::Rights;
 use crate::catalog::rights::MAINTAINER;
-use crate::catalog::stored::Addition;
-use crate::catalog::{Column, Descriptor, RoleRecord, Stored, Table};
+use crate::catalog::stored::SyntaxVersion;
+use crate::catalog::{Column, Descriptor, RoleRecord, StoredSql, Table};
 use quorate_types::{Collation, Type, newer};
 
 const LATER_FUNCTIONS: &[&str] = &[
@@ -38,7 +38,7 @@ impl Descriptor {
         };
         let is_newer = |ty: &Type| ty.any_part(&|part| part.collation() == Some(Collation::C_UTF8));
         knows_own
-            && parts_of::<Stored>(self).into_iter().all(|text| text.addition() < Addition::OfVersion6)
+            && parts_of::<StoredSql>(self).into_iter().all(|text| text.addition() < SyntaxVersion::OfVersion6)
             && !parts_of::<Type>(self).into_iter().any(is_newer)
     }
 }

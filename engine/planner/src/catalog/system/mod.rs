@@ -16,7 +16,7 @@ use std::collections::BTreeMap;
 use std::sync::{Arc, LazyLock};
 
 pub use facts::{
-    Form, argument_types, btree_class, collations, description, equal_operator, extension_of_member, fixed_rows,
+    StorageForm, argument_types, btree_class, collations, description, equal_operator, extension_of_member, fixed_rows,
     fixed_value, form, function_name, functions_named, has_operator, io_function, member_rows, members_named,
     operator_of, own_operator, pseudo_type, pseudo_type_name,
 };
@@ -39,7 +39,7 @@ pub const QUORATE_ID: SchemaId = SchemaId(12_799);
 pub const NAMESPACE_CLASS: u32 = 2_615;
 /// OID of `plpgsql`, the one extension that tools expect in every database. The schema `quorate` is listed as its member, so that
 /// pg_dump leaves it out.
-pub const EXTENSION: u32 = 12_798;
+pub const PLPGSQL_OID: u32 = 12_798;
 /// The role that stands for the owner of the current database. It owns the schema `public`.
 pub const DATABASE_OWNER: u32 = 6_171;
 

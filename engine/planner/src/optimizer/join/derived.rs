@@ -6,10 +6,10 @@
 //!   (a.x = 1 AND b.y = 2) OR (a.x = 3 AND p)      a.x = 1 OR a.x = 3
 //! ```
 
-use super::graph::{Graph, members, single};
+use super::graph::{JoinGraph, members, single};
 use crate::optimizer::build::Planner;
 use crate::optimizer::rewrite::conjuncts_of;
-use crate::plan::choices::Rule;
+use crate::plan::choices::OptimizerRule;
 use crate::plan::implication::keeps_values;
 use crate::plan::logical::{Col, ColId, Rel, columns_of};
 use crate::plan::{CompareOp, Expr, JoinKind};
@@ -17,27 +17,27 @@ use quorate_types::{CastKind, Type};
 use std::collections::BTreeSet;
 
 /// Larger classes keep the edges of the text: those between all their members grow with the square.
-const MOST_MEMBERS: usize = 16;
+const MAX_MEMBERS: usize = 16;
 /// Longer ORs are not taken apart.
-const MOST_ALTERNATIVES: usize = 64;
+const MAX_ALTERNATIVES: usize = 64;
 
 /// A column and the index of its leaf.
 type Member = (usize, Col);
 
 impl Planner {
-    pub(super) fn derive_conditions(&mut self, graph: &mut Graph) {
-        if self.allows(Rule::DerivedEqualities) {
+    pub(super) fn derive_conditions(&mut self, graph: &mut JoinGraph) {
+        if self.allows(OptimizerRule::DerivedEqualities) {
             let classes = classes(graph);
             let mut derived = false;
             for (number, class) in (0..u64::BITS).zip(&classes) {
                 derived |= share_constant(graph, class) | connect_all(graph, class, number);
             }
             if derived | pass_constants_on(graph) {
-                self.fire(Rule::DerivedEqualities);
+                self.fire(OptimizerRule::DerivedEqualities);
             }
         }
-        if self.allows(Rule::OrRestrictions) && restrict_leaves(graph) {
-            self.fire(Rule::OrRestrictions);
+        if self.allows(OptimizerRule::OrRestrictions) && restrict_leaves(graph) {
+            self.fire(OptimizerRule::OrRestrictions);
         }
     }
 }
@@ -52,7 +52,7 @@ pub(super) fn bare_column(expr: &Expr) -> Option<Col> {
 }
 
 /// The two columns of an edge that sets them equal.
-fn equal_columns(graph: &Graph, at: usize) -> Option<[Member; 2]> {
+fn equal_columns(graph: &JoinGraph, at: usize) -> Option<[Member; 2]> {
     let edge = &graph.edges[at];
     let (Expr::Compare { left, right, .. }, Some(sides)) = (&edge.condition, edge.sides) else { return None };
     let columns = [(single(sides.0)?, bare_column(left)?), (single(sides.1)?, bare_column(right)?)];
@@ -61,13 +61,13 @@ fn equal_columns(graph: &Graph, at: usize) -> Option<[Member; 2]> {
 }
 
 /// The two columns of an equality between inner leaves.
-fn inner_equality(graph: &Graph, at: usize) -> Option<[Member; 2]> {
+fn inner_equality(graph: &JoinGraph, at: usize) -> Option<[Member; 2]> {
     let is_inner = |(leaf, _): &Member| graph.leaves[*leaf].kind == JoinKind::Inner;
     equal_columns(graph, at).filter(|columns| graph.edges[at].owner.is_none() && columns.iter().all(is_inner))
 }
 
 /// The sets of columns that are equal in every row of the join.
-fn classes(graph: &Graph) -> Vec<Vec<Member>> {
+fn classes(graph: &JoinGraph) -> Vec<Vec<Member>> {
     let mut classes: Vec<Vec<Member>> = Vec::new();
     for columns in (0..graph.edges.len()).filter_map(|at| inner_equality(graph, at)) {
         let mut merged = Vec::new();
@@ -98,7 +98,7 @@ fn equal(one: Expr, other: Expr) -> Expr {
 }
 
 /// The value that a leaf's own conditions give a column, if it is the same in all rows of the join.
-pub(super) fn constant_of(graph: &Graph, leaf: usize, id: ColId) -> Option<&Expr> {
+pub(super) fn constant_of(graph: &JoinGraph, leaf: usize, id: ColId) -> Option<&Expr> {
     graph.leaves[leaf].own.iter().find_map(|conjunct| {
         let Expr::Compare { op: CompareOp::Eq, left, right } = conjunct else { return None };
         [(&**left, &**right), (&**right, &**left)].into_iter().find_map(|(column, value)| {
@@ -109,7 +109,7 @@ pub(super) fn constant_of(graph: &Graph, leaf: usize, id: ColId) -> Option<&Expr
 }
 
 /// Restricts a leaf to a value, unless it locks: a look-up can lock as it reads, which saves a request.
-fn fix(graph: &mut Graph, (leaf, col): &Member, value: &Expr) -> bool {
+fn fix(graph: &mut JoinGraph, (leaf, col): &Member, value: &Expr) -> bool {
     let locks = graph.leaves[*leaf].table.as_ref().is_some_and(|source| source.lock.is_some());
     let is_new = !locks && constant_of(graph, *leaf, col.id).is_none();
     if is_new {
@@ -118,7 +118,7 @@ fn fix(graph: &mut Graph, (leaf, col): &Member, value: &Expr) -> bool {
     is_new
 }
 
-fn share_constant(graph: &mut Graph, class: &[Member]) -> bool {
+fn share_constant(graph: &mut JoinGraph, class: &[Member]) -> bool {
     let Some(value) = class.iter().find_map(|(leaf, col)| constant_of(graph, *leaf, col.id)).cloned() else {
         return false;
     };
@@ -130,7 +130,7 @@ fn share_constant(graph: &mut Graph, class: &[Member]) -> bool {
 }
 
 /// Gives the constants of the left side to the right side of LEFT, semi and anti joins.
-fn pass_constants_on(graph: &mut Graph) -> bool {
+fn pass_constants_on(graph: &mut JoinGraph) -> bool {
     let mut derived = false;
     for at in 0..graph.edges.len() {
         let (Some(owner), Some([one, other])) = (graph.edges[at].owner, equal_columns(graph, at)) else { continue };
@@ -143,9 +143,9 @@ fn pass_constants_on(graph: &mut Graph) -> bool {
 }
 
 /// Gives a class an edge between any two members. Two members in one leaf would need a condition on that leaf.
-fn connect_all(graph: &mut Graph, class: &[Member], number: u32) -> bool {
+fn connect_all(graph: &mut JoinGraph, class: &[Member], number: u32) -> bool {
     let leaves: BTreeSet<usize> = class.iter().map(|(leaf, _)| *leaf).collect();
-    if leaves.len() < class.len() || !(3..=MOST_MEMBERS).contains(&class.len()) {
+    if leaves.len() < class.len() || !(3..=MAX_MEMBERS).contains(&class.len()) {
         return false;
     }
     let mut connected = BTreeSet::new();
@@ -169,9 +169,9 @@ fn connect_all(graph: &mut Graph, class: &[Member], number: u32) -> bool {
 }
 
 /// The condition on one leaf that follows from an OR, if each alternative has terms on that leaf alone.
-pub(super) fn restriction(graph: &Graph, condition: &Expr, leaf: usize) -> Option<Expr> {
+pub(super) fn restriction(graph: &JoinGraph, condition: &Expr, leaf: usize) -> Option<Expr> {
     let Expr::Or(alternatives) = condition else { return None };
-    if alternatives.len() > MOST_ALTERNATIVES || graph.leaves[leaf].kind != JoinKind::Inner {
+    if alternatives.len() > MAX_ALTERNATIVES || graph.leaves[leaf].kind != JoinKind::Inner {
         return None;
     }
     let own_terms = |alternative: &Expr| {
@@ -182,7 +182,7 @@ pub(super) fn restriction(graph: &Graph, condition: &Expr, leaf: usize) -> Optio
     alternatives.iter().map(own_terms).collect::<Option<_>>().map(Expr::Or)
 }
 
-fn restrict_leaves(graph: &mut Graph) -> bool {
+fn restrict_leaves(graph: &mut JoinGraph) -> bool {
     let mut found = Vec::new();
     for edge in graph.edges.iter().filter(|edge| edge.owner.is_none()) {
         found.extend(members(edge.leaves).filter_map(|leaf| Some((leaf, restriction(graph, &edge.condition, leaf)?))));

@@ -4,11 +4,11 @@
 //! also names the leaves which that side needs, so that it sees the rows without partner.
 
 use super::{derived, drops_lonely_rows, shares};
-use crate::optimizer::build::{Built, Planner, Want};
+use crate::optimizer::build::{BuiltNode, Planner, Requirements};
 use crate::optimizer::rewrite::conjuncts_of;
 use crate::optimizer::scan::TableSource;
-use crate::optimizer::scan::access::{self, Order};
-use crate::plan::choices::{Rule, RuleSet};
+use crate::optimizer::scan::access::{self, ScanOrder};
+use crate::plan::choices::{OptimizerRule, RuleSet};
 use crate::plan::cost::{self, Cost};
 use crate::plan::logical::{Col, ColId, Rel, columns_of};
 use crate::plan::safety::has_subquery;
@@ -18,46 +18,46 @@ use quorate_types::meter;
 use std::collections::BTreeSet;
 
 /// Leaves of a graph, one bit for each.
-pub(super) type Set = u64;
+pub(super) type LeafSet = u64;
 
 /// Runs that a subquery is taken to have while its own joins are chosen.
 const SUBQUERY_RUNS: f64 = 100.0;
 
 /// A relation as the text joins it.
-pub(super) struct Part {
-    pub input: Input,
+pub(super) struct JoinPart {
+    pub input: JoinInput,
     /// Inner, or the kind of the join whose right side it is.
     pub kind: JoinKind,
     /// The condition of that join.
     pub on: Vec<Expr>,
 }
 
-pub(super) enum Input {
+pub(super) enum JoinInput {
     Rel(Rel),
-    Built(Box<Built>),
+    Built(Box<BuiltNode>),
 }
 
 /// A way to read a leaf by itself.
-pub(super) struct Access {
-    pub built: Built,
+pub(super) struct LeafAccess {
+    pub built: BuiltNode,
     pub cost: Cost,
     /// The rules that count as fired if it is used.
     pub rules: RuleSet,
 }
 
-pub(super) struct Leaf {
+pub(super) struct JoinLeaf {
     pub kind: JoinKind,
     /// The leaves that must be joined before it; none for an inner one.
-    pub needs: Set,
+    pub needs: LeafSet,
     pub columns: BTreeSet<ColId>,
     /// The conditions on it alone.
     pub own: Vec<Expr>,
     /// Set if it is a table whose rows can be looked up.
     pub table: Option<TableSource>,
     /// The cheapest way to all its rows.
-    pub plain: Option<Access>,
+    pub plain: Option<LeafAccess>,
     /// The cheapest way to its first rows in the wanted order, if that is another one.
-    pub ordered: Option<Access>,
+    pub ordered: Option<LeafAccess>,
     pub rows: f64,
     /// For a non-inner leaf: the rows that come out of its join for each row that goes in.
     pub factor: f64,
@@ -66,11 +66,11 @@ pub(super) struct Leaf {
     pub keys: Option<(Vec<Col>, f64)>,
 }
 
-pub(super) struct Edge {
+pub(super) struct JoinEdge {
     pub condition: Expr,
-    pub leaves: Set,
+    pub leaves: LeafSet,
     /// The leaves of the two sides of an equality.
-    pub sides: Option<(Set, Set)>,
+    pub sides: Option<(LeafSet, LeafSet)>,
     /// Equalities of one class are redundant between two sets, so a join applies only one of them.
     pub class: Option<u32>,
     /// The leaf to whose LEFT, semi or anti join it belongs.
@@ -80,21 +80,21 @@ pub(super) struct Edge {
 }
 
 #[derive(Default)]
-pub(super) struct Graph {
-    pub leaves: Vec<Leaf>,
-    pub edges: Vec<Edge>,
+pub(super) struct JoinGraph {
+    pub leaves: Vec<JoinLeaf>,
+    pub edges: Vec<JoinEdge>,
     /// The columns that the joins or those above them read.
     pub needed: BTreeSet<ColId>,
 }
 
 /// The indexes of the leaves in a set.
-pub(super) fn members(set: Set) -> impl Iterator<Item = usize> {
+pub(super) fn members(set: LeafSet) -> impl Iterator<Item = usize> {
     let rest = std::iter::successors(Some(set), |rest| Some(rest & rest.wrapping_sub(1)));
     rest.take_while(|rest| *rest != 0).map(|rest| rest.trailing_zeros() as usize)
 }
 
 /// The index of the only leaf in a set.
-pub(super) fn single(set: Set) -> Option<usize> {
+pub(super) fn single(set: LeafSet) -> Option<usize> {
     set.is_power_of_two().then(|| set.trailing_zeros() as usize)
 }
 
@@ -110,14 +110,14 @@ pub(super) fn is_flat(rel: &Rel) -> bool {
 }
 
 /// The relations of adjacent joins. Their filters and inner conditions are added to `conjuncts`.
-pub(super) fn flatten(rel: Rel, conjuncts: &mut Vec<Expr>) -> Vec<Part> {
-    let (mut parts, mut joins) = (Vec::new(), Set::BITS - 1);
+pub(super) fn flatten(rel: Rel, conjuncts: &mut Vec<Expr>) -> Vec<JoinPart> {
+    let (mut parts, mut joins) = (Vec::new(), LeafSet::BITS - 1);
     add_parts(rel, &mut parts, conjuncts, &mut joins);
     parts
 }
 
 /// Once `joins` are used up, the rest is one leaf, with a graph of its own.
-fn add_parts(rel: Rel, parts: &mut Vec<Part>, conjuncts: &mut Vec<Expr>, joins: &mut u32) {
+fn add_parts(rel: Rel, parts: &mut Vec<JoinPart>, conjuncts: &mut Vec<Expr>, joins: &mut u32) {
     let goes_on = *joins > 0 && is_flat(&rel);
     match rel {
         Rel::Filter { input, predicate } if goes_on => {
@@ -136,22 +136,22 @@ fn add_parts(rel: Rel, parts: &mut Vec<Part>, conjuncts: &mut Vec<Expr>, joins: 
                 add_parts(*right, parts, conjuncts, joins);
             } else {
                 add_parts(*left, parts, conjuncts, joins);
-                parts.push(Part { input: Input::Rel(*right), kind, on: conjuncts_of(on) });
+                parts.push(JoinPart { input: JoinInput::Rel(*right), kind, on: conjuncts_of(on) });
             }
         }
-        other => parts.push(Part { input: Input::Rel(other), kind: JoinKind::Inner, on: Vec::new() }),
+        other => parts.push(JoinPart { input: JoinInput::Rel(other), kind: JoinKind::Inner, on: Vec::new() }),
     }
 }
 
-impl Graph {
+impl JoinGraph {
     /// The leaves that an expression reads.
-    pub(super) fn leaves_of(&self, expr: &Expr) -> Set {
+    pub(super) fn leaves_of(&self, expr: &Expr) -> LeafSet {
         let read = columns_of(expr);
         let leaves = self.leaves.iter().enumerate().filter(|(_, leaf)| !leaf.columns.is_disjoint(&read));
         leaves.fold(0, |set, (at, _)| set | (1 << at))
     }
 
-    pub(super) fn edge(&self, condition: Expr, owner: Option<usize>) -> Edge {
+    pub(super) fn edge(&self, condition: Expr, owner: Option<usize>) -> JoinEdge {
         let read = self.leaves_of(&condition) | owner.map_or(0, |owner| 1 << owner);
         let leaves = members(read).fold(read, |set, at| set | self.leaves[at].needs);
         let sides = match &condition {
@@ -161,11 +161,11 @@ impl Graph {
             _ => None,
         };
         let sides = sides.filter(|(left, right)| *left != 0 && *right != 0 && left & right == 0);
-        Edge { condition, leaves, sides, class: None, owner, share: 1.0 }
+        JoinEdge { condition, leaves, sides, class: None, owner, share: 1.0 }
     }
 
     /// The edges that the join of two sets applies, with their indexes.
-    pub(super) fn between(&self, left: Set, right: Set) -> impl Iterator<Item = (usize, &Edge)> {
+    pub(super) fn between(&self, left: LeafSet, right: LeafSet) -> impl Iterator<Item = (usize, &JoinEdge)> {
         let mut classes: u64 = 0;
         self.edges.iter().enumerate().filter(move |(_, edge)| {
             let is_due = edge.leaves & !(left | right) == 0 && edge.leaves & left != 0 && edge.leaves & right != 0;
@@ -177,12 +177,12 @@ impl Graph {
     }
 
     /// The leaf of a set if it is the right side of a LEFT, semi or anti join that is not joined yet.
-    pub(super) fn dependent(&self, set: Set) -> Option<&Leaf> {
+    pub(super) fn dependent(&self, set: LeafSet) -> Option<&JoinLeaf> {
         single(set).map(|at| &self.leaves[at]).filter(|leaf| leaf.kind != JoinKind::Inner)
     }
 
     /// The rows of the join of two sets, which are given with their own rows.
-    pub(super) fn joined_rows(&self, left: (Set, f64), right: (Set, f64)) -> f64 {
+    pub(super) fn joined_rows(&self, left: (LeafSet, f64), right: (LeafSet, f64)) -> f64 {
         let pairs = match (self.dependent(left.0), self.dependent(right.0)) {
             (_, Some(leaf)) => left.1 * leaf.factor,
             (Some(leaf), None) => right.1 * leaf.factor,
@@ -194,8 +194,8 @@ impl Graph {
 
     /// The rows of the whole join.
     fn rows(&self) -> f64 {
-        let first: (Set, f64) = (1, self.leaves.first().map_or(1.0, |leaf| leaf.rows));
-        let add = |joined: (Set, f64), (at, leaf): (usize, &Leaf)| {
+        let first: (LeafSet, f64) = (1, self.leaves.first().map_or(1.0, |leaf| leaf.rows));
+        let add = |joined: (LeafSet, f64), (at, leaf): (usize, &JoinLeaf)| {
             (joined.0 | (1 << at), self.joined_rows(joined, (1 << at, leaf.rows)))
         };
         self.leaves.iter().enumerate().skip(1).fold(first, add).1.max(1.0)
@@ -203,7 +203,7 @@ impl Graph {
 
     /// Adds the condition of a dependent leaf: its parts that read the leaf alone restrict it.
     fn add_own_join(&mut self, at: usize, on: Vec<Expr>) {
-        let bit: Set = 1 << at;
+        let bit: LeafSet = 1 << at;
         let (own, on): (Vec<Expr>, Vec<Expr>) = on.into_iter().partition(|conjunct| self.leaves_of(conjunct) == bit);
         let needs = on.iter().fold(0, |set, conjunct| set | self.leaves_of(conjunct)) & !bit;
         // The first leaf is an inner one.
@@ -218,11 +218,16 @@ impl Graph {
 
 impl Planner {
     /// Joins relations under conditions that hold above all of them.
-    pub(super) fn join_parts(&mut self, parts: Vec<Part>, conjuncts: Vec<Expr>, want: &Want) -> Result<Built> {
+    pub(super) fn join_parts(
+        &mut self,
+        parts: Vec<JoinPart>,
+        conjuncts: Vec<Expr>,
+        want: &Requirements,
+    ) -> Result<BuiltNode> {
         let conjuncts = self.lift_constants(conjuncts)?;
         let parts = self.without_unused(parts, &conjuncts, want);
-        let (mut graph, mut inputs, mut last) = (Graph::default(), Vec::with_capacity(parts.len()), Vec::new());
-        for (at, Part { input, kind, on }) in parts.into_iter().enumerate() {
+        let (mut graph, mut inputs, mut last) = (JoinGraph::default(), Vec::with_capacity(parts.len()), Vec::new());
+        for (at, JoinPart { input, kind, on }) in parts.into_iter().enumerate() {
             let (leaf, input) = self.leaf(input, kind)?;
             graph.leaves.push(leaf);
             inputs.push(input);
@@ -245,17 +250,17 @@ impl Planner {
         }
         self.derive_conditions(&mut graph);
         let read = graph.edges.iter().map(|edge| &edge.condition).chain(&last);
-        graph.needed = Want::columns(want.columns.clone()).and_exprs(read).columns;
+        graph.needed = Requirements::columns(want.columns.clone()).and_exprs(read).columns;
         // If each row of the first leaf gives a row of the result, its first rows are enough.
         let keeps_rows = last.is_empty()
             && graph.edges.iter().all(|edge| edge.owner.is_some())
             && graph.leaves.iter().skip(1).all(|leaf| leaf.kind == JoinKind::Left);
-        let limit = want.limit.clone().filter(|_| keeps_rows && self.allows(Rule::OrderedJoin));
+        let limit = want.limit.clone().filter(|_| keeps_rows && self.allows(OptimizerRule::OrderedJoin));
         for (at, input) in inputs.into_iter().enumerate() {
             self.read_leaf(&mut graph, at, input, want, &limit)?;
         }
         shares::estimate(&mut graph, &self.estimator);
-        let rows = graph.rows() * cost::FILTERED.powi(last.len().min(4) as i32);
+        let rows = graph.rows() * cost::DEFAULT_FILTER_SELECTIVITY.powi(last.len().min(4) as i32);
         let fraction = self.rows_read(want).map_or(1.0, |first| (first / rows).min(1.0));
         self.read_in_order(&mut graph, want, fraction, limit)?;
         let built = self.cheapest_join(&mut graph, want, fraction)?;
@@ -263,16 +268,16 @@ impl Planner {
     }
 
     /// Leaves out the LEFT joins that neither add rows nor give a column that is read.
-    fn without_unused(&mut self, mut parts: Vec<Part>, conjuncts: &[Expr], want: &Want) -> Vec<Part> {
-        if !self.allows(Rule::UnusedJoin) || parts.iter().all(|part| part.kind != JoinKind::Left) {
+    fn without_unused(&mut self, mut parts: Vec<JoinPart>, conjuncts: &[Expr], want: &Requirements) -> Vec<JoinPart> {
+        if !self.allows(OptimizerRule::UnusedJoin) || parts.iter().all(|part| part.kind != JoinKind::Left) {
             return parts;
         }
-        let mut read = Want::columns(want.columns.clone()).and_exprs(conjuncts);
+        let mut read = Requirements::columns(want.columns.clone()).and_exprs(conjuncts);
         for at in (0..parts.len()).rev() {
-            let Part { input, kind, on } = &parts[at];
+            let JoinPart { input, kind, on } = &parts[at];
             match input {
-                Input::Rel(rel) if *kind == JoinKind::Left && derived::is_unused(rel, on, &read.columns) => {
-                    self.fire(Rule::UnusedJoin);
+                JoinInput::Rel(rel) if *kind == JoinKind::Left && derived::is_unused(rel, on, &read.columns) => {
+                    self.fire(OptimizerRule::UnusedJoin);
                     parts.remove(at);
                 }
                 _ => read = read.and_exprs(on),
@@ -282,8 +287,8 @@ impl Planner {
     }
 
     /// A leaf without estimates, and its input unless that is a table.
-    fn leaf(&mut self, input: Input, kind: JoinKind) -> Result<(Leaf, Option<Input>)> {
-        let mut leaf = Leaf {
+    fn leaf(&mut self, input: JoinInput, kind: JoinKind) -> Result<(JoinLeaf, Option<JoinInput>)> {
+        let mut leaf = JoinLeaf {
             kind,
             needs: 0,
             columns: BTreeSet::new(),
@@ -296,10 +301,10 @@ impl Planner {
             keys: None,
         };
         let mut rel = match input {
-            Input::Rel(rel) => rel,
-            Input::Built(built) => {
+            JoinInput::Rel(rel) => rel,
+            JoinInput::Built(built) => {
                 leaf.columns = built.layout.iter().copied().collect();
-                return Ok((leaf, Some(Input::Built(built))));
+                return Ok((leaf, Some(JoinInput::Built(built))));
             }
         };
         leaf.columns = rel.visible();
@@ -313,28 +318,28 @@ impl Planner {
                 leaf.table = Some(self.source(table, columns, alias, lock));
                 Ok((leaf, None))
             }
-            other => Ok((leaf, Some(Input::Rel(other)))),
+            other => Ok((leaf, Some(JoinInput::Rel(other)))),
         }
     }
 
     /// Plans the plain access of a leaf. Only a table can be planned twice, so any other leaf is asked for the order at once.
     fn read_leaf(
         &mut self,
-        graph: &mut Graph,
+        graph: &mut JoinGraph,
         at: usize,
-        input: Option<Input>,
-        want: &Want,
+        input: Option<JoinInput>,
+        want: &Requirements,
         limit: &Option<Expr>,
     ) -> Result<()> {
         let leaf = &mut graph.leaves[at];
-        let mut below = Want::columns(&graph.needed & &leaf.columns);
+        let mut below = Requirements::columns(&graph.needed & &leaf.columns);
         if input.is_some() && self.may_lead(leaf, &want.order) {
             (below.order, below.limit) = (want.order.clone(), limit.clone());
             below.expected = want.expected.filter(|_| self.nearest_sort(&want.order).is_some());
         }
         let access = match (input, &leaf.table) {
-            (Some(Input::Built(built)), _) => self.access(|it| it.filter(*built, leaf.own.clone()))?,
-            (Some(Input::Rel(rel)), _) => self.access(|it| it.build(rel, leaf.own.clone(), &below))?,
+            (Some(JoinInput::Built(built)), _) => self.access(|it| it.filter(*built, leaf.own.clone()))?,
+            (Some(JoinInput::Rel(rel)), _) => self.access(|it| it.build(rel, leaf.own.clone(), &below))?,
             (None, Some(source)) => self.access(|it| it.table(source.clone(), leaf.own.clone(), &below))?,
             (None, None) => return Ok(()),
         };
@@ -344,22 +349,29 @@ impl Planner {
     }
 
     /// Whether the order of a leaf can become that of the join.
-    fn may_lead(&self, leaf: &Leaf, order: &Order) -> bool {
-        self.allows(Rule::OrderedJoin)
+    fn may_lead(&self, leaf: &JoinLeaf, order: &ScanOrder) -> bool {
+        self.allows(OptimizerRule::OrderedJoin)
             && leaf.kind == JoinKind::Inner
             && (order.iter().all(|(id, _)| leaf.columns.contains(id))
                 || self.is_nearest_of(order, |id| leaf.columns.contains(&id)))
     }
 
     /// Plans the access of the leaf that can give the wanted order, of which a `fraction` is read.
-    fn read_in_order(&mut self, graph: &mut Graph, want: &Want, fraction: f64, limit: Option<Expr>) -> Result<()> {
+    fn read_in_order(
+        &mut self,
+        graph: &mut JoinGraph,
+        want: &Requirements,
+        fraction: f64,
+        limit: Option<Expr>,
+    ) -> Result<()> {
         if want.order.is_empty() && limit.is_none() {
             return Ok(());
         }
         let Some(leaf) = graph.leaves.iter_mut().find(|leaf| self.may_lead(leaf, &want.order)) else { return Ok(()) };
         let Some(source) = &leaf.table else { return Ok(()) };
         let expected = (fraction < 1.0).then(|| (fraction * leaf.rows).max(1.0));
-        let below = Want { order: want.order.clone(), limit, expected, ..Want::columns(graph.needed.clone()) };
+        let below =
+            Requirements { order: want.order.clone(), limit, expected, ..Requirements::columns(graph.needed.clone()) };
         let access = self.access(|planner| {
             let built = planner.table(source.clone(), leaf.own.clone(), &below)?;
             let is_done = access::satisfied(&built.order, &below.order);
@@ -369,15 +381,15 @@ impl Planner {
         Ok(())
     }
 
-    fn access(&mut self, plan: impl FnOnce(&mut Planner) -> Result<Built>) -> Result<Access> {
+    fn access(&mut self, plan: impl FnOnce(&mut Planner) -> Result<BuiltNode>) -> Result<LeafAccess> {
         let (built, rules) = self.on_trial(plan)?;
         let runs = if self.outer.is_empty() { 1.0 } else { SUBQUERY_RUNS };
-        Ok(Access { cost: cost::of(&built.node, runs), built, rules })
+        Ok(LeafAccess { cost: cost::of(&built.node, runs), built, rules })
     }
 }
 
 /// The rows in the wanted order, if they have its columns.
-fn sorted(built: Built, want: &Want) -> Built {
+fn sorted(built: BuiltNode, want: &Requirements) -> BuiltNode {
     let key = |(id, descending): &(ColId, bool)| {
         let slot = built.layout.iter().position(|known| known == id)?;
         let expr = Expr::column(slot, built.node.types[slot].clone());
@@ -386,5 +398,5 @@ fn sorted(built: Built, want: &Want) -> Built {
     let Some(keys) = want.order.iter().map(key).collect::<Option<Vec<SortKey>>>() else { return built };
     let (types, rows) = (built.node.types.clone(), built.node.rows);
     let kind = NodeKind::Sort { input: Box::new(built.node), keys, limit: want.limit.clone() };
-    Built { node: Node { kind, types, rows }, layout: built.layout, order: want.order.clone() }
+    BuiltNode { node: Node { kind, types, rows }, layout: built.layout, order: want.order.clone() }
 }

@@ -18,7 +18,7 @@ use crate::plan::{CompareOp, Expr, JoinKind};
 use std::collections::BTreeSet;
 
 /// A lateral join, taken apart.
-pub(super) struct Lateral {
+pub(super) struct LateralJoin {
     pub left: Rel,
     pub right: Rel,
     pub kind: JoinKind,
@@ -27,7 +27,7 @@ pub(super) struct Lateral {
 
 /// The rule that applies to a lateral join.
 #[derive(Clone, Copy)]
-pub(super) enum Change {
+pub(super) enum LateralRewrite {
     /// The right side reads nothing of the left one.
     Plain,
     /// The top of the right side moves out of it.
@@ -36,9 +36,9 @@ pub(super) enum Change {
     Sink { to_left: bool },
 }
 
-impl Lateral {
+impl LateralJoin {
     /// The next step, if `conjuncts` above the join or its own condition gain from one.
-    pub(super) fn change(&self, conjuncts: &[Expr]) -> Option<Change> {
+    pub(super) fn change(&self, conjuncts: &[Expr]) -> Option<LateralRewrite> {
         let on = terms(&self.on);
         let equalities: Vec<BTreeSet<ColId>> = on.iter().chain(conjuncts).filter_map(equated).collect();
         if equalities.is_empty() && !holds_lateral(&self.right) || !is_movable(&self.right) {
@@ -53,11 +53,11 @@ impl Lateral {
         let reads = |rel: &Rel| free.iter().any(|id| rel.shows(*id));
         let mut is_key_of = |rel: &Rel| keys.any(|read| read.difference(&made).any(|id| rel.shows(*id)));
         if !reads(&self.left) {
-            return is_key_of(&self.left).then_some(Change::Plain);
+            return is_key_of(&self.left).then_some(LateralRewrite::Plain);
         }
         if self.kind == JoinKind::Left {
             let has_always_one_row = is_one_row(&self.right) && self.on == Expr::bool(true);
-            return has_always_one_row.then_some(Change::Open);
+            return has_always_one_row.then_some(LateralRewrite::Open);
         }
         if self.kind != JoinKind::Inner {
             return None;
@@ -70,33 +70,36 @@ impl Lateral {
             let has_key = terms(own).iter().chain(on).chain(conjuncts).filter_map(equated).any(joins_inputs);
             let to_left = !reads(right);
             if !is_tied && !has_key && (to_left || !reads(left)) && is_key_of(&self.left) {
-                return Some(Change::Sink { to_left });
+                return Some(LateralRewrite::Sink { to_left });
             }
         }
-        can_open(&self.right).then_some(Change::Open)
+        can_open(&self.right).then_some(LateralRewrite::Open)
     }
 
     /// The equivalent relation after one rewrite step.
-    pub(super) fn changed(self, change: Change) -> Rel {
-        let Lateral { left, right, kind, on } = self;
-        let lateral = !matches!(change, Change::Plain);
+    pub(super) fn changed(self, change: LateralRewrite) -> Rel {
+        let LateralJoin { left, right, kind, on } = self;
+        let lateral = !matches!(change, LateralRewrite::Plain);
         match (change, left, right) {
-            (Change::Open, left, Rel::Values { mut rows, columns }) if rows.len() == 1 => filtered(
+            (LateralRewrite::Open, left, Rel::Values { mut rows, columns }) if rows.len() == 1 => filtered(
                 Rel::Extend { input: Box::new(left), columns: columns.into_iter().zip(rows.remove(0)).collect() },
                 on,
             ),
-            (Change::Open, left, Rel::Extend { input, columns }) if is_one_row(&input) => {
-                let below = Lateral { left, right: *input, kind, on: Expr::bool(true) }.changed(Change::Open);
+            (LateralRewrite::Open, left, Rel::Extend { input, columns }) if is_one_row(&input) => {
+                let below =
+                    LateralJoin { left, right: *input, kind, on: Expr::bool(true) }.changed(LateralRewrite::Open);
                 filtered(Rel::Extend { input: Box::new(below), columns }, on)
             }
-            (Change::Open, left, Rel::Extend { input, columns }) => {
+            (LateralRewrite::Open, left, Rel::Extend { input, columns }) => {
                 filtered(Rel::Extend { input: Box::new(joined(left, *input, Expr::bool(true), true)), columns }, on)
             }
-            (Change::Open, left, Rel::Filter { input, predicate }) => joined(left, *input, both(predicate, on), true),
-            (Change::Open, left, Rel::Join { left: first, right: second, on: own, .. }) => {
+            (LateralRewrite::Open, left, Rel::Filter { input, predicate }) => {
+                joined(left, *input, both(predicate, on), true)
+            }
+            (LateralRewrite::Open, left, Rel::Join { left: first, right: second, on: own, .. }) => {
                 joined(joined(left, *first, Expr::bool(true), true), *second, both(own, on), true)
             }
-            (Change::Sink { to_left }, Rel::Join { left: first, right: second, on: own, .. }, right) => {
+            (LateralRewrite::Sink { to_left }, Rel::Join { left: first, right: second, on: own, .. }, right) => {
                 let beside = |input: Box<Rel>| joined(*input, right, Expr::bool(true), true);
                 let (first, second) = if to_left { (beside(first), *second) } else { (*first, beside(second)) };
                 joined(first, second, both(own, on), false)

@@ -22,23 +22,23 @@ mod pull_up;
 mod search;
 mod shares;
 
-use super::build::{Built, Planner, Want};
+use super::build::{BuiltNode, Planner, Requirements};
 use super::rewrite::{conjuncts_of, rejects_null};
-use super::scan::access::{self, Order};
-use super::subquery::memoize::Shareable;
-use crate::plan::choices::Rule;
+use super::scan::access::{self, ScanOrder};
+use super::subquery::memoize::ShareableSubquery;
+use crate::plan::choices::OptimizerRule;
 use crate::plan::cost;
 use crate::plan::logical::{Col, ColId, Query, Rel, columns_of};
 use crate::plan::safety::has_subquery;
 use crate::plan::{CompareOp, Expr, JoinKind};
-use graph::{Input, Part};
-use lateral::Lateral;
+use graph::{JoinInput, JoinPart};
+use lateral::LateralJoin;
 use quorate_types::error::{Error, Result};
 use quorate_types::meter;
 use std::collections::BTreeSet;
 
 impl Planner {
-    pub(super) fn join(&mut self, rel: Rel, conjuncts: Vec<Expr>, want: &Want) -> Result<Built> {
+    pub(super) fn join(&mut self, rel: Rel, conjuncts: Vec<Expr>, want: &Requirements) -> Result<BuiltNode> {
         let optimizes = self.options.optimizer;
         match rel {
             Rel::Join { left, right, kind: JoinKind::Right, on, lateral } => {
@@ -52,10 +52,10 @@ impl Planner {
                 self.join(inner, conjuncts, want)
             }
             Rel::Join { left, right, kind, on, lateral: true } => {
-                let join = Lateral { left: *left, right: *right, kind, on };
-                match self.allows(Rule::PullUp).then(|| join.change(&conjuncts)).flatten() {
+                let join = LateralJoin { left: *left, right: *right, kind, on };
+                match self.allows(OptimizerRule::PullUp).then(|| join.change(&conjuncts)).flatten() {
                     Some(change) => {
-                        self.fire(Rule::PullUp);
+                        self.fire(OptimizerRule::PullUp);
                         self.build(join.changed(change), conjuncts, want)
                     }
                     None => self.lateral(join.left, join.right, kind, join.on, conjuncts, want),
@@ -71,11 +71,11 @@ impl Planner {
     }
 
     /// Plans a group of adjacent joins in the cheapest order.
-    fn together(&mut self, mut rel: Rel, mut conjuncts: Vec<Expr>, want: &Want) -> Result<Built> {
-        if self.allows(Rule::PullUp) {
+    fn together(&mut self, mut rel: Rel, mut conjuncts: Vec<Expr>, want: &Requirements) -> Result<BuiltNode> {
+        if self.allows(OptimizerRule::PullUp) {
             let layers = pull_up::computed_columns(&mut rel, &mut conjuncts);
             if !layers.is_empty() {
-                self.fire(Rule::PullUp);
+                self.fire(OptimizerRule::PullUp);
                 let joined = Rel::Filter { input: Box::new(rel), predicate: Expr::and(conjuncts) };
                 let rel = layers.into_iter().fold(joined, |rel, columns| Rel::Extend { input: Box::new(rel), columns });
                 return self.build(rel, Vec::new(), want);
@@ -86,10 +86,17 @@ impl Planner {
     }
 
     /// An inner join of the relations in their order. Conditions with subqueries in them see the joined rows.
-    fn as_written(&mut self, left: Rel, right: Rel, on: Expr, conjuncts: Vec<Expr>, want: &Want) -> Result<Built> {
+    fn as_written(
+        &mut self,
+        left: Rel,
+        right: Rel,
+        on: Expr,
+        conjuncts: Vec<Expr>,
+        want: &Requirements,
+    ) -> Result<BuiltNode> {
         let (mut above, on): (Vec<Expr>, Vec<Expr>) = conjuncts_of(on).into_iter().partition(has_subquery);
         above.extend(conjuncts);
-        let below = Want::columns(want.columns.clone()).and_exprs(&above);
+        let below = Requirements::columns(want.columns.clone()).and_exprs(&above);
         let built = self.outer(left, right, JoinKind::Inner, Expr::and(on), Vec::new(), &below)?;
         self.filter(built, above)
     }
@@ -102,8 +109,8 @@ impl Planner {
         kind: JoinKind,
         on: Expr,
         conjuncts: Vec<Expr>,
-        want: &Want,
-    ) -> Result<Built> {
+        want: &Requirements,
+    ) -> Result<BuiltNode> {
         let right_set = right.visible();
         let moves = self.options.optimizer && kind != JoinKind::Full;
         // Conditions from above that read only the left side are pushed there, unless the join adds NULL left rows
@@ -123,24 +130,29 @@ impl Planner {
             let conjuncts = down.into_iter().chain(above).collect();
             return self.lateral(left, right, kind, Expr::bool(true), conjuncts, want);
         }
-        let needed = Want::columns(want.columns.clone()).and_exprs(on.iter().chain(&above)).columns;
-        let order = if kind == JoinKind::Full { Order::new() } else { want.order.clone() };
+        let needed = Requirements::columns(want.columns.clone()).and_exprs(on.iter().chain(&above)).columns;
+        let order = if kind == JoinKind::Full { ScanOrder::new() } else { want.order.clone() };
         let (of_right, on): (Vec<Expr>, Vec<Expr>) = on.into_iter().partition(reads_right);
         if of_right.iter().flat_map(columns_of).any(|id| left.shows(id)) {
             let hint = "Compare columns of both sides, and put the subquery on one side.";
             return Err(Error::unsupported("FULL JOIN with a subquery that reads both sides is not supported", hint));
         }
-        let mut left = self.build(left, down, &Want { order, ..Want::columns(&needed - &right_set) })?;
+        let mut left =
+            self.build(left, down, &Requirements { order, ..Requirements::columns(&needed - &right_set) })?;
         let mut plain = Vec::with_capacity(on.len() + of_right.len());
         for conjunct in on {
             plain.push(self.lift(conjunct, &mut left)?);
         }
         if moves {
             let right = Rel::Filter { input: Box::new(right), predicate: Expr::and(right_own) };
-            let left = Part { input: Input::Built(Box::new(left)), kind: JoinKind::Inner, on: Vec::new() };
-            return self.join_parts(vec![left, Part { input: Input::Rel(right), kind, on: plain }], above, want);
+            let left = JoinPart { input: JoinInput::Built(Box::new(left)), kind: JoinKind::Inner, on: Vec::new() };
+            return self.join_parts(
+                vec![left, JoinPart { input: JoinInput::Rel(right), kind, on: plain }],
+                above,
+                want,
+            );
         }
-        let mut right = self.build(right, right_own, &Want::columns(needed))?;
+        let mut right = self.build(right, right_own, &Requirements::columns(needed))?;
         // FULL keeps the right rows that fail the condition, so that its subqueries are values beside them.
         for conjunct in of_right {
             plain.push(self.lift(conjunct, &mut right)?);
@@ -164,8 +176,8 @@ impl Planner {
         kind: JoinKind,
         on: Expr,
         conjuncts: Vec<Expr>,
-        want: &Want,
-    ) -> Result<Built> {
+        want: &Requirements,
+    ) -> Result<BuiltNode> {
         let right_set = right.visible();
         let (down, above): (Vec<Expr>, Vec<Expr>) =
             conjuncts.into_iter().partition(|conjunct| belongs_to_left(conjunct, &right_set));
@@ -175,11 +187,12 @@ impl Planner {
             true => right,
             false => Rel::Filter { input: Box::new(right), predicate: Expr::and(inside) },
         };
-        let mut needed = Want::columns(want.columns.clone()).and_exprs(on.iter().chain(&above)).columns;
+        let mut needed = Requirements::columns(want.columns.clone()).and_exprs(on.iter().chain(&above)).columns;
         let free = right.free();
         needed.extend(&free);
         let (order, expected) = (want.order.clone(), self.rows_read(want));
-        let mut left = self.build(left, down, &Want { order, expected, ..Want::columns(&needed - &right_set) })?;
+        let mut left =
+            self.build(left, down, &Requirements { order, expected, ..Requirements::columns(&needed - &right_set) })?;
         let depends = left.layout.iter().any(|id| free.contains(id));
         let first = expected.filter(|_| access::satisfied(&left.order, &want.order));
         let runs = first.map_or(left.node.rows, |first| first.min(left.node.rows));
@@ -187,19 +200,20 @@ impl Planner {
         if depends {
             self.outer.push(left.layout.clone());
         }
-        let right = self.build(right, Vec::new(), &Want::columns(needed));
+        let right = self.build(right, Vec::new(), &Requirements::columns(needed));
         if depends {
             self.outer.pop();
         }
         let mut right = right?;
         if let Some(rel) = copy {
             let columns = right.layout.iter().zip(&right.node.types).map(|(id, ty)| Col { id: *id, ty: ty.clone() });
-            let shareable = Shareable { query: Query { rel, columns: columns.collect() }, runs, one_is_enough: false };
+            let shareable =
+                ShareableSubquery { query: Query { rel, columns: columns.collect() }, runs, one_is_enough: false };
             right.node = self.shared(shareable, right.node, &mut left, &[])?;
         }
         let rows = match kind {
             JoinKind::Semi | JoinKind::Anti => left.node.rows * 0.5,
-            _ => left.node.rows * right.node.rows * if on.is_empty() { 1.0 } else { cost::FILTERED },
+            _ => left.node.rows * right.node.rows * if on.is_empty() { 1.0 } else { cost::DEFAULT_FILTER_SELECTIVITY },
         };
         let built = self.nested(left, right, kind, on, rows.max(1.0), depends)?;
         self.filter(built, above)

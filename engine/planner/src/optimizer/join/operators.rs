@@ -1,13 +1,13 @@
 //! The operators of a tree of joins.
 
 use super::equal_sides;
-use super::graph::{Graph, Set, single};
-use super::search::{self, Method, Shape};
-use crate::optimizer::build::{Built, Planner, Want};
-use crate::optimizer::scan::access::{self, Order, Path, Wish};
+use super::graph::{JoinGraph, LeafSet, single};
+use super::search::{self, JoinMethod, JoinTree};
+use crate::optimizer::build::{BuiltNode, Planner, Requirements};
+use crate::optimizer::scan::access::{self, AccessPath, ScanOrder, ScanRequirements};
 use crate::optimizer::scan::{TableAccess, TableSource};
 use crate::optimizer::subquery::probe::{is_fixed, is_fixed_value};
-use crate::plan::choices::Rule;
+use crate::plan::choices::OptimizerRule;
 use crate::plan::cost;
 use crate::plan::logical::{Col, ColId};
 use crate::plan::{Expr, JoinKind, Node, NodeKind};
@@ -24,7 +24,7 @@ struct Joining<'a> {
 }
 
 /// The conditions of the join of two sets, and those that filter its rows afterwards.
-fn conditions(graph: &Graph, left: Set, right: Set) -> (Vec<Expr>, Vec<Expr>) {
+fn conditions(graph: &JoinGraph, left: LeafSet, right: LeafSet) -> (Vec<Expr>, Vec<Expr>) {
     let is_dependent = graph.dependent(left).or(graph.dependent(right)).is_some();
     let (mut on, mut after) = (Vec::new(), Vec::new());
     for (_, edge) in graph.between(left, right) {
@@ -35,17 +35,22 @@ fn conditions(graph: &Graph, left: Set, right: Set) -> (Vec<Expr>, Vec<Expr>) {
 }
 
 impl Planner {
-    pub(super) fn cheapest_join(&mut self, graph: &mut Graph, want: &Want, fraction: f64) -> Result<Built> {
+    pub(super) fn cheapest_join(
+        &mut self,
+        graph: &mut JoinGraph,
+        want: &Requirements,
+        fraction: f64,
+    ) -> Result<BuiltNode> {
         let shape = search::cheapest(self, graph, want, fraction)?;
         let built = self.shaped(graph, shape)?;
         if !want.order.is_empty() && graph.leaves.len() > 1 && access::satisfied(&built.order, &want.order) {
-            self.fire(Rule::OrderedJoin);
+            self.fire(OptimizerRule::OrderedJoin);
         }
         Ok(built)
     }
 
     /// The cheapest use of an index of a leaf for the rows of `left`, with its cost for one of them.
-    pub(super) fn indexed_method(&self, graph: &Graph, left: Set, place: usize) -> Option<(Method, f64)> {
+    pub(super) fn indexed_method(&self, graph: &JoinGraph, left: LeafSet, place: usize) -> Option<(JoinMethod, f64)> {
         let leaf = &graph.leaves[place];
         let source = leaf.table.as_ref()?;
         let all = [leaf.own.clone(), conditions(graph, left, 1 << place).0].concat();
@@ -53,26 +58,26 @@ impl Planner {
             let path = self.keyed_path(source, &all, &graph.needed, equal_only);
             path.used.iter().any(|used| *used >= leaf.own.len()).then_some(path.whole)
         };
-        let lookup = cost(true).map(|cost| (Method::Lookup, cost));
+        let lookup = cost(true).map(|cost| (JoinMethod::Lookup, cost));
         let may_rerun = source.profile.statistics.is_some();
-        let ranges = may_rerun.then(|| cost(false)).flatten().map(|cost| (Method::Ranges, cost + cost::RERUN));
-        let (local, order) = (source.ids(), Order::new());
+        let ranges = may_rerun.then(|| cost(false)).flatten().map(|cost| (JoinMethod::Ranges, cost + cost::RERUN_COST));
+        let (local, order) = (source.ids(), ScanOrder::new());
         let searched = crate::optimizer::scan::search::choose(&self.wish(source, &all, &local, &graph.needed, &order))
             .filter(|searched| searched.serves_from(leaf.own.len()))
-            .map(|searched| (Method::Ranges, searched.path.whole + cost::RERUN));
+            .map(|searched| (JoinMethod::Ranges, searched.path.whole + cost::RERUN_COST));
         lookup.into_iter().chain(ranges).chain(searched).min_by(|one, other| one.1.total_cmp(&other.1))
     }
 
     /// The path to the rows of a table for one row of the other side.
-    fn keyed_path(&self, source: &TableSource, all: &[Expr], needed: &BTreeSet<ColId>, equal_only: bool) -> Path {
-        let (local, order) = (source.ids(), Order::new());
-        access::choose(&Wish { equal_only, ..self.wish(source, all, &local, needed, &order) })
+    fn keyed_path(&self, source: &TableSource, all: &[Expr], needed: &BTreeSet<ColId>, equal_only: bool) -> AccessPath {
+        let (local, order) = (source.ids(), ScanOrder::new());
+        access::choose(&ScanRequirements { equal_only, ..self.wish(source, all, &local, needed, &order) })
     }
 
-    fn shaped(&mut self, graph: &mut Graph, shape: Shape) -> Result<Built> {
+    fn shaped(&mut self, graph: &mut JoinGraph, shape: JoinTree) -> Result<BuiltNode> {
         let ((left_set, left), (right_set, right), method, rows) = match shape {
-            Shape::Join { left, right, method, rows } => (left, right, method, rows),
-            Shape::Leaf { place, is_ordered } => {
+            JoinTree::Join { left, right, method, rows } => (left, right, method, rows),
+            JoinTree::Leaf { place, is_ordered } => {
                 let leaf = &mut graph.leaves[place];
                 let access = leaf.ordered.take().filter(|_| is_ordered).or_else(|| leaf.plain.take());
                 let access = access.ok_or_else(|| Error::internal("a relation is joined twice"))?;
@@ -81,7 +86,7 @@ impl Planner {
             }
         };
         if left_set > right_set {
-            self.fire(Rule::JoinOrder);
+            self.fire(OptimizerRule::JoinOrder);
         }
         let mut left = self.shaped(graph, *left)?;
         let (on, after) = conditions(graph, left_set, right_set);
@@ -96,20 +101,20 @@ impl Planner {
             (None, leaf) => leaf.map_or(JoinKind::Inner, |leaf| leaf.kind),
         };
         let built = match method {
-            Method::Hash | Method::Loop => {
+            JoinMethod::Hash | JoinMethod::Loop => {
                 let right = self.shaped(graph, *right)?;
                 match method {
-                    Method::Hash => self.hash(left, right, kind, on, rows)?,
+                    JoinMethod::Hash => self.hash(left, right, kind, on, rows)?,
                     _ => self.nested(left, right, kind, on, rows, false)?,
                 }
             }
-            Method::Lookup | Method::Ranges => {
+            JoinMethod::Lookup | JoinMethod::Ranges => {
                 let leaf = single(right_set).map(|place| &graph.leaves[place]);
                 let table = leaf.and_then(|leaf| Some((leaf.table.clone()?, leaf.own.clone())));
                 let (source, own) = table.ok_or_else(|| Error::internal("rows are looked up in no table"))?;
                 let joining = Joining { kind, on, needed: &graph.needed, rows };
                 match method {
-                    Method::Lookup => self.lookup(left, source, own, joining)?,
+                    JoinMethod::Lookup => self.lookup(left, source, own, joining)?,
                     _ => self.ranges(left, source, own, joining)?,
                 }
             }
@@ -120,16 +125,22 @@ impl Planner {
     }
 
     /// The distinct keys of the right side of a semi join, so that an inner join finds each match once.
-    fn distinct_keys(&mut self, built: Built, keys: &[Col], rows: f64) -> Result<Built> {
-        self.fire(Rule::UniqueKeys);
-        let Built { node, layout, .. } = self.project_to(built, keys)?;
+    fn distinct_keys(&mut self, built: BuiltNode, keys: &[Col], rows: f64) -> Result<BuiltNode> {
+        self.fire(OptimizerRule::UniqueKeys);
+        let BuiltNode { node, layout, .. } = self.project_to(built, keys)?;
         let types = node.types.clone();
         let node = Node { kind: NodeKind::Distinct { input: Box::new(node), on: None }, types, rows };
-        Ok(Built { node, layout, order: Order::new() })
+        Ok(BuiltNode { node, layout, order: ScanOrder::new() })
     }
 
     /// Rows of a table found by keys from the left row.
-    fn lookup(&mut self, left: Built, source: TableSource, own: Vec<Expr>, joining: Joining<'_>) -> Result<Built> {
+    fn lookup(
+        &mut self,
+        left: BuiltNode,
+        source: TableSource,
+        own: Vec<Expr>,
+        joining: Joining<'_>,
+    ) -> Result<BuiltNode> {
         let Joining { kind, on, needed, rows } = joining;
         if source.table.partitioning.is_some() {
             return self.look_up_partitions(left, (source, [own, on].concat()), needed, (kind, rows));
@@ -137,35 +148,41 @@ impl Planner {
         let path = self.keyed_path(&source, &[own.as_slice(), on.as_slice()].concat(), needed, true);
         let unused = on.into_iter().enumerate().filter(|(at, _)| !path.used.contains(&(own.len() + at)));
         let mut filter: Vec<Expr> = unused.map(|(_, conjunct)| conjunct).collect();
-        let columns = Want::columns(needed.clone()).and_exprs(&filter).columns;
+        let columns = Requirements::columns(needed.clone()).and_exprs(&filter).columns;
         let access = TableAccess { source, path, conjuncts: own };
-        let right = self.scan(access, &columns, None, &Want::default(), &left.layout)?;
+        let right = self.scan(access, &columns, None, &Requirements::default(), &left.layout)?;
         let (types, layout) = joined_row(&left, &right, kind);
         let NodeKind::Scan(scan) = right.node.kind else { return Err(Error::internal("a scan is expected")) };
         cost::cheapest_first(&mut filter);
         let filter = self.all_slots(filter, &[left.layout, right.layout].concat())?;
         let filter = (!filter.is_empty()).then(|| Expr::and(filter));
         let kind = NodeKind::LookupJoin { left: Box::new(left.node), scan, kind, filter };
-        Ok(Built { node: Node { kind, types, rows }, layout, order: left.order })
+        Ok(BuiltNode { node: Node { kind, types, rows }, layout, order: left.order })
     }
 
     /// Rows of a table between bounds from the left row: a lateral join with its scan.
-    fn ranges(&mut self, left: Built, source: TableSource, own: Vec<Expr>, joining: Joining<'_>) -> Result<Built> {
+    fn ranges(
+        &mut self,
+        left: BuiltNode,
+        source: TableSource,
+        own: Vec<Expr>,
+        joining: Joining<'_>,
+    ) -> Result<BuiltNode> {
         let Joining { kind, on, needed, rows } = joining;
         self.outer.push(left.layout.clone());
-        let right = self.table(source, [own, on].concat(), &Want::columns(needed.clone()));
+        let right = self.table(source, [own, on].concat(), &Requirements::columns(needed.clone()));
         self.outer.pop();
         self.nested(left, right?, kind, Vec::new(), rows, true)
     }
 
     pub(in crate::optimizer) fn hash(
         &mut self,
-        left: Built,
-        right: Built,
+        left: BuiltNode,
+        right: BuiltNode,
         kind: JoinKind,
         on: Vec<Expr>,
         rows: f64,
-    ) -> Result<Built> {
+    ) -> Result<BuiltNode> {
         let lefts: BTreeSet<ColId> = left.layout.iter().copied().collect();
         let rights: BTreeSet<ColId> = right.layout.iter().copied().collect();
         let (mut left_keys, mut right_keys, mut filter) = (Vec::new(), Vec::new(), Vec::new());
@@ -188,7 +205,7 @@ impl Planner {
         let filter = self.all_slots(filter, &both)?;
         let filter = (!filter.is_empty()).then(|| Expr::and(filter));
         let (types, layout) = joined_row(&left, &right, kind);
-        let order = if matches!(kind, JoinKind::Full | JoinKind::Right) { Order::new() } else { left.order };
+        let order = if matches!(kind, JoinKind::Full | JoinKind::Right) { ScanOrder::new() } else { left.order };
         let reuse = !self.outer.is_empty()
             && !matches!(kind, JoinKind::Full | JoinKind::Right)
             && is_fixed(&right.node)
@@ -202,31 +219,31 @@ impl Planner {
             right_keys,
             filter,
         };
-        Ok(Built { node: Node { kind, types, rows }, layout, order })
+        Ok(BuiltNode { node: Node { kind, types, rows }, layout, order })
     }
 
     pub(in crate::optimizer) fn nested(
         &mut self,
-        left: Built,
-        right: Built,
+        left: BuiltNode,
+        right: BuiltNode,
         kind: JoinKind,
         mut on: Vec<Expr>,
         rows: f64,
         lateral: bool,
-    ) -> Result<Built> {
+    ) -> Result<BuiltNode> {
         let both: Vec<ColId> = left.layout.iter().chain(&right.layout).copied().collect();
         cost::cheapest_first(&mut on);
         let filter = self.all_slots(on, &both)?;
         let filter = (!filter.is_empty()).then(|| Expr::and(filter));
         let (types, layout) = joined_row(&left, &right, kind);
-        let order = if matches!(kind, JoinKind::Full | JoinKind::Right) { Order::new() } else { left.order };
+        let order = if matches!(kind, JoinKind::Full | JoinKind::Right) { ScanOrder::new() } else { left.order };
         let kind =
             NodeKind::NestedLoop { left: Box::new(left.node), right: Box::new(right.node), kind, filter, lateral };
-        Ok(Built { node: Node { kind, types, rows }, layout, order })
+        Ok(BuiltNode { node: Node { kind, types, rows }, layout, order })
     }
 }
 
-fn joined_row(left: &Built, right: &Built, kind: JoinKind) -> (Vec<quorate_types::Type>, Vec<ColId>) {
+fn joined_row(left: &BuiltNode, right: &BuiltNode, kind: JoinKind) -> (Vec<quorate_types::Type>, Vec<ColId>) {
     meter::keep((left.layout.len() + right.layout.len()) * size_of::<quorate_types::Type>());
     let mut types = left.node.types.clone();
     let mut layout = left.layout.clone();

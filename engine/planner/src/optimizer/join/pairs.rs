@@ -1,24 +1,24 @@
 //! The pairs of connected sets of leaves that an edge connects, each once (Moerkotte and Neumann, DPccp).
 
-use super::graph::{Set, members};
+use super::graph::{LeafSet, members};
 use quorate_sort::IndirectSort;
 
 /// Beyond this many pairs, the search is greedy.
-const MOST_PAIRS: usize = 10_000;
+const MAX_PAIRS: usize = 10_000;
 
 /// All pairs, those with fewer leaves first; `None` if there are too many. `adjacent` has the neighbours of each leaf.
-pub(super) fn connected_pairs(adjacent: &[Set]) -> Option<Vec<(Set, Set)>> {
+pub(super) fn connected_pairs(adjacent: &[LeafSet]) -> Option<Vec<(LeafSet, LeafSet)>> {
     let (mut pairs, mut sets) = (Vec::new(), 0);
     for first in 0..adjacent.len() {
         let lower = up_to(first);
         grow(adjacent, 1 << first, lower, &mut |left| {
             let near = neighbours(adjacent, left) & !(left | lower);
             sets += 1;
-            (sets <= MOST_PAIRS).then_some(())?;
+            (sets <= MAX_PAIRS).then_some(())?;
             members(near).try_for_each(|start| {
                 grow(adjacent, 1 << start, left | lower | (near & up_to(start)), &mut |right| {
                     pairs.push((left, right));
-                    (pairs.len() <= MOST_PAIRS).then_some(())
+                    (pairs.len() <= MAX_PAIRS).then_some(())
                 })
             })
         })?;
@@ -27,17 +27,22 @@ pub(super) fn connected_pairs(adjacent: &[Set]) -> Option<Vec<(Set, Set)>> {
     Some(pairs)
 }
 
-pub(super) fn neighbours(adjacent: &[Set], set: Set) -> Set {
+pub(super) fn neighbours(adjacent: &[LeafSet], set: LeafSet) -> LeafSet {
     members(set).fold(0, |near, leaf| near | adjacent[leaf])
 }
 
 /// The leaves up to and including this one.
-fn up_to(leaf: usize) -> Set {
-    Set::MAX >> (Set::BITS as usize - 1 - leaf)
+fn up_to(leaf: usize) -> LeafSet {
+    LeafSet::MAX >> (LeafSet::BITS as usize - 1 - leaf)
 }
 
 /// Visits `set` and each connected set that extends it by leaves that are not `excluded`.
-fn grow(adjacent: &[Set], set: Set, excluded: Set, visit: &mut dyn FnMut(Set) -> Option<()>) -> Option<()> {
+fn grow(
+    adjacent: &[LeafSet],
+    set: LeafSet,
+    excluded: LeafSet,
+    visit: &mut dyn FnMut(LeafSet) -> Option<()>,
+) -> Option<()> {
     visit(set)?;
     let near = neighbours(adjacent, set) & !excluded;
     let mut added = near;
@@ -54,7 +59,7 @@ mod tests {
 
     fn count(leaves: usize, is_edge: impl Fn(usize, usize) -> bool) -> Option<usize> {
         let near = |one| (0..leaves).filter(|other| is_edge(one, *other)).fold(0, |set, other| set | (1 << other));
-        connected_pairs(&(0..leaves).map(near).collect::<Vec<Set>>()).map(|pairs| pairs.len())
+        connected_pairs(&(0..leaves).map(near).collect::<Vec<LeafSet>>()).map(|pairs| pairs.len())
     }
 
     #[test]

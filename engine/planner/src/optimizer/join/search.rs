@@ -3,11 +3,11 @@
 //! Each set of leaves keeps two trees: the one that is cheapest to its last row, and the one that gives the wanted order and
 //! is cheapest for the fraction of rows that is read. Every method keeps the order of its left input.
 
-use super::graph::{Access, Graph, Leaf, Set, members, single};
+use super::graph::{JoinGraph, JoinLeaf, LeafAccess, LeafSet, members, single};
 use super::pairs::{connected_pairs, neighbours};
-use crate::optimizer::build::{Planner, Want};
+use crate::optimizer::build::{Planner, Requirements};
 use crate::optimizer::scan::access;
-use crate::plan::choices::Rule;
+use crate::plan::choices::OptimizerRule;
 use crate::plan::cost::{self, Cost};
 use crate::plan::{Expr, JoinKind, Node, NodeKind, Scan};
 use quorate_types::error::{Error, Result};
@@ -16,10 +16,10 @@ use std::collections::HashMap;
 
 /// The left side of a hash join filters the scan of the right one if it has at most this many rows, and at most a
 /// quarter of the right ones.
-const MOST_READ_AHEAD: f64 = 131_072.0;
+const MAX_READ_AHEAD: f64 = 131_072.0;
 
 #[derive(Clone, Copy, PartialEq, Eq)]
-pub(super) enum Method {
+pub(super) enum JoinMethod {
     /// The right side is hashed.
     Hash,
     /// All pairs are tried.
@@ -31,16 +31,16 @@ pub(super) enum Method {
 }
 
 /// A tree of joins.
-pub(super) enum Shape {
+pub(super) enum JoinTree {
     Leaf { place: usize, is_ordered: bool },
-    Join { left: (Set, Box<Shape>), right: (Set, Box<Shape>), method: Method, rows: f64 },
+    Join { left: (LeafSet, Box<JoinTree>), right: (LeafSet, Box<JoinTree>), method: JoinMethod, rows: f64 },
 }
 
 #[derive(Clone, Copy)]
 struct Step {
     cost: Cost,
     /// The two sides and the method; `None` for a leaf.
-    join: Option<(Set, Set, Method)>,
+    join: Option<(LeafSet, LeafSet, JoinMethod)>,
 }
 
 #[derive(Clone, Copy)]
@@ -52,28 +52,28 @@ struct Entry {
 
 struct Search<'a> {
     planner: &'a Planner,
-    graph: &'a Graph,
+    graph: &'a JoinGraph,
     fraction: f64,
     /// These maps are never iterated.
-    entries: HashMap<Set, Entry>,
+    entries: HashMap<LeafSet, Entry>,
     /// The best use of an index of a leaf, by a hash of the available edges, with its cost for one left row.
-    indexed: HashMap<(usize, u64), Option<(Method, f64)>>,
+    indexed: HashMap<(usize, u64), Option<(JoinMethod, f64)>>,
 }
 
 /// The cheapest tree, if a `fraction` of the rows is read in the wanted order.
-pub(super) fn cheapest(planner: &Planner, graph: &Graph, want: &Want, fraction: f64) -> Result<Shape> {
+pub(super) fn cheapest(planner: &Planner, graph: &JoinGraph, want: &Requirements, fraction: f64) -> Result<JoinTree> {
     let mut search = Search { planner, graph, fraction, entries: HashMap::new(), indexed: HashMap::new() };
     for (at, leaf) in graph.leaves.iter().enumerate() {
-        let step = |access: &Access| Step { cost: access.cost, join: None };
-        let is_ordered = |access: &&Access| access::satisfied(&access.built.order, &want.order);
+        let step = |access: &LeafAccess| Step { cost: access.cost, join: None };
+        let is_ordered = |access: &&LeafAccess| access::satisfied(&access.built.order, &want.order);
         let streaming = leaf.ordered.as_ref().or(leaf.plain.as_ref().filter(is_ordered));
-        let is_wanted = if want.order.is_empty() { fraction < 1.0 } else { planner.allows(Rule::OrderedJoin) };
+        let is_wanted = if want.order.is_empty() { fraction < 1.0 } else { planner.allows(OptimizerRule::OrderedJoin) };
         let streaming = streaming.filter(|_| is_wanted && (leaf.kind == JoinKind::Inner || want.order.is_empty()));
         let entry = Entry { rows: leaf.rows, cheapest: leaf.plain.as_ref().map(step), streaming: streaming.map(step) };
         search.entries.insert(1 << at, entry);
     }
-    let all = (0..graph.leaves.len()).fold(0, |set: Set, at| set | (1 << at));
-    if planner.allows(Rule::JoinOrder) {
+    let all = (0..graph.leaves.len()).fold(0, |set: LeafSet, at| set | (1 << at));
+    if planner.allows(OptimizerRule::JoinOrder) {
         let adjacent = adjacency(graph);
         for (left, right) in connected_pairs(&adjacent).unwrap_or_default() {
             meter::spend(1 + graph.edges.len())?;
@@ -98,17 +98,18 @@ pub(super) fn cheapest(planner: &Planner, graph: &Graph, want: &Want, fraction: 
 }
 
 /// The neighbours of each leaf. Parts of the graph that no condition connects are connected by their smallest leaves.
-fn adjacency(graph: &Graph) -> Vec<Set> {
+fn adjacency(graph: &JoinGraph) -> Vec<LeafSet> {
     let mut adjacent = vec![0; graph.leaves.len()];
-    let connect = |adjacent: &mut [Set], set: Set| members(set).for_each(|leaf| adjacent[leaf] |= set & !(1 << leaf));
+    let connect =
+        |adjacent: &mut [LeafSet], set: LeafSet| members(set).for_each(|leaf| adjacent[leaf] |= set & !(1 << leaf));
     graph.edges.iter().for_each(|edge| connect(&mut adjacent, edge.leaves));
     graph.leaves.iter().enumerate().for_each(|(at, leaf)| connect(&mut adjacent, leaf.needs | (1 << at)));
-    let (mut seen, mut smallest): (Set, Set) = (0, 0);
+    let (mut seen, mut smallest): (LeafSet, LeafSet) = (0, 0);
     for first in 0..graph.leaves.len() {
         if seen & (1 << first) != 0 {
             continue;
         }
-        let mut part: Set = 1 << first;
+        let mut part: LeafSet = 1 << first;
         while neighbours(&adjacent, part) & !part != 0 {
             part |= neighbours(&adjacent, part);
         }
@@ -122,8 +123,8 @@ fn adjacency(graph: &Graph) -> Vec<Set> {
 
 impl Search<'_> {
     /// Joins the two sets that give the least work and rows, until one is left.
-    fn greedily(&mut self, adjacent: &[Set]) -> Result<()> {
-        let mut sets: Vec<Set> = (0..adjacent.len()).map(|at| 1 << at).collect();
+    fn greedily(&mut self, adjacent: &[LeafSet]) -> Result<()> {
+        let mut sets: Vec<LeafSet> = (0..adjacent.len()).map(|at| 1 << at).collect();
         while let Some((left, right)) = match self.best_pair(&sets, Some(adjacent))? {
             None => self.best_pair(&sets, None)?,
             connected => connected,
@@ -134,10 +135,10 @@ impl Search<'_> {
         Ok(())
     }
 
-    fn best_pair(&mut self, sets: &[Set], adjacent: Option<&[Set]>) -> Result<Option<(Set, Set)>> {
-        let mut best: Option<(f64, (Set, Set))> = None;
+    fn best_pair(&mut self, sets: &[LeafSet], adjacent: Option<&[LeafSet]>) -> Result<Option<(LeafSet, LeafSet)>> {
+        let mut best: Option<(f64, (LeafSet, LeafSet))> = None;
         for (at, left) in sets.iter().enumerate() {
-            let near = adjacent.map_or(Set::MAX, |adjacent| neighbours(adjacent, *left));
+            let near = adjacent.map_or(LeafSet::MAX, |adjacent| neighbours(adjacent, *left));
             for right in sets[at + 1..].iter().filter(|right| near & **right != 0) {
                 meter::spend(1 + self.graph.edges.len() / 8)?;
                 if !self.entries.contains_key(&(left | right)) {
@@ -146,7 +147,7 @@ impl Search<'_> {
                 let Some(Entry { rows, cheapest: Some(step), streaming }) = self.entries.get(&(left | right)) else {
                     continue;
                 };
-                let weight = |cost: Cost, fraction: f64| cost.along(rows * cost::RERUN).of_fraction(fraction);
+                let weight = |cost: Cost, fraction: f64| cost.along(rows * cost::RERUN_COST).of_fraction(fraction);
                 let streamed = streaming.map_or(f64::MAX, |step| weight(step.cost, self.fraction));
                 let weight = weight(step.cost, 1.0).min(streamed);
                 if best.is_none_or(|(least, _)| weight < least) {
@@ -157,16 +158,16 @@ impl Search<'_> {
         Ok(best.map(|(_, pair)| pair))
     }
 
-    fn try_both(&mut self, one: Set, other: Set) {
+    fn try_both(&mut self, one: LeafSet, other: LeafSet) {
         self.try_join(one, other);
         self.try_join(other, one);
     }
 
     /// Keeps the join of two sets in this direction, if it is valid and cheaper than those known.
-    fn try_join(&mut self, left: Set, right: Set) {
+    fn try_join(&mut self, left: LeafSet, right: LeafSet) {
         let graph = self.graph;
         let (Some(&outer), Some(&inner)) = (self.entries.get(&left), self.entries.get(&right)) else { return };
-        let is_met = |leaf: &Leaf, other: Set| leaf.needs & !other == 0 && graph.dependent(other).is_none();
+        let is_met = |leaf: &JoinLeaf, other: LeafSet| leaf.needs & !other == 0 && graph.dependent(other).is_none();
         if graph.dependent(right).is_some_and(|leaf| !is_met(leaf, left)) {
             return;
         }
@@ -175,8 +176,8 @@ impl Search<'_> {
         match graph.dependent(left) {
             None => {}
             Some(leaf) if !is_met(leaf, right) => return,
-            Some(Leaf { keys: Some((_, distinct)), .. }) if self.planner.allows(Rule::UniqueKeys) => {
-                (left_rows, extra) = (*distinct, left_rows * cost::BUILD);
+            Some(JoinLeaf { keys: Some((_, distinct)), .. }) if self.planner.allows(OptimizerRule::UniqueKeys) => {
+                (left_rows, extra) = (*distinct, left_rows * cost::HASH_BUILD_COST);
             }
             Some(leaf) if leaf.kind == JoinKind::Left && self.may_lead_outer(leaf) => only_hashes = true,
             Some(_) => return,
@@ -187,12 +188,13 @@ impl Search<'_> {
             Entry { rows, cheapest: None, streaming: None }
         });
         let (whole, indexed) = self.methods((left, outer), (right, inner), left_rows, entry.rows);
-        if only_hashes && whole.0 != Method::Hash {
+        if only_hashes && whole.0 != JoinMethod::Hash {
             return;
         }
         for (method, work) in [Some(whole), indexed.filter(|_| !only_hashes)].into_iter().flatten() {
             let after = |input: Step| {
-                let cost = input.cost.before(work.first).along(work.all - work.first + extra + entry.rows * cost::ROW);
+                let cost =
+                    input.cost.before(work.first).along(work.all - work.first + extra + entry.rows * cost::ROW_COST);
                 Step { cost, join: Some((left, right, method)) }
             };
             let (cheapest, streaming) =
@@ -205,23 +207,23 @@ impl Search<'_> {
 
     /// Whether the right side of an outer join may lead. That changes the order of the rows, so it needs the support of
     /// statistics.
-    fn may_lead_outer(&self, leaf: &Leaf) -> bool {
+    fn may_lead_outer(&self, leaf: &JoinLeaf) -> bool {
         leaf.table.as_ref().is_some_and(|source| source.profile.statistics.is_some())
     }
 
     /// The method that reads the whole right side, and the one that uses an index of it, each with its cost.
     fn methods(
         &mut self,
-        (left, outer): (Set, Entry),
-        (right, inner): (Set, Entry),
+        (left, outer): (LeafSet, Entry),
+        (right, inner): (LeafSet, Entry),
         rows: f64,
         joined: f64,
-    ) -> ((Method, Cost), Option<(Method, Cost)>) {
+    ) -> ((JoinMethod, Cost), Option<(JoinMethod, Cost)>) {
         let graph = self.graph;
         let is_dependent = graph.dependent(left).or(graph.dependent(right)).is_some();
         let (mut has_keys, mut has_integers, mut edges) = (false, false, 0_u64);
         for (at, edge) in graph.between(left, right).filter(|(_, edge)| edge.owner.is_some() == is_dependent) {
-            let is_within = |one: Set, other: Set| one & !left == 0 && other & !right == 0;
+            let is_within = |one: LeafSet, other: LeafSet| one & !left == 0 && other & !right == 0;
             let is_key = edge.sides.is_some_and(|(one, other)| is_within(one, other) || is_within(other, one));
             has_keys |= is_key;
             has_integers |= is_key && matches!(&edge.condition, Expr::Compare { left, .. } if left.ty().is_integer());
@@ -235,22 +237,22 @@ impl Search<'_> {
             if node.is_some_and(is_system_table) {
                 read *= (rows / right_rows).min(1.0) / 2.0;
             }
-            let (mut build, mut probe) = (read + right_rows * cost::BUILD, rows * cost::PROBE);
+            let (mut build, mut probe) = (read + right_rows * cost::HASH_BUILD_COST, rows * cost::HASH_PROBE_COST);
             // The integer keys of the side that is read first drop rows of the other side in its scan.
-            let is_filtered = |set: Set| {
+            let is_filtered = |set: LeafSet| {
                 let is_plain = |scan: &Scan| scan.table_rows.is_some() && !scan.fetch;
                 has_integers && !self.planner.options.may_write && scan_of(graph, set).is_some_and(is_plain)
             };
-            if rows < MOST_READ_AHEAD.min(right_rows / 4.0) && is_filtered(right) && graph.dependent(left).is_none() {
+            if rows < MAX_READ_AHEAD.min(right_rows / 4.0) && is_filtered(right) && graph.dependent(left).is_none() {
                 let share = if is_dependent { self.partners(left, right, rows) } else { joined / right_rows };
-                build = read * cost::filtered_by_keys(share) + right_rows * share.min(1.0) * cost::BUILD;
+                build = read * cost::filtered_by_keys(share) + right_rows * share.min(1.0) * cost::HASH_BUILD_COST;
             } else if is_filtered(left) && graph.dependent(right).is_none_or(|leaf| leaf.kind == JoinKind::Semi) {
                 let (share, scanned) = (joined / rows, outer.cheapest.map_or(0.0, |step| step.cost.all));
                 probe = probe * share.min(1.0) - scanned * (1.0 - cost::filtered_by_keys(share));
             }
-            (Method::Hash, Cost::default().before(build).along(probe))
+            (JoinMethod::Hash, Cost::default().before(build).along(probe))
         } else {
-            (Method::Loop, Cost::default().before(read).along(rows * right_rows * cost::PAIR))
+            (JoinMethod::Loop, Cost::default().before(read).along(rows * right_rows * cost::PAIR_COST))
         };
         let indexed = single(right).filter(|_| edges != 0).and_then(|at| {
             let planner = self.planner;
@@ -270,20 +272,20 @@ impl Search<'_> {
     }
 
     /// The share of the right side's rows that have a partner among `rows` left ones.
-    fn partners(&self, left: Set, right: Set, rows: f64) -> f64 {
+    fn partners(&self, left: LeafSet, right: LeafSet, rows: f64) -> f64 {
         let keys = self.graph.between(left, right).filter(|(_, edge)| edge.sides.is_some());
         rows * keys.map(|(_, edge)| edge.share).fold(1.0, f64::min)
     }
 
-    fn shape(&self, set: Set, streams: bool) -> Option<Shape> {
+    fn shape(&self, set: LeafSet, streams: bool) -> Option<JoinTree> {
         let entry = self.entries.get(&set)?;
         let step = if streams { entry.streaming } else { entry.cheapest }?;
         let Some((left, right, method)) = step.join else {
-            return Some(Shape::Leaf { place: single(set)?, is_ordered: streams });
+            return Some(JoinTree::Leaf { place: single(set)?, is_ordered: streams });
         };
         let (left, right) =
             ((left, Box::new(self.shape(left, streams)?)), (right, Box::new(self.shape(right, false)?)));
-        Some(Shape::Join { left, right, method, rows: entry.rows.max(1.0) })
+        Some(JoinTree::Join { left, right, method, rows: entry.rows.max(1.0) })
     }
 }
 
@@ -296,7 +298,7 @@ fn keep_cheaper(best: &mut Option<Step>, new: Option<Step>, fraction: f64) {
 }
 
 /// The scan that gives all rows of a set, if that is one table which is not locked.
-fn scan_of(graph: &Graph, set: Set) -> Option<&Scan> {
+fn scan_of(graph: &JoinGraph, set: LeafSet) -> Option<&Scan> {
     let mut node = &graph.leaves[single(set)?].plain.as_ref()?.built.node;
     while let NodeKind::Project { input, .. } = &node.kind {
         node = input;

@@ -4,7 +4,7 @@
 //! between the same two leaves are estimated together, since the columns of a composite key depend on each other.
 
 use super::derived::{bare_column, constant_of, restriction};
-use super::graph::{Graph, Leaf, Set, members, single};
+use super::graph::{JoinGraph, JoinLeaf, LeafSet, members, single};
 use crate::optimizer::estimate::Estimator;
 use crate::plan::logical::{Col, ColId};
 use crate::plan::{Expr, JoinKind};
@@ -12,12 +12,12 @@ use quorate_sort::IndirectSort;
 use std::collections::{BTreeMap, BTreeSet};
 
 /// The share of rows that a semi or anti join keeps if statistics do not say.
-const KEPT: f64 = 0.5;
+const DEFAULT_SEMI_SELECTIVITY: f64 = 0.5;
 /// The least share that an anti join is taken to keep.
-const LEAST_LONELY: f64 = 0.05;
+const MIN_LONELY: f64 = 0.05;
 
 /// Fills in the shares of the edges and the factors of the dependent leaves.
-pub(super) fn estimate(graph: &mut Graph, estimator: &Estimator) {
+pub(super) fn estimate(graph: &mut JoinGraph, estimator: &Estimator) {
     let all: BTreeSet<ColId> = graph.leaves.iter().flat_map(|leaf| &leaf.columns).copied().collect();
     let mut links: BTreeMap<(usize, usize, Option<usize>), Vec<usize>> = BTreeMap::new();
     for at in 0..graph.edges.len() {
@@ -47,11 +47,11 @@ pub(super) fn estimate(graph: &mut Graph, estimator: &Estimator) {
     graph.edges = edges.into_iter().map(|(edge, _)| edge).collect();
 }
 
-fn other_share(graph: &Graph, at: usize, all: &BTreeSet<ColId>, estimator: &Estimator) -> f64 {
+fn other_share(graph: &JoinGraph, at: usize, all: &BTreeSet<ColId>, estimator: &Estimator) -> f64 {
     let edge = &graph.edges[at];
     let reads_lonely_rows = members(edge.leaves).any(|leaf| graph.leaves[leaf].kind == JoinKind::Left);
     if reads_lonely_rows && matches!(edge.condition, Expr::IsNull { negated: false, .. }) {
-        return KEPT;
+        return DEFAULT_SEMI_SELECTIVITY;
     }
     // The leaves are estimated with their parts of an OR already.
     let restrictions = members(edge.leaves).filter_map(|leaf| {
@@ -62,19 +62,19 @@ fn other_share(graph: &Graph, at: usize, all: &BTreeSet<ColId>, estimator: &Esti
 }
 
 /// The side of an equality that reads a leaf, and the other one.
-fn sides_for(graph: &Graph, edge: usize, leaf: usize) -> Option<(&Expr, &Expr)> {
+fn sides_for(graph: &JoinGraph, edge: usize, leaf: usize) -> Option<(&Expr, &Expr)> {
     let edge = &graph.edges[edge];
     let (Expr::Compare { left, right, .. }, Some(sides)) = (&edge.condition, edge.sides) else { return None };
-    let bit: Set = 1 << leaf;
+    let bit: LeafSet = 1 << leaf;
     [(sides.0, (&**left, &**right)), (sides.1, (&**right, &**left))].into_iter().find(|it| it.0 == bit).map(|it| it.1)
 }
 
-fn is_fixed(graph: &Graph, leaf: usize, key: &Expr) -> bool {
+fn is_fixed(graph: &JoinGraph, leaf: usize, key: &Expr) -> bool {
     bare_column(key).is_some_and(|col| constant_of(graph, leaf, col.id).is_some())
 }
 
 /// Estimates the equalities between two leaves together, and gives each its part of the result.
-fn share_link(graph: &mut Graph, leaves: [usize; 2], edges: &[usize], estimator: &Estimator) {
+fn share_link(graph: &mut JoinGraph, leaves: [usize; 2], edges: &[usize], estimator: &Estimator) {
     let (mut open, mut keys) = (Vec::<(usize, f64)>::new(), [Vec::<&Expr>::new(), Vec::new()]);
     let mut present: f64 = 1.0;
     for at in edges {
@@ -99,7 +99,7 @@ fn share_link(graph: &mut Graph, leaves: [usize; 2], edges: &[usize], estimator:
 }
 
 /// The number of distinct values that some keys of a leaf have before its conditions, and whether they are a unique key.
-fn values(leaf: &Leaf, keys: &[&Expr], estimator: &Estimator) -> (f64, bool) {
+fn values(leaf: &JoinLeaf, keys: &[&Expr], estimator: &Estimator) -> (f64, bool) {
     let apart: f64 = keys.iter().map(|key| estimator.distinct(key).unwrap_or(leaf.rows)).product();
     let Some(source) = leaf.table.as_ref().filter(|_| keys.len() > 1) else {
         return (if keys.len() > 1 { apart.min(leaf.rows) } else { apart }, false);
@@ -120,7 +120,7 @@ fn values(leaf: &Leaf, keys: &[&Expr], estimator: &Estimator) -> (f64, bool) {
 }
 
 /// The effect of the LEFT, semi or anti join of a leaf on the number of rows.
-fn estimate_dependent(graph: &mut Graph, at: usize, estimator: &Estimator) {
+fn estimate_dependent(graph: &mut JoinGraph, at: usize, estimator: &Estimator) {
     let leaf = &graph.leaves[at];
     let own: Vec<usize> = (0..graph.edges.len()).filter(|edge| graph.edges[*edge].owner == Some(at)).collect();
     let partners = leaf.rows * own.iter().map(|edge| graph.edges[*edge].share).product::<f64>();
@@ -129,8 +129,8 @@ fn estimate_dependent(graph: &mut Graph, at: usize, estimator: &Estimator) {
     let distinct = values(leaf, &keys, estimator).0.min(leaf.rows).max(1.0);
     let is_exact = !own.is_empty() && equalities.len() == own.len();
     let matched = match equalities.iter().any(|(_, other)| estimator.is_measured(other)) {
-        true => (partners * distinct / leaf.rows).min(if is_exact { 1.0 } else { 1.0 - LEAST_LONELY }),
-        false => partners.min(KEPT),
+        true => (partners * distinct / leaf.rows).min(if is_exact { 1.0 } else { 1.0 - MIN_LONELY }),
+        false => partners.min(DEFAULT_SEMI_SELECTIVITY),
     };
     let columns: Option<Vec<Col>> = keys.iter().map(|key| bare_column(key)).collect();
     let keys = columns.filter(|_| is_exact && leaf.kind == JoinKind::Semi).map(|columns| (columns, distinct));
@@ -138,7 +138,7 @@ fn estimate_dependent(graph: &mut Graph, at: usize, estimator: &Estimator) {
     leaf.keys = keys;
     leaf.factor = match leaf.kind {
         JoinKind::Semi => matched,
-        JoinKind::Anti => (1.0 - matched).max(LEAST_LONELY),
+        JoinKind::Anti => (1.0 - matched).max(MIN_LONELY),
         _ => partners.max(1.0),
     };
 }

@@ -6,16 +6,16 @@
 //! column, as does the constant beginning of a LIKE pattern. Conditions that serve exactly are used up; all others stay as a
 //! filter. An OR of such conditions, and a comparison of rows, give spans for each alternative (`keyset`).
 
-use super::computed::{Computed, Usable};
-use super::keyset::Alternatives;
+use super::computed::{TableExpressionIndexes, UsableIndex};
+use super::keyset::Disjuncts;
 use crate::catalog::{Index, IndexId, Table};
-use crate::optimizer::estimate::{Estimator, Profile};
-use crate::plan::choices::{Rule, RuleSet};
+use crate::optimizer::estimate::{Estimator, TableProfile};
+use crate::plan::choices::{OptimizerRule, RuleSet};
 use crate::plan::cost;
 use crate::plan::implication::keeps_values;
 use crate::plan::logical::{Col, ColId, columns_of};
 use crate::plan::safety::has_subquery;
-use crate::plan::{Bound, CompareOp, Expr, IndexSpan};
+use crate::plan::{CompareOp, Expr, IndexSpan, SpanBound};
 use quorate_types::{Type, Value};
 use std::borrow::Cow;
 use std::collections::BTreeSet;
@@ -27,11 +27,11 @@ pub(in crate::optimizer) const MAX_SPANS: usize = 1_000;
 const WORTH_SAMPLING: f64 = 2_000.0;
 
 /// A required or provided order: column and whether it is descending.
-pub(in crate::optimizer) type Order = Vec<(ColId, bool)>;
+pub(in crate::optimizer) type ScanOrder = Vec<(ColId, bool)>;
 
 /// A way to read a table.
 #[derive(Clone, Debug)]
-pub(in crate::optimizer) struct Path {
+pub(in crate::optimizer) struct AccessPath {
     pub(in crate::optimizer) index: IndexId,
     /// Expressions over columns that are known outside.
     pub(in crate::optimizer) spans: Vec<IndexSpan>,
@@ -40,7 +40,7 @@ pub(in crate::optimizer) struct Path {
     /// At most one row.
     pub(in crate::optimizer) is_point: bool,
     pub(in crate::optimizer) reverse: bool,
-    pub(in crate::optimizer) order: Order,
+    pub(in crate::optimizer) order: ScanOrder,
     /// The estimated rows in the spans.
     pub(in crate::optimizer) rows: f64,
     /// The estimated rows in the spans that satisfy all conditions.
@@ -55,7 +55,7 @@ pub(in crate::optimizer) struct Path {
     pub(in crate::optimizer) fetch: bool,
 }
 
-impl Path {
+impl AccessPath {
     /// Whether it reads all of its index.
     pub(in crate::optimizer) fn is_whole(&self) -> bool {
         self.spans.iter().any(|span| span.equal.is_empty() && span.lower.value().or(span.upper.value()).is_none())
@@ -64,25 +64,25 @@ impl Path {
 
 /// The requirements on the access to a table.
 #[derive(Clone, Copy)]
-pub(in crate::optimizer) struct Wish<'a> {
+pub(in crate::optimizer) struct ScanRequirements<'a> {
     pub(in crate::optimizer) table: &'a Table,
     /// The column ids by position.
     pub(in crate::optimizer) columns: &'a [Col],
-    pub(in crate::optimizer) computed: &'a Computed,
+    pub(in crate::optimizer) computed: &'a TableExpressionIndexes,
     /// The conditions.
     pub(in crate::optimizer) conjuncts: &'a [Expr],
     /// Columns that are known before the scan starts; columns of no relation here count as known as well.
     pub(in crate::optimizer) local: &'a BTreeSet<ColId>,
     /// Columns that are read by anything other than the conditions.
     pub(in crate::optimizer) needed: &'a BTreeSet<ColId>,
-    pub(in crate::optimizer) order: &'a Order,
+    pub(in crate::optimizer) order: &'a ScanOrder,
     /// The number of rows wanted under a LIMIT.
     pub(in crate::optimizer) first: Option<f64>,
     /// Only equalities count (lookup joins).
     pub(in crate::optimizer) equal_only: bool,
     /// How many of the first rows OFFSET drops.
     pub(in crate::optimizer) skipped: f64,
-    pub(in crate::optimizer) profile: &'a Profile,
+    pub(in crate::optimizer) profile: &'a TableProfile,
     pub(in crate::optimizer) estimator: &'a Estimator,
     pub(in crate::optimizer) rules_off: RuleSet,
     /// The transaction may write, so each row that it reads is a possible conflict.
@@ -104,29 +104,29 @@ enum Serves {
 }
 
 /// The cheapest access path.
-pub(in crate::optimizer) fn choose(wish: &Wish<'_>) -> Path {
+pub(in crate::optimizer) fn choose(wish: &ScanRequirements<'_>) -> AccessPath {
     let best = cheapest(wish);
     let is_small = wish.profile.rows < WORTH_SAMPLING && wish.estimator.chooses.get() && best.is_whole();
     if wish.equal_only || best.rows < WORTH_SAMPLING && !is_small {
         return best;
     }
     match wish.estimator.sampled_share(wish.table, wish.columns, wish.conjuncts) {
-        Some(share) => cheapest(&Wish { passing: Some(share * wish.profile.rows), ..*wish }),
+        Some(share) => cheapest(&ScanRequirements { passing: Some(share * wish.profile.rows), ..*wish }),
         None => best,
     }
 }
 
 /// The access path through the primary index.
-pub(super) fn primary_path(wish: &Wish<'_>) -> Path {
+pub(super) fn primary_path(wish: &ScanRequirements<'_>) -> AccessPath {
     let served: Vec<Option<(usize, Serves)>> = wish.conjuncts.iter().map(|conjunct| serves(wish, conjunct)).collect();
-    let primary = Usable { places: wish.table.key_places(&wish.table.primary), implied: Vec::new(), share: 1.0 };
+    let primary = UsableIndex { places: wish.table.key_places(&wish.table.primary), implied: Vec::new(), share: 1.0 };
     path(wish, &wish.table.primary, &primary, &served)
 }
 
-pub(in crate::optimizer) fn cheapest(wish: &Wish<'_>) -> Path {
+pub(in crate::optimizer) fn cheapest(wish: &ScanRequirements<'_>) -> AccessPath {
     let served: Vec<Option<(usize, Serves)>> = wish.conjuncts.iter().map(|conjunct| serves(wish, conjunct)).collect();
     let facts = wish.computed.facts(wish.conjuncts);
-    let primary = Usable { places: wish.table.key_places(&wish.table.primary), implied: Vec::new(), share: 1.0 };
+    let primary = UsableIndex { places: wish.table.key_places(&wish.table.primary), implied: Vec::new(), share: 1.0 };
     let secondary = wish.table.indexes.iter().filter(|it| it.ready && it.method.is_ordered() && !it.is_stale());
     let secondary = secondary.filter_map(|index| Some((index, wish.computed.usable(wish.table, index, &facts)?)));
     let first = path(wish, &wish.table.primary, &primary, &served);
@@ -135,7 +135,7 @@ pub(in crate::optimizer) fn cheapest(wish: &Wish<'_>) -> Path {
     }
     let mut indexes = vec![(&wish.table.primary, primary)];
     let mut best = first;
-    let mut keep = |path: Path| {
+    let mut keep = |path: AccessPath| {
         if (!path.is_point, path.cost) < (!best.is_point, best.cost) {
             best = path;
         }
@@ -144,9 +144,9 @@ pub(in crate::optimizer) fn cheapest(wish: &Wish<'_>) -> Path {
         keep(path(wish, index, &usable, &served));
         indexes.push((index, usable));
     }
-    if !wish.equal_only && !wish.rules_off.has(Rule::Keyset) {
+    if !wish.equal_only && !wish.rules_off.has(OptimizerRule::Keyset) {
         for at in (0..served.len()).filter(|at| served[*at].is_none()) {
-            let Some(alternatives) = Alternatives::of(wish.conjuncts, at) else { continue };
+            let Some(alternatives) = Disjuncts::of(wish.conjuncts, at) else { continue };
             let paths = indexes.iter().filter_map(|(index, usable)| keyset_path(wish, index, usable, &alternatives));
             paths.for_each(&mut keep);
         }
@@ -159,7 +159,7 @@ pub(in crate::optimizer) fn cheapest(wish: &Wish<'_>) -> Path {
 }
 
 /// Whether and how a condition serves a column: the column's position, and the comparison with the column on the left.
-fn serves(wish: &Wish<'_>, conjunct: &Expr) -> Option<(usize, Serves)> {
+fn serves(wish: &ScanRequirements<'_>, conjunct: &Expr) -> Option<(usize, Serves)> {
     match conjunct {
         Expr::Compare { op, left, right } if *op != CompareOp::Ne => {
             if let Some(place) = key_column(wish, left)
@@ -201,7 +201,7 @@ fn serves(wish: &Wish<'_>, conjunct: &Expr) -> Option<(usize, Serves)> {
 }
 
 /// Alternatives serve a column together if each is a list of values of it.
-fn serves_or(wish: &Wish<'_>, parts: &[Expr]) -> Option<(usize, Serves)> {
+fn serves_or(wish: &ScanRequirements<'_>, parts: &[Expr]) -> Option<(usize, Serves)> {
     let mut column = None;
     let mut values = Vec::new();
     for part in parts {
@@ -234,7 +234,7 @@ fn elements(array: &Expr) -> Serves {
 }
 
 /// The position of a column of the table, or of an expression that an index has.
-pub(super) fn key_column(wish: &Wish<'_>, expr: &Expr) -> Option<usize> {
+pub(super) fn key_column(wish: &ScanRequirements<'_>, expr: &Expr) -> Option<usize> {
     plain_column(wish.columns, expr).or_else(|| wish.computed.place_of(expr))
 }
 
@@ -248,22 +248,32 @@ pub(super) fn plain_column(columns: &[Col], expr: &Expr) -> Option<usize> {
 }
 
 /// Whether the value is known before the scan starts.
-pub(in crate::optimizer) fn is_known(wish: &Wish<'_>, expr: &Expr) -> bool {
+pub(in crate::optimizer) fn is_known(wish: &ScanRequirements<'_>, expr: &Expr) -> bool {
     !expr.is_volatile() && !has_subquery(expr) && columns_of(expr).is_disjoint(wish.local)
 }
 
-fn path(wish: &Wish<'_>, index: &Index, usable: &Usable, served: &[Option<(usize, Serves)>]) -> Path {
+fn path(
+    wish: &ScanRequirements<'_>,
+    index: &Index,
+    usable: &UsableIndex,
+    served: &[Option<(usize, Serves)>],
+) -> AccessPath {
     finish(wish, index, usable, parts(wish, index, usable, served))
 }
 
 /// The spans of all alternatives in one index; `None` unless it serves a term of each.
-fn keyset_path(wish: &Wish<'_>, index: &Index, usable: &Usable, alternatives: &Alternatives) -> Option<Path> {
-    let usable = Usable { places: usable.places.clone(), implied: Vec::new(), share: usable.share };
+fn keyset_path(
+    wish: &ScanRequirements<'_>,
+    index: &Index,
+    usable: &UsableIndex,
+    alternatives: &Disjuncts,
+) -> Option<AccessPath> {
+    let usable = UsableIndex { places: usable.places.clone(), implied: Vec::new(), share: usable.share };
     let mut all: Option<Parts> = None;
     for terms in &alternatives.terms {
         let conjuncts = [terms.as_slice(), wish.conjuncts].concat();
         let served: Vec<Option<(usize, Serves)>> = conjuncts.iter().map(|conjunct| serves(wish, conjunct)).collect();
-        let mut own = parts(&Wish { conjuncts: &conjuncts, ..*wish }, index, &usable, &served);
+        let mut own = parts(&ScanRequirements { conjuncts: &conjuncts, ..*wish }, index, &usable, &served);
         let served_terms = own.used.iter().filter(|at| **at < terms.len()).count();
         if served_terms == 0 {
             return None;
@@ -277,11 +287,16 @@ fn keyset_path(wish: &Wish<'_>, index: &Index, usable: &Usable, alternatives: &A
     }
     let all = all.filter(|all| all.spans.len() <= MAX_SPANS)?;
     let rows = all.rows.min(wish.profile.rows);
-    Some(Path { is_keyset: true, ..finish(wish, index, &usable, Parts { rows, ..all }) })
+    Some(AccessPath { is_keyset: true, ..finish(wish, index, &usable, Parts { rows, ..all }) })
 }
 
 /// The spans that the conditions make of an index.
-fn parts(wish: &Wish<'_>, index: &Index, usable: &Usable, served: &[Option<(usize, Serves)>]) -> Parts {
+fn parts(
+    wish: &ScanRequirements<'_>,
+    index: &Index,
+    usable: &UsableIndex,
+    served: &[Option<(usize, Serves)>],
+) -> Parts {
     let places = &usable.places;
     let mut spans = vec![IndexSpan::default()];
     let mut used = Vec::new();
@@ -352,7 +367,7 @@ fn parts(wish: &Wish<'_>, index: &Index, usable: &Usable, served: &[Option<(usiz
 }
 
 /// How many times more rows have one value of some key columns than if these were independent.
-fn dependence(wish: &Wish<'_>, index: &Index, places: &[usize]) -> f64 {
+fn dependence(wish: &ScanRequirements<'_>, index: &Index, places: &[usize]) -> f64 {
     let distinct = |place: &usize| wish.estimator.distinct(&wish.columns.get(*place)?.expr());
     let together = wish.profile.prefix_values(index, places.len()).filter(|_| places.len() > 1);
     let apart = places.iter().map(distinct).product::<Option<f64>>();
@@ -384,7 +399,7 @@ impl Parts {
     }
 }
 
-fn finish(wish: &Wish<'_>, index: &Index, usable: &Usable, parts: Parts) -> Path {
+fn finish(wish: &ScanRequirements<'_>, index: &Index, usable: &UsableIndex, parts: Parts) -> AccessPath {
     let places = usable.places.as_slice();
     let Parts { spans, used, equal, fixed, rows, seeks } = parts;
     let is_primary = index.id == wish.table.primary.id;
@@ -403,9 +418,9 @@ fn finish(wish: &Wish<'_>, index: &Index, usable: &Usable, parts: Parts) -> Path
     let (prices, is_measured) = (wish.profile.prices(), wish.profile.statistics.is_some());
     let each = if is_primary { prices.row } else { prices.entry } + if fetch { prices.key } else { 0.0 };
     let seeks = seeks * if is_primary && equal == places.len() { prices.key } else { prices.seek };
-    let whole = seeks + rows * (each + filters * cost::CONDITION);
+    let whole = seeks + rows * (each + filters * cost::CONDITION_COST);
     let is_keyset = false;
-    let mut path = Path {
+    let mut path = AccessPath {
         index: index.id,
         spans,
         used,
@@ -438,7 +453,7 @@ fn finish(wish: &Wish<'_>, index: &Index, usable: &Usable, parts: Parts) -> Path
 }
 
 /// The columns that a scan must yield: those that others read, and those of the conditions that spans do not imply.
-pub(super) fn needed_with(wish: &Wish<'_>, used: &[usize]) -> BTreeSet<ColId> {
+pub(super) fn needed_with(wish: &ScanRequirements<'_>, used: &[usize]) -> BTreeSet<ColId> {
     let mut needed = wish.needed.clone();
     for (at, conjunct) in wish.conjuncts.iter().enumerate() {
         if !used.contains(&at) {
@@ -449,7 +464,7 @@ pub(super) fn needed_with(wish: &Wish<'_>, used: &[usize]) -> BTreeSet<ColId> {
 }
 
 /// Keys of char(n) and numeric do not keep the value's display form: such columns are fetched from the row.
-fn decodes_exactly(wish: &Wish<'_>, needed: &BTreeSet<ColId>, places: &[usize]) -> bool {
+fn decodes_exactly(wish: &ScanRequirements<'_>, needed: &BTreeSet<ColId>, places: &[usize]) -> bool {
     let is_needed = |place: &&usize| wish.columns.get(**place).is_some_and(|col| needed.contains(&col.id));
     places.iter().filter(is_needed).all(|place| {
         !matches!(
@@ -510,19 +525,19 @@ fn bound_spans(
     spans: &mut [IndexSpan],
     used: &mut Vec<usize>,
 ) -> usize {
-    let (mut lower, mut upper) = (Bound::Unbounded, Bound::Unbounded);
+    let (mut lower, mut upper) = (SpanBound::Unbounded, SpanBound::Unbounded);
     for (at, serves) in served.iter().enumerate() {
         let Some((column, Serves::Compare(op, value))) = serves else { continue };
         if *column != place {
             continue;
         }
         let side = if matches!(op, CompareOp::Gt | CompareOp::Ge) { &mut lower } else { &mut upper };
-        if !matches!(side, Bound::Unbounded) {
+        if !matches!(side, SpanBound::Unbounded) {
             continue;
         }
         *side = match op {
-            CompareOp::Ge | CompareOp::Le => Bound::Inclusive(value.clone()),
-            CompareOp::Gt | CompareOp::Lt => Bound::Exclusive(value.clone()),
+            CompareOp::Ge | CompareOp::Le => SpanBound::Inclusive(value.clone()),
+            CompareOp::Gt | CompareOp::Lt => SpanBound::Exclusive(value.clone()),
             CompareOp::Eq | CompareOp::Ne => continue,
         };
         used.push(at);
@@ -533,8 +548,8 @@ fn bound_spans(
     });
     if let (Some(prefix), None, None) = (prefix, lower.value(), upper.value()) {
         let text = |text: &str| Expr::literal(Value::text(text), Type::Text);
-        lower = Bound::Inclusive(text(prefix));
-        upper = first_behind(prefix).map_or(Bound::Unbounded, |end| Bound::Exclusive(text(&end)));
+        lower = SpanBound::Inclusive(text(prefix));
+        upper = first_behind(prefix).map_or(SpanBound::Unbounded, |end| SpanBound::Exclusive(text(&end)));
     }
     let bounds = usize::from(lower.value().is_some()) + usize::from(upper.value().is_some());
     for span in spans {
@@ -551,7 +566,7 @@ fn first_behind(prefix: &str) -> Option<String> {
 }
 
 /// The order in which rows come, and whether the scan must run backwards to give the wanted one.
-fn provided_order(wish: &Wish<'_>, index: &Index, places: &[usize], free_from: usize) -> (Order, bool) {
+fn provided_order(wish: &ScanRequirements<'_>, index: &Index, places: &[usize], free_from: usize) -> (ScanOrder, bool) {
     let id = |place: usize, nulls_flipped| wish.computed.order_id(wish.table, wish.columns, place, nulls_flipped);
     // The columns before `free_from` have one value: they fit any order. Several spans are read in the order of the index.
     let mut keys: Vec<_> = index.columns.iter().zip(places.to_vec()).skip(free_from).map(|key| (index, key)).collect();
@@ -562,11 +577,12 @@ fn provided_order(wish: &Wish<'_>, index: &Index, places: &[usize], free_from: u
     }
     let keys = keys.into_iter().take_while(|(of, (_, place))| !wish.computed.is_blurred(wish.columns, of, *place));
     let keys = keys.map(|(_, (key, place))| (key, wish.computed.ordered_place(key, place)));
-    let forward: Order = keys.map_while(|(key, place)| Some((id(place, key.nulls_flipped)?, key.descending))).collect();
+    let forward: ScanOrder =
+        keys.map_while(|(key, place)| Some((id(place, key.nulls_flipped)?, key.descending))).collect();
     let fixed = places[..free_from].iter().flat_map(|place| [id(*place, false), id(*place, true)]).flatten();
-    let fixed: Order = fixed.flat_map(|id| [(id, false), (id, true)]).collect();
-    let wanted: Order = wish.order.iter().filter(|key| !fixed.contains(key)).copied().collect();
-    let backward: Order = forward.iter().map(|(id, descending)| (*id, !descending)).collect();
+    let fixed: ScanOrder = fixed.flat_map(|id| [(id, false), (id, true)]).collect();
+    let wanted: ScanOrder = wish.order.iter().filter(|key| !fixed.contains(key)).copied().collect();
+    let backward: ScanOrder = forward.iter().map(|(id, descending)| (*id, !descending)).collect();
     if !wanted.is_empty() && !forward.starts_with(&wanted) && backward.starts_with(&wanted) {
         return (with_fixed(wish.order, &fixed, backward), true);
     }
@@ -574,9 +590,9 @@ fn provided_order(wish: &Wish<'_>, index: &Index, places: &[usize], free_from: u
 }
 
 /// The provided order, with fixed columns put where the wanted order has them.
-fn with_fixed(wanted: &Order, fixed: &Order, provided: Order) -> Order {
+fn with_fixed(wanted: &ScanOrder, fixed: &ScanOrder, provided: ScanOrder) -> ScanOrder {
     let mut rest = provided.into_iter();
-    let mut order = Order::new();
+    let mut order = ScanOrder::new();
     for key in wanted {
         if fixed.contains(key) {
             order.push(*key);
@@ -589,6 +605,6 @@ fn with_fixed(wanted: &Order, fixed: &Order, provided: Order) -> Order {
 }
 
 /// Whether rows in the order `provided` are in the order `wanted`.
-pub(in crate::optimizer) fn satisfied(provided: &Order, wanted: &Order) -> bool {
+pub(in crate::optimizer) fn satisfied(provided: &ScanOrder, wanted: &ScanOrder) -> bool {
     provided.starts_with(wanted)
 }

@@ -11,20 +11,20 @@
 //! ([`Plan::wants_values`](crate::plan::Plan::wants_values)), and each execution is planned with its values.
 
 use super::TableSource;
-use super::access::Order;
+use super::access::ScanOrder;
 use crate::catalog::{Index, IndexColumn, IndexId, Table};
 use crate::optimizer::build::Planner;
 use crate::optimizer::rewrite::conjuncts_of;
-use crate::plan::implication::{Constants, as_condition, comparable, implies};
+use crate::plan::implication::{ConstantOrigin, as_condition, comparable, implies};
 use crate::plan::logical::{Col, ColId, Rel, columns_of};
-use crate::plan::{BoundIndex, Expr, Lock, OnConflict, OpenTarget, SortKey};
+use crate::plan::{BoundIndex, Expr, LockSpec, OnConflict, OpenTarget, SortKey};
 use quorate_types::error::Result;
 use quorate_types::{Collation, Value};
 use std::sync::Arc;
 
 /// The planner's knowledge of such indexes, for a whole statement.
 #[derive(Default)]
-pub(in crate::optimizer) struct Indexes {
+pub(in crate::optimizer) struct ExpressionIndexes {
     bound: Vec<BoundIndex>,
     /// The values of the parameters, if the plan is for one execution.
     values: Arc<[Value]>,
@@ -32,14 +32,14 @@ pub(in crate::optimizer) struct Indexes {
     pub(in crate::optimizer) wants_values: bool,
 }
 
-impl Indexes {
-    pub(in crate::optimizer) fn new(bound: Vec<BoundIndex>, values: &[Value]) -> Indexes {
-        Indexes { bound, values: values.into(), orders: Vec::new(), wants_values: false }
+impl ExpressionIndexes {
+    pub(in crate::optimizer) fn new(bound: Vec<BoundIndex>, values: &[Value]) -> ExpressionIndexes {
+        ExpressionIndexes { bound, values: values.into(), orders: Vec::new(), wants_values: false }
     }
 
     /// Whether two expressions have the same value for each row. If that is up to their parameters, the plan asks for these.
     pub(in crate::optimizer) fn are_equal(&mut self, one: &Expr, other: &Expr) -> bool {
-        let [one, other] = [one, other].map(|expr| comparable(expr, Constants::Given(&self.values)));
+        let [one, other] = [one, other].map(|expr| comparable(expr, ConstantOrigin::Given(&self.values)));
         self.wants_values |= one != other && has_parameter(&one) && has_parameter(&other);
         one == other && one.is_repeatable()
     }
@@ -63,7 +63,7 @@ struct OrderKey {
 
 /// The computed indexes of one table of a query. Expressions are over the ids of its columns, and in comparable form.
 #[derive(Clone)]
-pub(in crate::optimizer) struct Computed {
+pub(in crate::optimizer) struct TableExpressionIndexes {
     width: usize,
     /// The distinct key expressions of all indexes.
     keys: Vec<Expr>,
@@ -84,7 +84,7 @@ struct ComputedIndex {
 }
 
 /// An index as far as it may serve a scan.
-pub(super) struct Usable {
+pub(super) struct UsableIndex {
     /// The positions of its keys.
     pub places: Vec<usize>,
     /// Indexes of the conditions that hold for all its entries.
@@ -100,12 +100,18 @@ impl Planner {
         table: Arc<Table>,
         columns: Vec<Col>,
         alias: String,
-        lock: Option<Lock>,
+        lock: Option<LockSpec>,
     ) -> TableSource {
-        let Indexes { bound, values, orders, wants_values: _ } = &self.indexes;
+        let ExpressionIndexes { bound, values, orders, wants_values: _ } = &self.indexes;
         let (width, values, orders) = (columns.len(), values.clone(), orders.clone());
-        let mut computed =
-            Computed { width, keys: Vec::new(), collated: Vec::new(), indexes: Vec::new(), values, orders };
+        let mut computed = TableExpressionIndexes {
+            width,
+            keys: Vec::new(),
+            collated: Vec::new(),
+            indexes: Vec::new(),
+            values,
+            orders,
+        };
         for index in bound.iter().filter(|index| table.index(index.id).is_some()) {
             computed.add(index, &table, &columns);
         }
@@ -118,18 +124,18 @@ impl Planner {
     }
 
     /// The order of these keys over the rows of `input`, as a scan would provide it.
-    pub(in crate::optimizer) fn index_order(&mut self, keys: &[SortKey], input: &Rel) -> Option<Order> {
+    pub(in crate::optimizer) fn index_order(&mut self, keys: &[SortKey], input: &Rel) -> Option<ScanOrder> {
         let defined: &[(Col, Expr)] = if let Rel::Extend { columns, .. } = input { columns } else { &[] };
         let has_keys = self.indexes.bound.iter().any(|index| !index.keys.is_empty())
             || keys.iter().map(|key| &key.expr).chain(defined.iter().map(|(_, expr)| expr)).any(Expr::is_sort_key);
-        let mut order = Order::new();
+        let mut order = ScanOrder::new();
         for key in keys {
             let nulls_flipped = key.nulls_first != key.descending;
             let definition = defined.iter().find(|(col, expr)| has_keys && col.expr() == key.expr && is_key(expr));
             let id = match definition.map_or(&key.expr, |(_, expr)| expr) {
                 Expr::Column { slot, .. } if !nulls_flipped => *slot,
                 expr if matches!(expr, Expr::Column { .. }) || has_keys && is_key(expr) => {
-                    self.order_id(comparable(expr, Constants::Given(&[])), nulls_flipped)
+                    self.order_id(comparable(expr, ConstantOrigin::Given(&[])), nulls_flipped)
                 }
                 _ => return None,
             };
@@ -161,7 +167,7 @@ fn has_parameter(expr: &Expr) -> bool {
     expr.any(&mut |part| matches!(part, Expr::Parameter { .. }))
 }
 
-impl Computed {
+impl TableExpressionIndexes {
     fn add(&mut self, index: &BoundIndex, table: &Table, columns: &[Col]) {
         let with_ids = |expr: &Expr| {
             let mut expr = expr.clone();
@@ -173,13 +179,13 @@ impl Computed {
             expr
         };
         let mut places = Vec::with_capacity(index.keys.len());
-        for key in index.keys.iter().map(|key| comparable(&with_ids(key), Constants::Stored)) {
+        for key in index.keys.iter().map(|key| comparable(&with_ids(key), ConstantOrigin::Stored)) {
             let known = self.keys.iter().position(|known| *known == key);
             places.push(self.width + known.unwrap_or(self.keys.len()));
             self.keys.extend(known.is_none().then_some(key));
         }
         let conjuncts =
-            index.predicate.iter().flat_map(|it| conjuncts_of(as_condition(&with_ids(it), Constants::Stored)));
+            index.predicate.iter().flat_map(|it| conjuncts_of(as_condition(&with_ids(it), ConstantOrigin::Stored)));
         let predicate = conjuncts.filter(|it| !super::is_known_not_null(it, table, columns)).collect();
         self.indexes.push(ComputedIndex { id: index.id, places, predicate });
     }
@@ -191,7 +197,7 @@ impl Computed {
             let place = table.place(key.column).or_else(|| places.next());
             let Some((place, collation)) = place.zip(key.language()) else { continue };
             let value = columns.get(place).map_or_else(|| self.keys[place - self.width].clone(), Col::expr);
-            let sort_key = comparable(&value.sort_key(collation), Constants::Stored);
+            let sort_key = comparable(&value.sort_key(collation), ConstantOrigin::Stored);
             let known = self.keys.iter().position(|known| *known == sort_key);
             self.collated.push((place, collation, self.width + known.unwrap_or(self.keys.len())));
             self.keys.extend(known.is_none().then_some(sort_key));
@@ -224,27 +230,27 @@ impl Computed {
         if self.keys.is_empty() {
             return None;
         }
-        let expr = comparable(expr, Constants::Given(&self.values));
+        let expr = comparable(expr, ConstantOrigin::Given(&self.values));
         self.keys.iter().position(|key| *key == expr).map(|at| self.width + at)
     }
 
     /// The value of an expression, if it is known by now.
     pub(in crate::optimizer) fn constant(&self, expr: &Expr) -> Option<Value> {
-        comparable(expr, Constants::Given(&self.values)).as_literal().cloned()
+        comparable(expr, ConstantOrigin::Given(&self.values)).as_literal().cloned()
     }
 
-    /// The conditions in the form that [`Computed::usable`] takes; none if no index is partial.
+    /// The conditions in the form that [`TableExpressionIndexes::usable`] takes; none if no index is partial.
     pub(super) fn facts(&self, conjuncts: &[Expr]) -> Vec<Expr> {
         if self.indexes.iter().all(|index| index.predicate.is_empty()) {
             return Vec::new();
         }
-        conjuncts.iter().map(|conjunct| as_condition(conjunct, Constants::Given(&self.values))).collect()
+        conjuncts.iter().map(|conjunct| as_condition(conjunct, ConstantOrigin::Given(&self.values))).collect()
     }
 
     /// `None` if the index may lack rows for which the facts hold.
-    pub(super) fn usable(&self, table: &Table, index: &Index, facts: &[Expr]) -> Option<Usable> {
+    pub(super) fn usable(&self, table: &Table, index: &Index, facts: &[Expr]) -> Option<UsableIndex> {
         if !index.is_computed() {
-            return Some(Usable {
+            return Some(UsableIndex {
                 places: self.compared_places(index, table.key_places(index)),
                 implied: Vec::new(),
                 share: 1.0,
@@ -256,10 +262,10 @@ impl Computed {
         }
         let mut places = places.iter().copied();
         let places = index.columns.iter().filter_map(|key| table.place(key.column).or_else(|| places.next()));
-        Some(Usable {
+        Some(UsableIndex {
             places: self.compared_places(index, places.collect()),
             implied: (0..facts.len()).filter(|at| predicate.contains(&facts[*at])).collect(),
-            share: if predicate.is_empty() { 1.0 } else { crate::plan::cost::FILTERED },
+            share: if predicate.is_empty() { 1.0 } else { crate::plan::cost::DEFAULT_FILTER_SELECTIVITY },
         })
     }
 

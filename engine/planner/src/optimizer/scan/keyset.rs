@@ -10,10 +10,10 @@ use crate::plan::{CompareOp, Expr};
 use quorate_types::Type;
 
 /// Each alternative is tried on each index.
-const MOST_ALTERNATIVES: usize = 32;
+const MAX_ALTERNATIVES: usize = 32;
 
 /// The ways in which a condition can be true.
-pub(super) struct Alternatives {
+pub(super) struct Disjuncts {
     /// The terms of each alternative.
     pub terms: Vec<Vec<Expr>>,
     /// The indexes of the conjuncts that follow from each alternative: the condition itself, and the bound that the
@@ -21,12 +21,12 @@ pub(super) struct Alternatives {
     pub implied: Vec<usize>,
 }
 
-impl Alternatives {
+impl Disjuncts {
     /// The alternatives of the conjunct at index `at`, if it has any.
-    pub(in crate::optimizer) fn of(conjuncts: &[Expr], at: usize) -> Option<Alternatives> {
+    pub(in crate::optimizer) fn of(conjuncts: &[Expr], at: usize) -> Option<Disjuncts> {
         match &conjuncts[at] {
-            Expr::Or(parts) if parts.len() <= MOST_ALTERNATIVES => {
-                Some(Alternatives { terms: parts.iter().cloned().map(conjuncts_of).collect(), implied: vec![at] })
+            Expr::Or(parts) if parts.len() <= MAX_ALTERNATIVES => {
+                Some(Disjuncts { terms: parts.iter().cloned().map(conjuncts_of).collect(), implied: vec![at] })
             }
             Expr::Compare { op, left, right } if !matches!(op, CompareOp::Eq | CompareOp::Ne) => {
                 let (Expr::Row { fields: left, ty: Type::Record }, Expr::Row { fields: right, ty: Type::Record }) =
@@ -34,7 +34,7 @@ impl Alternatives {
                 else {
                     return None;
                 };
-                let count = Some(left.len()).filter(|count| *count == right.len() && *count <= MOST_ALTERNATIVES)?;
+                let count = Some(left.len()).filter(|count| *count == right.len() && *count <= MAX_ALTERNATIVES)?;
                 let (strict, or_equal) = match op {
                     CompareOp::Lt | CompareOp::Le => (CompareOp::Lt, CompareOp::Le),
                     _ => (CompareOp::Gt, CompareOp::Ge),
@@ -47,7 +47,7 @@ impl Alternatives {
                 let bound = (count > 0).then(|| pair(or_equal, 0))?;
                 let implied =
                     conjuncts.iter().position(|conjunct| *conjunct == bound).into_iter().chain([at]).collect();
-                Some(Alternatives { terms: (0..count).map(decided_by).collect(), implied })
+                Some(Disjuncts { terms: (0..count).map(decided_by).collect(), implied })
             }
             _ => None,
         }

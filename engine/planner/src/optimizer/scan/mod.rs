@@ -21,14 +21,14 @@ mod skip;
 mod union;
 mod virtual_scan;
 
-use super::build::{Built, Planner, Want};
+use super::build::{BuiltNode, Planner, Requirements};
 use crate::catalog::Table;
-use crate::plan::choices::Rule;
+use crate::plan::choices::OptimizerRule;
 use crate::plan::cost;
 use crate::plan::logical::{Col, ColId, columns_of};
 use crate::plan::safety::has_subquery;
-use crate::plan::{Bound, Expr, IndexSpan, Lock, Node, NodeKind, Scan};
-use access::{Order, Path, Wish};
+use crate::plan::{Expr, IndexSpan, LockSpec, Node, NodeKind, Scan, SpanBound};
+use access::{AccessPath, ScanOrder, ScanRequirements};
 use quorate_base::LockWait;
 use quorate_types::error::Result;
 use std::collections::BTreeSet;
@@ -40,9 +40,9 @@ pub(super) struct TableSource {
     pub(super) table: Arc<Table>,
     pub(super) columns: Vec<Col>,
     pub(super) alias: String,
-    pub(super) lock: Option<Lock>,
-    pub(super) computed: computed::Computed,
-    pub(super) profile: super::estimate::Profile,
+    pub(super) lock: Option<LockSpec>,
+    pub(super) computed: computed::TableExpressionIndexes,
+    pub(super) profile: super::estimate::TableProfile,
 }
 
 impl TableSource {
@@ -55,12 +55,17 @@ impl TableSource {
 /// A table, the conditions on it, and the path that was chosen for them.
 pub(super) struct TableAccess {
     pub source: TableSource,
-    pub path: Path,
+    pub path: AccessPath,
     pub conjuncts: Vec<Expr>,
 }
 
 impl Planner {
-    pub(super) fn table(&mut self, source: TableSource, conjuncts: Vec<Expr>, want: &Want) -> Result<Built> {
+    pub(super) fn table(
+        &mut self,
+        source: TableSource,
+        conjuncts: Vec<Expr>,
+        want: &Requirements,
+    ) -> Result<BuiltNode> {
         if source.table.partitioning.is_some() {
             return self.partitions(source, conjuncts, want);
         }
@@ -71,15 +76,15 @@ impl Planner {
         // A scan filters whole pages, but a call with effects must not reach the rows beyond a limit.
         let is_later = |conjunct: &Expr| has_subquery(conjunct) || is_limited && conjunct.is_volatile();
         let (later, own): (Vec<Expr>, Vec<Expr>) = conjuncts.into_iter().filter(holds).partition(is_later);
-        let needed = Want::columns(want.columns.clone()).and_exprs(&later).columns;
+        let needed = Requirements::columns(want.columns.clone()).and_exprs(&later).columns;
         let local = source.ids();
         // Conditions that read no row are evaluated once, before the first row: `WHERE 1 = 0` reads nothing.
         let (mut own, once): (Vec<Expr>, Vec<Expr>) =
             own.into_iter().partition(|conjunct| !columns_of(conjunct).is_disjoint(&local) || conjunct.is_volatile());
         self.indexes.wants_values |= self.nearest_wants_values(&source, &want.order);
-        let first = self.rows_read(want).map(|first| first / cost::FILTERED.powi(later.len() as i32));
+        let first = self.rows_read(want).map(|first| first / cost::DEFAULT_FILTER_SELECTIVITY.powi(later.len() as i32));
         let skipped = if later.is_empty() && source.lock.is_none() { want.skipped } else { 0.0 };
-        let wish = Wish { first, skipped, ..self.wish(&source, &own, &local, &needed, &want.order) };
+        let wish = ScanRequirements { first, skipped, ..self.wish(&source, &own, &local, &needed, &want.order) };
         if let Some(chosen) = self.choose_nearest(&wish) {
             let built = self.nearest_scan((source, own), chosen, &needed, &want.order)?;
             let built = self.filter_for(built, later, want)?;
@@ -92,7 +97,7 @@ impl Planner {
             return self.filter(built, once);
         }
         let mut path = access::choose(&wish);
-        let below = Want { order: want.order.clone(), expected: first, ..Want::columns(needed) };
+        let below = Requirements { order: want.order.clone(), expected: first, ..Requirements::columns(needed) };
         if let Some(built) = self.index_union(&source, &own, &path, &below)? {
             let built = self.filter_for(built, later, want)?;
             return self.filter(built, once);
@@ -106,7 +111,7 @@ impl Planner {
         };
         let (own, mut apart) = self.apart(&mut path, own);
         apart.extend(later);
-        let needed = Want::columns(want.columns.clone()).and_exprs(&apart).columns;
+        let needed = Requirements::columns(want.columns.clone()).and_exprs(&apart).columns;
         let limit = if apart.is_empty() { want.limit.clone() } else { None };
         let built = self.scan(TableAccess { source, path, conjuncts: own }, &needed, limit, want, &[])?;
         let built = self.filter_for(built, apart, want)?;
@@ -120,9 +125,9 @@ impl Planner {
         conjuncts: &'a [Expr],
         local: &'a BTreeSet<ColId>,
         needed: &'a BTreeSet<ColId>,
-        order: &'a Order,
-    ) -> Wish<'a> {
-        Wish {
+        order: &'a ScanOrder,
+    ) -> ScanRequirements<'a> {
+        ScanRequirements {
             table: &source.table,
             columns: &source.columns,
             computed: &source.computed,
@@ -147,13 +152,13 @@ impl Planner {
         access: TableAccess,
         needed: &BTreeSet<ColId>,
         limit: Option<Expr>,
-        want: &Want,
+        want: &Requirements,
         known: &[ColId],
-    ) -> Result<Built> {
+    ) -> Result<BuiltNode> {
         let TableAccess { source, path, conjuncts } = access;
         let TableSource { table, columns, alias, lock, computed, profile } = source;
         if path.is_keyset {
-            self.fire(Rule::Keyset);
+            self.fire(OptimizerRule::Keyset);
         }
         self.indexes.wants_values |= !path.is_point && computed.wants_values(&table, &columns, &conjuncts);
         let is_secondary = path.index != table.primary.id;
@@ -161,7 +166,7 @@ impl Planner {
         let may_differ = is_secondary && lock.is_some_and(|lock| lock.wait == LockWait::SkipLocked);
         let implied = if may_differ { &[][..] } else { path.used.as_slice() };
         let unused = conjuncts.iter().enumerate().filter(|(at, _)| !implied.contains(at)).map(|(_, conjunct)| conjunct);
-        let needed = Want::columns(needed.clone()).and_exprs(unused).columns;
+        let needed = Requirements::columns(needed.clone()).and_exprs(unused).columns;
         let places: Vec<usize> = (0..columns.len()).filter(|place| needed.contains(&columns[*place].id)).collect();
         let layout: Vec<ColId> = places.iter().map(|place| columns[*place].id).collect();
         let rest = conjuncts.into_iter().enumerate().filter(|(at, _)| !implied.contains(at));
@@ -203,14 +208,14 @@ impl Planner {
             table_rows: profile.statistics.map(|_| profile.rows),
             table,
         };
-        Ok(Built { node: Node { kind: NodeKind::Scan(Box::new(scan)), types, rows }, layout, order: path.order })
+        Ok(BuiltNode { node: Node { kind: NodeKind::Scan(Box::new(scan)), types, rows }, layout, order: path.order })
     }
 
-    fn bound_slots(&self, bound: Bound, known: &[ColId]) -> Result<Bound> {
+    fn bound_slots(&self, bound: SpanBound, known: &[ColId]) -> Result<SpanBound> {
         Ok(match bound {
-            Bound::Unbounded => Bound::Unbounded,
-            Bound::Inclusive(expr) => Bound::Inclusive(self.slots(expr, known)?),
-            Bound::Exclusive(expr) => Bound::Exclusive(self.slots(expr, known)?),
+            SpanBound::Unbounded => SpanBound::Unbounded,
+            SpanBound::Inclusive(expr) => SpanBound::Inclusive(self.slots(expr, known)?),
+            SpanBound::Exclusive(expr) => SpanBound::Exclusive(self.slots(expr, known)?),
         })
     }
 }
@@ -224,12 +229,12 @@ pub(super) fn is_known_not_null(conjunct: &Expr, table: &Table, columns: &[Col])
 }
 
 /// The scan with its values in the wanted order, if it [can](crate::plan::Scan::relaid) lay them out so.
-pub(super) fn relaid(built: &Built, wanted: &[ColId]) -> Option<Built> {
+pub(super) fn relaid(built: &BuiltNode, wanted: &[ColId]) -> Option<BuiltNode> {
     let NodeKind::Scan(scan) = &built.node.kind else { return None };
     let slots: Vec<usize> =
         wanted.iter().map(|id| built.layout.iter().position(|known| known == id)).collect::<Option<_>>()?;
     let scan = scan.relaid(&slots)?;
     let types = slots.iter().map(|slot| built.node.types[*slot].clone()).collect();
     let node = Node { kind: NodeKind::Scan(scan), types, rows: built.node.rows };
-    Some(Built { node, layout: wanted.to_vec(), order: built.order.clone() })
+    Some(BuiltNode { node, layout: wanted.to_vec(), order: built.order.clone() })
 }

@@ -8,14 +8,14 @@
 //! ```
 //! The sort asks for an order under an id of its own. That order is only roughly right, so nothing else may rely on it.
 
-use super::access::{self, Order, Path, Wish, key_column};
+use super::access::{self, AccessPath, ScanOrder, ScanRequirements, key_column};
 use super::{TableAccess, TableSource, search};
 use crate::catalog::{IndexId, Table};
-use crate::optimizer::build::{Built, Planner, Want};
-use crate::plan::choices::Rule;
+use crate::optimizer::build::{BuiltNode, Planner, Requirements};
+use crate::plan::choices::OptimizerRule;
 use crate::plan::cost;
 use crate::plan::logical::{Col, ColId, Rel, columns_of};
-use crate::plan::nearest::{Distance, Nearest, breadth};
+use crate::plan::nearest::{NearestSearch, VectorDistance, breadth};
 use crate::plan::safety::has_subquery;
 use crate::plan::{Expr, Function, JoinKind, Node, NodeKind, SortKey};
 use quorate_types::error::Result;
@@ -24,17 +24,17 @@ use quorate_vector::Metric;
 use std::collections::{BTreeMap, BTreeSet};
 
 /// Maximum nodes of a sort key with the definitions of its columns put in.
-const MOST_NODES: usize = 256;
+const MAX_NODES: usize = 256;
 /// Cells that a search for ten rows opens.
-const CELLS: f64 = 50.0;
+const OPENED_CELLS: f64 = 50.0;
 /// The cost of reading a cell, and that of its estimates for each dimension.
-const CELL: (f64, f64) = (8_000.0, 25.0);
+const CELL_COST: (f64, f64) = (8_000.0, 25.0);
 /// Rows that a search reads for each that it must look at.
 const ROWS_READ: f64 = 2.0;
 /// The cost of a distance for each dimension.
-const DIMENSION: f64 = 0.25;
+const DIMENSION_COST: f64 = 0.25;
 /// The ratio between the sizes of a scan at which both ways are priced, to find where they cost the same.
-const STEP: f64 = 1.25;
+const SIZE_RATIO: f64 = 1.25;
 
 /// A sort that a vector index may serve. Its expressions are over column ids.
 #[derive(Clone)]
@@ -43,7 +43,7 @@ pub(in crate::optimizer) struct NearestSort {
     id: ColId,
     /// A column of the table.
     column: ColId,
-    distance: Distance,
+    distance: VectorDistance,
     limit: Expr,
     /// The rows of the first batch: the limit, or with OFFSET the size of the page.
     batch: Expr,
@@ -63,10 +63,10 @@ impl NearestSort {
 }
 
 /// A vector index that is the cheapest way to the first rows of a table.
-pub(super) struct Chosen {
+pub(super) struct VectorPath {
     /// The path of the exact scan, with the price of the search.
-    path: Path,
-    nearest: Nearest,
+    path: AccessPath,
+    nearest: NearestSearch,
 }
 
 /// The metric of an operator that an index can serve.
@@ -143,9 +143,9 @@ impl Planner {
         input: &mut Rel,
         limit: &Expr,
         batch: &Expr,
-    ) -> Result<Option<Order>> {
+    ) -> Result<Option<ScanOrder>> {
         let first = keys.first().filter(|key| !key.descending && !key.nulls_first && *key.expr.ty() == Type::Float8);
-        let Some(first) = first.filter(|_| self.allows(Rule::VectorIndex) && self.options.index_scans) else {
+        let Some(first) = first.filter(|_| self.allows(OptimizerRule::VectorIndex) && self.options.index_scans) else {
             return Ok(None);
         };
         let Below { tables, mut definitions } = Below::of(input);
@@ -161,7 +161,7 @@ impl Planner {
         let found = [(one, other), (other, one)].into_iter().find_map(|(key, query)| {
             let read = columns_of(key);
             let fits = tables.iter().any(|columns| read.is_subset(columns)) && columns_of(query).is_disjoint(&made);
-            let distance = || Distance { function, key: key.clone(), query: query.clone() };
+            let distance = || VectorDistance { function, key: key.clone(), query: query.clone() };
             read.first().filter(|_| fits).map(|column| (*column, distance()))
         });
         let Some((column, distance)) = found else { return Ok(None) };
@@ -174,14 +174,14 @@ impl Planner {
     /// The expression with definitions in the place of computed columns, and init plans in that of subqueries. `None` if it
     /// cannot be evaluated a second time.
     fn resolved(&mut self, mut expr: Expr, definitions: &mut BTreeMap<ColId, &mut Expr>) -> Result<Option<Expr>> {
-        for _ in 0..MOST_NODES {
-            if expr.is_volatile() || has_subquery(&expr) || !expr.has_at_most(MOST_NODES) {
+        for _ in 0..MAX_NODES {
+            if expr.is_volatile() || has_subquery(&expr) || !expr.has_at_most(MAX_NODES) {
                 break;
             }
             let Some(id) = columns_of(&expr).into_iter().find(|id| definitions.contains_key(id)) else {
                 return Ok(Some(expr));
             };
-            let Some(definition) = definitions.get_mut(&id).filter(|it| it.has_at_most(MOST_NODES)) else { break };
+            let Some(definition) = definitions.get_mut(&id).filter(|it| it.has_at_most(MAX_NODES)) else { break };
             if has_subquery(definition) {
                 **definition = self.lift_constants(vec![Expr::clone(definition)])?.remove(0);
             }
@@ -195,18 +195,23 @@ impl Planner {
     }
 
     /// The sort that asks for `order`, if that is the order of a vector index.
-    pub(in crate::optimizer) fn nearest_sort(&self, order: &Order) -> Option<&NearestSort> {
+    pub(in crate::optimizer) fn nearest_sort(&self, order: &ScanOrder) -> Option<&NearestSort> {
         let [(id, _)] = order.as_slice() else { return None };
         self.nearest_sorts.iter().find(|sort| sort.id == *id)
     }
 
     /// Whether the rows of a relation with these columns can have the order of a vector index that `order` asks for.
-    pub(in crate::optimizer) fn is_nearest_of(&self, order: &Order, has: impl Fn(ColId) -> bool) -> bool {
+    pub(in crate::optimizer) fn is_nearest_of(&self, order: &ScanOrder, has: impl Fn(ColId) -> bool) -> bool {
         self.nearest_sort(order).is_some_and(|sort| has(sort.column))
     }
 
     /// The first rows of `built`, if it has the order of a vector index. `distance` is the first key of the sort.
-    pub(in crate::optimizer) fn first_nearest(&self, built: Built, order: &Order, distance: &Expr) -> Result<Built> {
+    pub(in crate::optimizer) fn first_nearest(
+        &self,
+        built: BuiltNode,
+        order: &ScanOrder,
+        distance: &Expr,
+    ) -> Result<BuiltNode> {
         let Some(sort) = self.nearest_sort(order).filter(|_| access::satisfied(&built.order, order)) else {
             return Ok(built);
         };
@@ -215,10 +220,10 @@ impl Planner {
             let expr = self.slots(distance.clone(), &built.layout)?;
             ties.push(SortKey { expr, descending: false, nulls_first: false });
         }
-        let Built { node, layout, order } = built;
+        let BuiltNode { node, layout, order } = built;
         let (types, rows) = (node.types.clone(), self.estimator.limit_rows(&sort.limit).min(node.rows));
         let kind = NodeKind::Limit { input: Box::new(node), limit: Some(sort.limit.clone()), offset: None, ties };
-        Ok(Built { node: Node { kind, types, rows }, layout, order })
+        Ok(BuiltNode { node: Node { kind, types, rows }, layout, order })
     }
 
     /// The key by which the searches of several partitions are merged, over the slots of `layout`.
@@ -227,11 +232,11 @@ impl Planner {
     }
 
     /// Sorts the rows of a partition that is not searched, so that they can be merged with those of the others.
-    pub(super) fn nearest_first(&self, built: Built, sort: &NearestSort, order: &Order) -> Result<Built> {
+    pub(super) fn nearest_first(&self, built: BuiltNode, sort: &NearestSort, order: &ScanOrder) -> Result<BuiltNode> {
         if access::satisfied(&built.order, order) {
             return Ok(built);
         }
-        let Built { node, layout, .. } = built;
+        let BuiltNode { node, layout, .. } = built;
         let mut keys = vec![self.distance_key(sort, &layout)?];
         // Without the further keys, any row at the distance of the last one may be among the first.
         let is_known = |key: &SortKey| {
@@ -245,11 +250,11 @@ impl Planner {
         }
         let (types, rows) = (node.types.clone(), node.rows);
         let kind = NodeKind::Sort { input: Box::new(node), keys, limit };
-        Ok(Built { node: Node { kind, types, rows }, layout, order: order.clone() })
+        Ok(BuiltNode { node: Node { kind, types, rows }, layout, order: order.clone() })
     }
 
     /// `None` if no vector index gives the wanted order, or an exact scan is cheaper.
-    pub(super) fn choose_nearest(&self, wish: &Wish<'_>) -> Option<Chosen> {
+    pub(super) fn choose_nearest(&self, wish: &ScanRequirements<'_>) -> Option<VectorPath> {
         let (sort, first) = (self.nearest_sort(wish.order)?, wish.first?);
         // The exact scan may test rows that the search has rejected.
         if wish.conjuncts.iter().any(Expr::is_volatile) {
@@ -258,8 +263,8 @@ impl Planner {
         let (index, dimensions, indexed) = index_for(wish, &sort.distance)?;
         self.estimator.chooses.set(true);
         // A search of few rows stays exact in a transaction that may write, whatever its read set costs.
-        let unordered = Order::new();
-        let whole = Wish { order: &unordered, first: None, skipped: 0.0, keeps_keys: false, ..*wish };
+        let unordered = ScanOrder::new();
+        let whole = ScanRequirements { order: &unordered, first: None, skipped: 0.0, keeps_keys: false, ..*wish };
         let path = access::choose(&whole);
         let searched = search::choose(&whole);
         let exact = searched.as_ref().map_or(&path, |searched| &searched.path);
@@ -271,11 +276,11 @@ impl Planner {
         let share_of = |passing: f64| (passing / (wish.profile.rows * indexed)).clamp(1e-9, 1.0);
         let price_of = |passing: f64| {
             let looked_at = first / share_of(passing);
-            let cells = CELLS * breadth(looked_at) * (CELL.0 + CELL.1 * dimensions as f64);
+            let cells = OPENED_CELLS * breadth(looked_at) * (CELL_COST.0 + CELL_COST.1 * dimensions as f64);
             cells + ROWS_READ * looked_at * wish.profile.prices().key
         };
         let price = if is_narrowed || self.options.sequential_scans { price_of(exact.passing) } else { 0.0 };
-        let measuring = exact.passing * DIMENSION * dimensions as f64 + cost::sort(exact.passing, Some(first));
+        let measuring = exact.passing * DIMENSION_COST * dimensions as f64 + cost::sort(exact.passing, Some(first));
         let exact_cost = exact.whole + measuring;
         let fetch = path.index != wish.table.primary.id;
         // Under row security every tenant is estimated as an average one, so the scan decides by a count. The entries of the
@@ -286,7 +291,7 @@ impl Planner {
             return None;
         }
         let share = share_of(exact.passing * exact_below.map_or(1.0, |entries| (entries / path.rows).max(1.0)));
-        let nearest = Nearest {
+        let nearest = NearestSearch {
             index,
             distance: sort.distance.clone(),
             wanted: sort.batch.clone(),
@@ -298,11 +303,11 @@ impl Planner {
             exact_below: exact_below.map(|entries| entries as usize),
         };
         let whole = price.min(exact_cost);
-        Some(Chosen { path: Path { used: Vec::new(), whole, fetch, reverse: false, ..path }, nearest })
+        Some(VectorPath { path: AccessPath { used: Vec::new(), whole, fetch, reverse: false, ..path }, nearest })
     }
 
     /// Whether the values of the parameters might make the key of the wanted distance that of a vector index.
-    pub(super) fn nearest_wants_values(&self, source: &TableSource, order: &Order) -> bool {
+    pub(super) fn nearest_wants_values(&self, source: &TableSource, order: &ScanOrder) -> bool {
         let is_open = |key: &Expr| {
             key.any(&mut |part| matches!(part, Expr::Parameter { .. })) && source.computed.place_of(key).is_none()
         };
@@ -314,40 +319,47 @@ impl Planner {
     pub(super) fn nearest_scan(
         &mut self,
         (source, conjuncts): (TableSource, Vec<Expr>),
-        Chosen { path, mut nearest }: Chosen,
+        VectorPath { path, mut nearest }: VectorPath,
         needed: &BTreeSet<ColId>,
-        order: &Order,
-    ) -> Result<Built> {
-        self.fire(Rule::VectorIndex);
-        let mut needed = Want::columns(needed.clone()).and_exprs([&nearest.distance.key]).columns;
+        order: &ScanOrder,
+    ) -> Result<BuiltNode> {
+        self.fire(OptimizerRule::VectorIndex);
+        let mut needed = Requirements::columns(needed.clone()).and_exprs([&nearest.distance.key]).columns;
         // The exact scan knows the rows that the search has returned by their primary keys.
         let key_places = source.table.key_places(&source.table.primary);
         needed.extend(key_places.iter().map(|place| source.columns[*place].id));
-        let mut built = self.scan(TableAccess { source, path, conjuncts }, &needed, None, &Want::default(), &[])?;
-        let Distance { function, key, query } = nearest.distance;
-        nearest.distance = Distance { function, key: self.slots(key, &built.layout)?, query: self.slots(query, &[])? };
+        let mut built =
+            self.scan(TableAccess { source, path, conjuncts }, &needed, None, &Requirements::default(), &[])?;
+        let VectorDistance { function, key, query } = nearest.distance;
+        nearest.distance =
+            VectorDistance { function, key: self.slots(key, &built.layout)?, query: self.slots(query, &[])? };
         if let NodeKind::Scan(scan) = &mut built.node.kind {
             scan.nearest = Some(Box::new(nearest));
         }
-        Ok(Built { order: order.clone(), ..built })
+        Ok(BuiltNode { order: order.clone(), ..built })
     }
 }
 
 /// The entries in the spans of `path` from which a search is cheaper than the exact scan; `None` if the spans cannot have so many,
 /// or are the whole index. `price_of` gives the price of a search by the rows that pass.
-fn break_even(wish: &Wish<'_>, path: &Path, exact_cost: f64, price_of: impl Fn(f64) -> f64) -> Option<f64> {
+fn break_even(
+    wish: &ScanRequirements<'_>,
+    path: &AccessPath,
+    exact_cost: f64,
+    price_of: impl Fn(f64) -> f64,
+) -> Option<f64> {
     let index = wish.table.index(path.index)?;
     if path.is_whole() || index.unique && path.spans.iter().all(|span| span.equal.len() == index.columns.len()) {
         return None;
     }
     let (each, passes) = ((exact_cost - wish.profile.prices().seek) / path.rows, path.passing / path.rows);
-    std::iter::successors(Some(1.0_f64), |entries| Some((entries * STEP).ceil()))
+    std::iter::successors(Some(1.0_f64), |entries| Some((entries * SIZE_RATIO).ceil()))
         .take_while(|entries| *entries < wish.profile.rows)
         .find(|entries| price_of(entries * passes) < entries * each)
 }
 
 /// The index for a distance that holds the fewest rows besides those of the scan, its dimensions, and its share of the table.
-fn index_for(wish: &Wish<'_>, distance: &Distance) -> Option<(IndexId, usize, f64)> {
+fn index_for(wish: &ScanRequirements<'_>, distance: &VectorDistance) -> Option<(IndexId, usize, f64)> {
     let (place, metric) = (key_column(wish, &distance.key)?, metric(distance.function)?);
     let facts = wish.computed.facts(wish.conjuncts);
     let fitting = wish.table.indexes.iter().filter(|index| index.ready && !index.is_stale()).filter_map(|index| {

@@ -5,16 +5,16 @@
 //!                                  └─ Filter '2027-01-01' > $1 ── Scan of events_2026
 //! ```
 //! A gate reads no row, so it is evaluated once for each run, whether its values are parameters or come from a join. Constants
-//! decide here, and leave no trace in the plan. If the conditions give the whole key, a [`Selector`] finds the partition, and the gates
+//! decide here, and leave no trace in the plan. If the conditions give the whole key, a [`PartitionSelector`] finds the partition, and the gates
 //! of the others are not evaluated.
 
 use super::TableSource;
-use super::access::{self, Order};
-use super::prune::Pruner;
+use super::access::{self, ScanOrder};
+use super::prune::PartitionPruner;
 use crate::catalog::{PartitionStrategy, Table};
-use crate::optimizer::build::{Built, Planner, Want, leaf};
+use crate::optimizer::build::{BuiltNode, Planner, Requirements, leaf};
 use crate::plan::logical::{Col, ColId, Rel, columns_of};
-use crate::plan::partition::{Selector, Split};
+use crate::plan::partition::{PartitionSelector, PartitionedTable};
 use crate::plan::safety::has_subquery;
 use crate::plan::{Expr, JoinKind, Node, NodeKind};
 use quorate_types::Value;
@@ -24,12 +24,17 @@ use std::sync::Arc;
 
 impl Planner {
     /// The rows of a partitioned table.
-    pub(super) fn partitions(&mut self, source: TableSource, conjuncts: Vec<Expr>, want: &Want) -> Result<Built> {
+    pub(super) fn partitions(
+        &mut self,
+        source: TableSource,
+        conjuncts: Vec<Expr>,
+        want: &Requirements,
+    ) -> Result<BuiltNode> {
         let known = self.splits.get(&source.table.id).cloned();
         let known = known.ok_or_else(|| Error::internal("the partitions of a table are not bound"))?;
         let (split, partitions) = &*known;
         let (later, own): (Vec<Expr>, Vec<Expr>) = self.lift_constants(conjuncts)?.into_iter().partition(has_subquery);
-        let mut below = Want::columns(want.columns.clone()).and_exprs(&later);
+        let mut below = Requirements::columns(want.columns.clone()).and_exprs(&later);
         if want.order.iter().all(|(id, _)| source.columns.iter().any(|col| col.id == *id)) {
             below.columns.extend(want.order.iter().map(|(id, _)| *id));
             (below.order, below.limit) = (want.order.clone(), want.limit.clone().filter(|_| later.is_empty()));
@@ -45,7 +50,7 @@ impl Planner {
         }
         let columns: Vec<Col> = source.columns.iter().filter(|col| below.columns.contains(&col.id)).cloned().collect();
         let prunes = self.options.optimizer && split.partitioning.follows_comparisons();
-        let pruner = Pruner::new(split, &source.columns, if prunes { &own[..] } else { &[] });
+        let pruner = PartitionPruner::new(split, &source.columns, if prunes { &own[..] } else { &[] });
         let (mut accesses, mut places) = (Vec::new(), vec![None; partitions.len()]);
         for ((partition, listed), place) in partitions.iter().zip(split.partitioning.partitions()).zip(&mut places) {
             let gate = pruner.gate(&listed.bound)?;
@@ -79,7 +84,7 @@ impl Planner {
         if let Some(key) = pruner.whole_key() {
             let key = key.into_iter().map(|value| self.slots(value, &[])).collect::<Result<_>>()?;
             let (table, partitioning) = (split.table.id, split.partitioning.clone());
-            selector = Some(Box::new(Selector { table, partitioning, key, inputs: places.into() }));
+            selector = Some(Box::new(PartitionSelector { table, partitioning, key, inputs: places.into() }));
         }
         let reads_one = inputs.len() < 2 || selector.is_some();
         let direction = if reads_one { Some(false) } else { direction(split, &source.columns, &below.order) };
@@ -104,13 +109,13 @@ impl Planner {
     /// A join that looks up the rows of a partitioned table for each left row, in the partitions that can hold them.
     pub(in crate::optimizer) fn look_up_partitions(
         &mut self,
-        left: Built,
+        left: BuiltNode,
         (source, conjuncts): (TableSource, Vec<Expr>),
         needed: &BTreeSet<ColId>,
         (kind, rows): (JoinKind, f64),
-    ) -> Result<Built> {
+    ) -> Result<BuiltNode> {
         self.outer.push(left.layout.clone());
-        let right = self.partitions(source, conjuncts, &Want::columns(needed.clone()));
+        let right = self.partitions(source, conjuncts, &Requirements::columns(needed.clone()));
         self.outer.pop();
         self.nested(left, right?, kind, Vec::new(), rows, true)
     }
@@ -144,7 +149,7 @@ impl Planner {
 }
 
 /// Whether the partitions give rows in this order when they are read from the last to the first; `None` if neither way does.
-fn direction(split: &Split, columns: &[Col], order: &Order) -> Option<bool> {
+fn direction(split: &PartitionedTable, columns: &[Col], order: &ScanOrder) -> Option<bool> {
     let ([Expr::Column { slot, .. }], &(first, descending)) = (split.keys.as_slice(), order.first()?) else {
         return None;
     };

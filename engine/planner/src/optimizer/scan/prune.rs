@@ -9,17 +9,17 @@
 //!
 //! Invariant: a gate is true for every partition that can hold a row which meets the conditions.
 
-use crate::catalog::{Datum, PartitionBound};
-use crate::plan::implication::{Constants, comparable, keeps_values};
+use crate::catalog::{BoundDatum, PartitionBound};
+use crate::plan::implication::{ConstantOrigin, comparable, keeps_values};
 use crate::plan::logical::{Col, ColId, columns_of, renumber};
-use crate::plan::partition::Split;
+use crate::plan::partition::PartitionedTable;
 use crate::plan::{CompareOp, Expr};
 use quorate_function::partition::REMAINDER;
 use quorate_types::error::Result;
 use quorate_types::{CastKind, Collation, Type, Value};
 use std::collections::BTreeSet;
 
-const CONSTANTS: Constants<'static> = Constants::Given(&[]);
+const CONSTANTS: ConstantOrigin<'static> = ConstantOrigin::Given(&[]);
 
 /// A condition of a query, as far as it is about the partition key.
 enum Test {
@@ -36,8 +36,8 @@ enum Test {
 }
 
 /// The conditions of a query on the key of one table.
-pub(super) struct Pruner<'s> {
-    split: &'s Split,
+pub(super) struct PartitionPruner<'s> {
+    split: &'s PartitionedTable,
     tests: Vec<Test>,
 }
 
@@ -108,9 +108,13 @@ fn keeps_order(from: &Type, to: &Type) -> bool {
         || from.is_integer() && matches!(to, Type::Numeric(None))
 }
 
-impl<'s> Pruner<'s> {
+impl<'s> PartitionPruner<'s> {
     /// `columns` are those of the partitioned table.
-    pub(in crate::optimizer) fn new(split: &'s Split, columns: &[Col], conjuncts: &[Expr]) -> Pruner<'s> {
+    pub(in crate::optimizer) fn new(
+        split: &'s PartitionedTable,
+        columns: &[Col],
+        conjuncts: &[Expr],
+    ) -> PartitionPruner<'s> {
         let key = |key: &Expr| {
             let mut key = key.clone();
             renumber(&mut key, &|place| columns[place].id);
@@ -118,7 +122,7 @@ impl<'s> Pruner<'s> {
         };
         let (keys, own) = (split.keys.iter().map(key).collect(), columns.iter().map(|col| col.id).collect());
         let reader = Reader { keys, collation: split.partitioning.keys[0].collation(), own };
-        Pruner { split, tests: conjuncts.iter().filter_map(|conjunct| reader.test(conjunct)).collect() }
+        PartitionPruner { split, tests: conjuncts.iter().filter_map(|conjunct| reader.test(conjunct)).collect() }
     }
 
     /// The gate of the partition with this bound; a literal if constants decide.
@@ -162,7 +166,7 @@ impl<'s> Pruner<'s> {
                 joined(tests.iter().map(|it| self.of_test(it, bound)).collect::<Result<_>>()?, true)
             }
             (Test::IsNull, PartitionBound::List(values)) => {
-                Expr::bool(values.contains(&Datum::new(&Value::Null, &self.split.partitioning, 0)))
+                Expr::bool(values.contains(&BoundDatum::new(&Value::Null, &self.split.partitioning, 0)))
             }
             (Test::IsNull, PartitionBound::Range(..)) => Expr::bool(false),
             (Test::Compare { op, value, is_array, .. }, PartitionBound::List(values)) => {
@@ -198,7 +202,7 @@ impl<'s> Pruner<'s> {
     }
 
     /// Compares a bound's value, substituted for the key's first column. MINVALUE and MAXVALUE exclude nothing.
-    fn compared(&self, datum: &Datum, op: CompareOp, value: &Expr, is_array: bool) -> Result<Expr> {
+    fn compared(&self, datum: &BoundDatum, op: CompareOp, value: &Expr, is_array: bool) -> Result<Expr> {
         let key = &self.split.partitioning.keys[0];
         let own = match (datum.value(&key.ty)?, key.collation()) {
             (None, _) => return Ok(Expr::bool(true)),

@@ -3,15 +3,15 @@
 //! The rows come in the order of the primary key and within its spans, so a search is a path of the primary index that skips
 //! rows. The conditions stay in the filter.
 
-use super::access::{self, Path, Wish, is_known, key_column};
+use super::access::{self, AccessPath, ScanRequirements, is_known, key_column};
 use super::{TableAccess, TableSource};
-use crate::catalog::{Clash, Grouping, Index, IndexId};
-use crate::optimizer::build::{Built, Planner, Want};
+use crate::catalog::{ExclusionOperator, GroupingKeys, Index, IndexId};
+use crate::optimizer::build::{BuiltNode, Planner, Requirements};
 use crate::plan::cost;
 use crate::plan::logical::ColId;
-use crate::plan::search::{KeySearch, Search};
+use crate::plan::search::{IndexSearch, KeySearch};
 use crate::plan::{CompareOp, Expr, NodeKind, Operator};
-use quorate_function::inverted::{Class, Test};
+use quorate_function::inverted::{IndexTest, TermClass};
 use quorate_function::syntax;
 use quorate_types::Type;
 use quorate_types::error::Result;
@@ -19,26 +19,26 @@ use quorate_types::named::base::inet::{CIDR, INET};
 use std::collections::BTreeSet;
 
 /// The share of rows that a search for terms is taken to find.
-const FOUND: f64 = 0.001;
+const DEFAULT_SELECTIVITY: f64 = 0.001;
 
 /// A key of an inverted index that holds all rows of the scan.
 #[derive(Clone, Copy)]
 struct Key {
     index: IndexId,
     key: usize,
-    class: Class,
+    class: TermClass,
     /// The position of its column or expression.
     place: usize,
 }
 
 /// A search that is the cheapest way to read a table.
-pub(in crate::optimizer) struct Searched {
-    pub path: Path,
+pub(in crate::optimizer) struct InvertedPath {
+    pub path: AccessPath,
     /// The search for each conjunct that has one, with the index of the conjunct. It is empty if another serves that too.
-    parts: Vec<(usize, Search)>,
+    parts: Vec<(usize, IndexSearch)>,
 }
 
-impl Searched {
+impl InvertedPath {
     /// Whether it serves a conjunct at or after the index `first`.
     pub(in crate::optimizer) fn serves_from(&self, first: usize) -> bool {
         self.parts.iter().any(|(at, _)| *at >= first)
@@ -46,28 +46,28 @@ impl Searched {
 }
 
 /// `None` if no inverted index serves a condition, or an ordered one does better.
-pub(in crate::optimizer) fn choose(wish: &Wish<'_>) -> Option<Searched> {
+pub(in crate::optimizer) fn choose(wish: &ScanRequirements<'_>) -> Option<InvertedPath> {
     let keys = keys(wish);
     if keys.is_empty() {
         return None;
     }
     let parts = wish.conjuncts.iter().enumerate().filter_map(|(at, it)| Some((at, search_for(wish, &keys, it)?)));
-    let mut parts: Vec<(usize, Search)> = parts.collect();
+    let mut parts: Vec<(usize, IndexSearch)> = parts.collect();
     let grouped = wish.table.indexes.iter().find_map(|index| within_group(wish, &keys, index));
     let of_group = grouped.as_ref().map(|(equal, _)| equal.iter().map(|at| &wish.conjuncts[*at]));
     let of_group = of_group.map_or(1.0, |conditions| wish.estimator.share(conditions, wish.local));
     if let Some((equal, searches)) = grouped {
         parts.retain(|(at, _)| !equal.contains(at) && searches.iter().all(|(own, _)| own != at));
-        parts.extend(searches.into_iter().chain(equal.into_iter().map(|at| (at, Search::All(Vec::new())))));
+        parts.extend(searches.into_iter().chain(equal.into_iter().map(|at| (at, IndexSearch::All(Vec::new())))));
     }
     let tests: Vec<&KeySearch> = parts.iter().flat_map(|(_, search)| search.keys()).collect();
     if tests.is_empty() {
         return None;
     }
-    let share = if tests.iter().all(|test| test.class == Class::Plain) {
+    let share = if tests.iter().all(|test| test.class == TermClass::Plain) {
         wish.estimator.share(parts.iter().map(|(at, _)| &wish.conjuncts[*at]), wish.local)
     } else {
-        FOUND * of_group
+        DEFAULT_SELECTIVITY * of_group
     };
     let mut path = access::primary_path(wish);
     if path.spans.iter().all(|span| span.equal.len() == wish.table.primary.columns.len()) {
@@ -80,13 +80,13 @@ pub(in crate::optimizer) fn choose(wish: &Wish<'_>) -> Option<Searched> {
     let mut estimate = |share: f64| {
         path.rows = (all * share).max(1.0);
         path.passing = path.rows * left;
-        let each = prices.entry + prices.key + wish.conjuncts.len() as f64 * cost::CONDITION;
+        let each = prices.entry + prices.key + wish.conjuncts.len() as f64 * cost::CONDITION_COST;
         path.whole = tests.len() as f64 * prices.seek + path.rows * each;
         path.cost = match (access::satisfied(&path.order, wish.order), wish.first) {
             (true, first) => path.whole * first.map_or(1.0, |first| (first / path.passing).min(1.0)),
             (false, first) => path.whole + cost::sort(path.passing, first),
         };
-        let other = access::cheapest(&Wish { passing: Some(path.passing), ..*wish });
+        let other = access::cheapest(&ScanRequirements { passing: Some(path.passing), ..*wish });
         let is_same_walk = other.index == path.index && !other.is_keyset;
         let stops_early = !is_same_walk && wish.first.is_some() && access::satisfied(&other.order, wish.order);
         (is_same_walk || !other.is_point && path.cost < other.cost, stops_early)
@@ -99,10 +99,10 @@ pub(in crate::optimizer) fn choose(wish: &Wish<'_>) -> Option<Searched> {
         }
         (wins, _) => wins,
     };
-    wins.then_some(Searched { path, parts })
+    wins.then_some(InvertedPath { path, parts })
 }
 
-fn keys(wish: &Wish<'_>) -> Vec<Key> {
+fn keys(wish: &ScanRequirements<'_>) -> Vec<Key> {
     let mut keys = Vec::new();
     for index in wish.table.indexes.iter().filter(|it| it.method.is_inverted() && it.ready && !it.is_stale()) {
         let Some(usable) = wish.computed.usable(wish.table, index, &wish.computed.facts(wish.conjuncts)) else {
@@ -116,34 +116,35 @@ fn keys(wish: &Wish<'_>) -> Vec<Key> {
 }
 
 /// The conjuncts that name one group of an index, and the searches within that group.
-type Grouped = (Vec<usize>, Vec<(usize, Search)>);
+type Grouped = (Vec<usize>, Vec<(usize, IndexSearch)>);
 
-fn within_group(wish: &Wish<'_>, keys: &[Key], index: &Index) -> Option<Grouped> {
-    let Grouping { equal, ordering } = index.grouping().filter(|grouping| !grouping.equal.is_empty())?;
-    let ordering = ordering.filter(|at| index.exclusion.get(*at) != Some(&Clash::Unequal))?;
+fn within_group(wish: &ScanRequirements<'_>, keys: &[Key], index: &Index) -> Option<Grouped> {
+    let GroupingKeys { equal, ordering } = index.grouping().filter(|grouping| !grouping.equal.is_empty())?;
+    let ordering = ordering.filter(|at| index.exclusion.get(*at) != Some(&ExclusionOperator::Unequal))?;
     let keys = Vec::from_iter(keys.iter().copied().filter(|key| key.index == index.id));
     let of_key = |(at, conjunct)| match search_for(wish, &keys, conjunct)? {
-        Search::Key(search) => Some((at, search)),
+        IndexSearch::Key(search) => Some((at, search)),
         _ => None,
     };
     let tests: Vec<(usize, KeySearch)> = wish.conjuncts.iter().enumerate().filter_map(of_key).collect();
     let equated = |key: &usize| {
         // Trigrams also serve a comparison as another type, whose operand is not the value that names the group.
         let names_group =
-            |it: &KeySearch| it.test == Test::Equals && it.operands.len() == 1 && it.class != Class::Trigram;
+            |it: &KeySearch| it.test == IndexTest::Equals && it.operands.len() == 1 && it.class != TermClass::Trigram;
         let (at, search) = tests.iter().find(|(_, it)| it.key == *key && names_group(it))?;
         Some((*at, search.operands[0].clone()))
     };
     let (conjuncts, group): (Vec<usize>, Vec<Expr>) =
         equal.iter().map(equated).collect::<Option<Vec<_>>>()?.into_iter().unzip();
     let within = tests.into_iter().filter(|(_, search)| search.key == ordering);
-    let searches = Vec::from_iter(within.map(|(at, it)| (at, Search::Key(KeySearch { group: group.clone(), ..it }))));
+    let searches =
+        Vec::from_iter(within.map(|(at, it)| (at, IndexSearch::Key(KeySearch { group: group.clone(), ..it }))));
     (!searches.is_empty()).then_some((conjuncts, searches))
 }
 
 /// The tests that a call of an operator's function makes of its first and of its second argument.
-fn tests_of(function: &str) -> (Option<Test>, Option<Test>) {
-    use Test as T;
+fn tests_of(function: &str) -> (Option<IndexTest>, Option<IndexTest>) {
+    use IndexTest as T;
     let both = |first, second| (Some(first), Some(second));
     match function {
         "range_overlaps" | "range_adjacent" | "network_overlap" => both(T::Overlaps, T::Overlaps),
@@ -172,8 +173,8 @@ fn tests_of(function: &str) -> (Option<Test>, Option<Test>) {
 }
 
 /// A search that finds all rows for which a condition holds.
-fn search_for(wish: &Wish<'_>, keys: &[Key], condition: &Expr) -> Option<Search> {
-    let test = |value: &Expr, test: Test, operands: &[&Expr]| {
+fn search_for(wish: &ScanRequirements<'_>, keys: &[Key], condition: &Expr) -> Option<IndexSearch> {
+    let test = |value: &Expr, test: IndexTest, operands: &[&Expr]| {
         let value = match value {
             // Both types store the same bytes.
             Expr::Cast { input, to, .. } if *input.ty().base() == CIDR.ty() && *to == INET.ty() => input,
@@ -185,13 +186,13 @@ fn search_for(wish: &Wish<'_>, keys: &[Key], condition: &Expr) -> Option<Search>
             _ => None,
         });
         let is_served = |key: &&Key| {
-            let is_whole_value = key.class != Class::Trigram || matches!(value.ty(), Type::Text | Type::Varchar(_));
-            let is_same_type = key.class == Class::Trigram || key_column(wish, value).is_some();
+            let is_whole_value = key.class != TermClass::Trigram || matches!(value.ty(), Type::Text | Type::Varchar(_));
+            let is_same_type = key.class == TermClass::Trigram || key_column(wish, value).is_some();
             Some(key.place) == place && key.class.serves(test) && is_whole_value && is_same_type
         };
         let key = keys.iter().find(is_served).filter(|_| operands.iter().all(|operand| is_known(wish, operand)))?;
         let operands = operands.iter().copied().cloned().collect();
-        Some(Search::Key(KeySearch {
+        Some(IndexSearch::Key(KeySearch {
             index: key.index,
             key: key.key,
             class: key.class,
@@ -201,47 +202,46 @@ fn search_for(wish: &Wish<'_>, keys: &[Key], condition: &Expr) -> Option<Search>
             is_whole_filter: false,
         }))
     };
-    let either = |left: &Expr, right: &Expr, forward: Test, backward: Test| {
+    let either = |left: &Expr, right: &Expr, forward: IndexTest, backward: IndexTest| {
         test(left, forward, &[right]).or_else(|| test(right, backward, &[left]))
     };
     match condition {
         Expr::And(parts) => {
-            let parts: Vec<Search> = parts.iter().filter_map(|part| search_for(wish, keys, part)).collect();
-            (!parts.is_empty()).then_some(Search::All(parts))
+            let parts: Vec<IndexSearch> = parts.iter().filter_map(|part| search_for(wish, keys, part)).collect();
+            (!parts.is_empty()).then_some(IndexSearch::All(parts))
         }
         Expr::Or(parts) => {
-            parts.iter().map(|part| search_for(wish, keys, part)).collect::<Option<_>>().map(Search::Any)
+            parts.iter().map(|part| search_for(wish, keys, part)).collect::<Option<_>>().map(IndexSearch::Any)
         }
         Expr::Binary { op, left, right, .. } => match op {
-            Operator::Contains => either(left, right, Test::Contains, Test::ContainedBy),
-            Operator::ContainedBy => either(left, right, Test::ContainedBy, Test::Contains),
-            Operator::Overlaps => either(left, right, Test::Overlaps, Test::Overlaps),
-            Operator::JsonExists => test(left, Test::HasAnyKey, &[right]),
+            Operator::Contains => either(left, right, IndexTest::Contains, IndexTest::ContainedBy),
+            Operator::ContainedBy => either(left, right, IndexTest::ContainedBy, IndexTest::Contains),
+            Operator::Overlaps => either(left, right, IndexTest::Overlaps, IndexTest::Overlaps),
+            Operator::JsonExists => test(left, IndexTest::HasAnyKey, &[right]),
             _ => None,
         },
         Expr::Compare { op, left, right } => match op {
-            CompareOp::Eq => either(left, right, Test::Equals, Test::Equals),
-            CompareOp::Gt | CompareOp::Ge => either(left, right, Test::AtLeast, Test::AtMost),
-            CompareOp::Lt | CompareOp::Le => either(left, right, Test::AtMost, Test::AtLeast),
+            CompareOp::Eq => either(left, right, IndexTest::Equals, IndexTest::Equals),
+            CompareOp::Gt | CompareOp::Ge => either(left, right, IndexTest::AtLeast, IndexTest::AtMost),
+            CompareOp::Lt | CompareOp::Le => either(left, right, IndexTest::AtMost, IndexTest::AtLeast),
             CompareOp::Ne => None,
         },
-        Expr::InList { input, list, negated: false } => test(input, Test::Equals, &Vec::from_iter(list)),
-        Expr::Like { input, pattern, escape: None, negated: false, .. } => test(input, Test::Like, &[pattern]),
-        Expr::Regex { input, pattern, negated: false, .. } => test(input, Test::Regex, &[pattern]),
+        Expr::InList { input, list, negated: false } => test(input, IndexTest::Equals, &Vec::from_iter(list)),
+        Expr::Like { input, pattern, escape: None, negated: false, .. } => test(input, IndexTest::Like, &[pattern]),
+        Expr::Regex { input, pattern, negated: false, .. } => test(input, IndexTest::Regex, &[pattern]),
         Expr::Call { function, args, .. } => match (function.name(), args.as_slice()) {
             ("ts_match_vq", [vector, query]) | ("ts_match_qv", [query, vector]) => {
-                test(vector, Test::Matches, &[query])
+                test(vector, IndexTest::Matches, &[query])
             }
-            ("jsonb_exists" | "jsonb_exists_any", [json, wanted]) => test(json, Test::HasAnyKey, &[wanted]),
-            ("jsonb_exists_all", [json, wanted]) => test(json, Test::HasAllKeys, &[wanted]),
-            ("pg_trgm.similarity_op", [one, other, least]) => {
-                test(one, Test::Similar, &[other, least]).or_else(|| test(other, Test::Similar, &[one, least]))
-            }
+            ("jsonb_exists" | "jsonb_exists_any", [json, wanted]) => test(json, IndexTest::HasAnyKey, &[wanted]),
+            ("jsonb_exists_all", [json, wanted]) => test(json, IndexTest::HasAllKeys, &[wanted]),
+            ("pg_trgm.similarity_op", [one, other, least]) => test(one, IndexTest::Similar, &[other, least])
+                .or_else(|| test(other, IndexTest::Similar, &[one, least])),
             ("pg_trgm.word_similarity_op" | "pg_trgm.strict_word_similarity_op", [word, text, least])
             | (
                 "pg_trgm.word_similarity_commutator_op" | "pg_trgm.strict_word_similarity_commutator_op",
                 [text, word, least],
-            ) => test(text, Test::Similar, &[word, least]),
+            ) => test(text, IndexTest::Similar, &[word, least]),
             (name, [left, right]) => {
                 let (first, second) = tests_of(name);
                 first.and_then(|it| test(left, it, &[right])).or_else(|| test(right, second?, &[left]))
@@ -257,25 +257,29 @@ impl Planner {
     pub(super) fn searching_scan(
         &mut self,
         (source, mut conjuncts): (TableSource, Vec<Expr>),
-        searched: Searched,
+        searched: InvertedPath,
         needed: &BTreeSet<ColId>,
         limit: Option<Expr>,
-        want: &Want,
-    ) -> Result<Built> {
+        want: &Requirements,
+    ) -> Result<BuiltNode> {
         self.estimator.scans.set(true);
-        let is_test = |at: usize| searched.parts.iter().any(|(own, part)| *own == at && matches!(part, Search::Key(_)));
+        let is_test =
+            |at: usize| searched.parts.iter().any(|(own, part)| *own == at && matches!(part, IndexSearch::Key(_)));
         let is_whole_filter = (0..conjuncts.len()).all(|at| is_test(at) || searched.path.used.contains(&at));
         let mut parts = Vec::with_capacity(searched.parts.len());
         for (at, mut part) in searched.parts.into_iter().filter(|(_, part)| !part.keys().is_empty()) {
             // Making the vector of a row again would be most of the work. A row that is locked may be newer than its entries.
-            if let (Search::Key(KeySearch { test: Test::Matches, operands, .. }), Expr::Call { args, .. }, None) =
-                (&part, &conjuncts[at], source.lock)
+            if let (
+                IndexSearch::Key(KeySearch { test: IndexTest::Matches, operands, .. }),
+                Expr::Call { args, .. },
+                None,
+            ) = (&part, &conjuncts[at], source.lock)
                 && args.iter().all(|arg| !matches!(arg, Expr::Column { .. }) || operands.contains(arg))
             {
                 let is_exact = Expr::Call { function: &syntax::INDEX_IS_EXACT, args: operands.clone(), ty: Type::Bool };
                 conjuncts[at] = Expr::Or(vec![is_exact, conjuncts[at].clone()]);
             }
-            if let Search::Key(key) = &mut part {
+            if let IndexSearch::Key(key) = &mut part {
                 key.is_whole_filter = is_whole_filter;
             }
             for operand in part.operands_mut() {
@@ -285,7 +289,7 @@ impl Planner {
         }
         let mut built = self.scan(TableAccess { source, path: searched.path, conjuncts }, needed, limit, want, &[])?;
         if let NodeKind::Scan(scan) = &mut built.node.kind {
-            scan.search = if parts.len() == 1 { parts.pop() } else { Some(Search::All(parts)) };
+            scan.search = if parts.len() == 1 { parts.pop() } else { Some(IndexSearch::All(parts)) };
         }
         Ok(built)
     }

@@ -7,25 +7,31 @@
 //! ```
 //! The operators above stay, so a scan that gives more rows is right as well.
 
-use super::access::Order;
-use crate::optimizer::build::{Built, Planner, Want};
+use super::access::ScanOrder;
+use crate::optimizer::build::{BuiltNode, Planner, Requirements};
 use crate::optimizer::derive::fixed;
 use crate::optimizer::rewrite::conjuncts_of;
-use crate::plan::choices::Rule;
+use crate::plan::choices::OptimizerRule;
 use crate::plan::logical::{ColId, Rel, columns_of};
-use crate::plan::node::Skip;
+use crate::plan::node::SkipSpec;
 use crate::plan::{Expr, Node, NodeKind};
 use quorate_types::{Type, Value};
 use std::collections::BTreeSet;
 
 /// Entries that are read in the time of a jump.
-const JUMP: f64 = 50.0;
+const SEEK_COST_IN_ENTRIES: f64 = 50.0;
 
 impl Planner {
     /// The requirements for an index that begins with the columns `keys` of a table, if skipping over its groups of
     /// `each` rows would pay. The order is that of the index.
-    pub(in crate::optimizer) fn skipping(&self, input: &Rel, above: &[Expr], keys: &[Expr], each: f64) -> Option<Want> {
-        if !self.allows(Rule::SkipScan) || keys.is_empty() {
+    pub(in crate::optimizer) fn skipping(
+        &self,
+        input: &Rel,
+        above: &[Expr],
+        keys: &[Expr],
+        each: f64,
+    ) -> Option<Requirements> {
+        if !self.allows(OptimizerRule::SkipScan) || keys.is_empty() {
             return None;
         }
         let (mut rel, mut conditions) = (input, above.to_vec());
@@ -42,27 +48,31 @@ impl Planner {
         table.all_indexes().filter(|index| index.ready && index.key_version == 0 && !index.is_computed()).find_map(
             |index| {
                 let places = index.columns.iter().zip(table.key_places(index));
-                let all: Order = places.map(|(key, place)| (columns[place].id, key.descending)).collect();
+                let all: ScanOrder = places.map(|(key, place)| (columns[place].id, key.descending)).collect();
                 let before = all.iter().take_while(|(id, _)| equal.contains(id) && !keys.contains(id)).count();
                 let order = all.get(before..before + keys.len())?;
                 let is_unique = index.unique && before + keys.len() == all.len();
                 let groups = profile.prefix_values(index, before + keys.len());
-                let pays = groups.is_none_or(|groups| groups * (JUMP + each) < profile.rows);
+                let pays = groups.is_none_or(|groups| groups * (SEEK_COST_IN_ENTRIES + each) < profile.rows);
                 let expected = Some(groups.unwrap_or(profile.rows.sqrt()) * (each + 2.0));
                 let begins_so = order.iter().all(|(id, _)| keys.contains(id));
-                (begins_so && pays && !is_unique).then(|| Want { order: order.to_vec(), expected, ..Want::default() })
+                (begins_so && pays && !is_unique).then(|| Requirements {
+                    order: order.to_vec(),
+                    expected,
+                    ..Requirements::default()
+                })
             },
         )
     }
 
     /// Lets the scan of `built` stop after `rows` rows with the same `keys`; one if none are given.
-    pub(in crate::optimizer) fn skip(&mut self, built: &mut Built, keys: &[Expr], rows: Option<Expr>) -> bool {
+    pub(in crate::optimizer) fn skip(&mut self, built: &mut BuiltNode, keys: &[Expr], rows: Option<Expr>) -> bool {
         let slot = |id: ColId| built.layout.iter().position(|known| *known == id);
         let slots = ids(keys).and_then(|ids| ids.into_iter().map(slot).collect());
         let rows = rows.unwrap_or_else(|| Expr::literal(Value::Int8(1), Type::Int8));
         let skips = slots.and_then(|slots| set_skip(&mut built.node, slots, rows)).is_some();
         if skips {
-            self.fire(Rule::SkipScan);
+            self.fire(OptimizerRule::SkipScan);
         }
         skips
     }
@@ -90,7 +100,7 @@ fn set_skip(node: &mut Node, slots: Vec<usize>, rows: Expr) -> Option<()> {
             let places = scan.table.key_places(index);
             let ends = slots.iter().map(|slot| places.iter().position(|place| *place == scan.columns[*slot]));
             let columns = ends.collect::<Option<Vec<usize>>>()?.into_iter().max()? + 1;
-            scan.skip = Some(Skip { columns, rows });
+            scan.skip = Some(SkipSpec { columns, rows });
             Some(())
         }
         _ => None,

@@ -6,11 +6,11 @@
 //!                                         ->  Index Scan (phone = $2), Filter: (email = $1) IS NOT TRUE
 //! ```
 
-use super::access::{self, Order, Path};
+use super::access::{self, AccessPath, ScanOrder};
 use super::{TableAccess, TableSource};
-use crate::optimizer::build::{Built, Planner, Want, leaf};
+use crate::optimizer::build::{BuiltNode, Planner, Requirements, leaf};
 use crate::optimizer::rewrite::conjuncts_of;
-use crate::plan::choices::Rule;
+use crate::plan::choices::OptimizerRule;
 use crate::plan::cost;
 use crate::plan::logical::{Col, ColId};
 use crate::plan::{Expr, NodeKind};
@@ -19,9 +19,9 @@ use quorate_types::meter;
 use std::collections::BTreeSet;
 
 /// Each scan tests all alternatives before its own.
-const MOST_SCANS: usize = 16;
+const MAX_SCANS: usize = 16;
 /// Each OR that is tried is planned with all other conditions.
-const MOST_TRIED: usize = 8;
+const MAX_TRIED: usize = 8;
 
 impl Planner {
     /// The union for one of the conjuncts, if it is cheaper than the `best` single path.
@@ -29,13 +29,13 @@ impl Planner {
         &mut self,
         source: &TableSource,
         conjuncts: &[Expr],
-        best: &Path,
-        want: &Want,
-    ) -> Result<Option<Built>> {
-        if best.is_point || !self.allows(Rule::IndexUnion) || conjuncts.iter().any(Expr::is_volatile) {
+        best: &AccessPath,
+        want: &Requirements,
+    ) -> Result<Option<BuiltNode>> {
+        if best.is_point || !self.allows(OptimizerRule::IndexUnion) || conjuncts.iter().any(Expr::is_volatile) {
             return Ok(None);
         }
-        let cost = |scans: &[(Path, Vec<Expr>)]| {
+        let cost = |scans: &[(AccessPath, Vec<Expr>)]| {
             let (cost, rows) =
                 scans.iter().fold((0.0_f64, 0.0_f64), |sum, (path, _)| (sum.0 + path.whole, sum.1 + path.passing));
             match (want.order.is_empty(), self.rows_read(want)) {
@@ -45,16 +45,16 @@ impl Planner {
         };
         let open = (0..conjuncts.len()).filter(|at| matches!(conjuncts[*at], Expr::Or(_)) && !best.used.contains(at));
         let unions = open
-            .take(MOST_TRIED)
+            .take(MAX_TRIED)
             .filter_map(|at| meter::scratch(|| self.scans_of(source, conjuncts, at, &want.columns)));
         let cheapest = unions.map(|scans| (cost(&scans), scans)).min_by(|one, other| one.0.total_cmp(&other.0));
         let Some((_, scans)) = cheapest.filter(|(cost, _)| *cost < best.cost) else { return Ok(None) };
-        self.fire(Rule::IndexUnion);
+        self.fire(OptimizerRule::IndexUnion);
         let columns: Vec<Col> = source.columns.iter().filter(|col| want.columns.contains(&col.id)).cloned().collect();
         let mut inputs = Vec::with_capacity(scans.len());
         for (path, conjuncts) in scans {
             let access = TableAccess { source: source.clone(), path, conjuncts };
-            let built = self.scan(access, &want.columns, None, &Want::default(), &[])?;
+            let built = self.scan(access, &want.columns, None, &Requirements::default(), &[])?;
             inputs.push(self.project_to(built, &columns)?.node);
         }
         let rows = inputs.iter().map(|input| input.rows).sum();
@@ -68,12 +68,12 @@ impl Planner {
         conjuncts: &[Expr],
         at: usize,
         needed: &BTreeSet<ColId>,
-    ) -> Option<Vec<(Path, Vec<Expr>)>> {
+    ) -> Option<Vec<(AccessPath, Vec<Expr>)>> {
         let Expr::Or(alternatives) = &conjuncts[at] else { return None };
-        if alternatives.len() > MOST_SCANS {
+        if alternatives.len() > MAX_SCANS {
             return None;
         }
-        let (local, order) = (source.ids(), Order::new());
+        let (local, order) = (source.ids(), ScanOrder::new());
         let mut shared = [&conjuncts[..at], &conjuncts[at + 1..]].concat();
         let mut scans = Vec::with_capacity(alternatives.len());
         for alternative in alternatives {

@@ -1,8 +1,8 @@
 //! Scans of system tables: which columns, and the keys by which the executor finds the few rows that are asked for.
 
-use super::access::Order;
+use super::access::ScanOrder;
 use crate::catalog::VirtualTable;
-use crate::optimizer::build::{Built, Planner, Want};
+use crate::optimizer::build::{BuiltNode, Planner, Requirements};
 use crate::plan::cost;
 use crate::plan::logical::{Col, ColId, columns_of};
 use crate::plan::safety::has_subquery;
@@ -18,10 +18,10 @@ impl Planner {
         table: Arc<VirtualTable>,
         columns: &[Col],
         conjuncts: Vec<Expr>,
-        want: &Want,
-    ) -> Result<Built> {
+        want: &Requirements,
+    ) -> Result<BuiltNode> {
         let conjuncts = self.lift_constants(conjuncts)?;
-        let needed = Want::columns(want.columns.clone()).and_exprs(&conjuncts);
+        let needed = Requirements::columns(want.columns.clone()).and_exprs(&conjuncts);
         let places: Vec<usize> =
             (0..columns.len()).filter(|place| needed.columns.contains(&columns[*place].id)).collect();
         let layout = places.iter().map(|place| columns[*place].id).collect();
@@ -34,7 +34,7 @@ impl Planner {
         }
         let rows = if keys.is_empty() { cost::VIRTUAL_ROWS } else { cost::VIRTUAL_ROWS_OF_KEY };
         let kind = NodeKind::VirtualScan { table, columns: places, keys };
-        self.filter(Built { node: Node { kind, types, rows }, layout, order: Order::new() }, conjuncts)
+        self.filter(BuiltNode { node: Node { kind, types, rows }, layout, order: ScanOrder::new() }, conjuncts)
     }
 }
 

@@ -8,10 +8,10 @@
 //! stays where the subquery was, behind its guards. Unlike the general method (`memoize`), it reads no outer rows
 //! ahead.
 
-use crate::optimizer::build::{Built, Planner, Want, no_row};
+use crate::optimizer::build::{BuiltNode, Planner, Requirements, no_row};
 use crate::optimizer::join::equal_sides;
 use crate::optimizer::rewrite::conjuncts_of;
-use crate::plan::choices::Rule;
+use crate::plan::choices::OptimizerRule;
 use crate::plan::cost;
 use crate::plan::logical::{Col, ColId, Query, Rel, columns_of};
 use crate::plan::safety::has_subquery;
@@ -22,7 +22,7 @@ use std::collections::BTreeSet;
 
 /// A subquery rewritten as groups by the keys that it compares with the outer row.
 pub(super) struct OnePass {
-    rule: Rule,
+    rule: OptimizerRule,
     groups: Rel,
     on: Vec<Expr>,
     /// The value of the subquery over the joined row.
@@ -31,12 +31,12 @@ pub(super) struct OnePass {
 
 impl Planner {
     /// The subquery as one pass, if it has that form and statistics can estimate its cost.
-    pub(super) fn one_pass(&mut self, kind: &ApplyKind, query: &Query, built: &Built) -> Option<OnePass> {
+    pub(super) fn one_pass(&mut self, kind: &ApplyKind, query: &Query, built: &BuiltNode) -> Option<OnePass> {
         let (rule, input, aggregates, value) = match kind {
-            ApplyKind::Exists => (Rule::MarkJoin, &query.rel, &[][..], None),
+            ApplyKind::Exists => (OptimizerRule::MarkJoin, &query.rel, &[][..], None),
             ApplyKind::Scalar => {
                 let (input, aggregates, value) = over_aggregates(query)?;
-                (Rule::GroupJoin, input, aggregates, Some(value))
+                (OptimizerRule::GroupJoin, input, aggregates, Some(value))
             }
             _ => return None,
         };
@@ -76,13 +76,14 @@ impl Planner {
     }
 
     /// Joins the pass to `built` and gives the subquery's value, unless running `per_row` for each row is cheaper.
-    pub(super) fn join_pass(&mut self, pass: OnePass, per_row: &Node, built: &mut Built) -> Result<Option<Expr>> {
+    pub(super) fn join_pass(&mut self, pass: OnePass, per_row: &Node, built: &mut BuiltNode) -> Result<Option<Expr>> {
         let OnePass { rule, groups, on, value } = pass;
-        let want = Want::default().and_exprs(on.iter().chain([&value]));
+        let want = Requirements::default().and_exprs(on.iter().chain([&value]));
         let (groups, rules) = self.on_trial(|planner| planner.build(groups, Vec::new(), &want))?;
         let runs = self.rows_filtered.map_or(built.node.rows, |rows| rows.min(built.node.rows)).max(1.0);
-        let once = cost::of(&groups.node, 1.0).all + groups.node.rows * cost::BUILD + runs * cost::PROBE;
-        if once >= runs * (cost::RERUN + cost::of(per_row, runs).all) {
+        let once =
+            cost::of(&groups.node, 1.0).all + groups.node.rows * cost::HASH_BUILD_COST + runs * cost::HASH_PROBE_COST;
+        if once >= runs * (cost::RERUN_COST + cost::of(per_row, runs).all) {
             return Ok(None);
         }
         self.fired = self.fired.union(rules).with(rule);

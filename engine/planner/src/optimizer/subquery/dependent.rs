@@ -19,13 +19,13 @@ use crate::optimizer::build::Planner;
 use crate::plan::logical::{Col, ColId, Query, Rel, columns_of, renumber};
 use crate::plan::safety::has_subquery;
 use crate::plan::walk::parts_mut;
-use crate::plan::window::{Frame, WindowCall, WindowFunction};
+use crate::plan::window::{FrameSpec, WindowCall, WindowFunction};
 use crate::plan::{AggregateFunction, CompareOp, Expr, JoinKind, Operator, SortKey, Window};
 use quorate_types::{Type, Value};
 use std::collections::BTreeSet;
 
 /// The rewriting of one subquery.
-pub(super) struct Pushdown<'p> {
+pub(super) struct Decorrelation<'p> {
     planner: &'p mut Planner,
     /// The columns that the subquery reads from the outer row.
     outer: &'p [Col],
@@ -78,9 +78,9 @@ pub(super) fn has_rule(rel: &Rel) -> bool {
     }
 }
 
-impl<'p> Pushdown<'p> {
-    pub(in crate::optimizer) fn new(planner: &'p mut Planner, outer: &'p [Col], rows: f64) -> Pushdown<'p> {
-        Pushdown { planner, outer, rows, conditions: Vec::new() }
+impl<'p> Decorrelation<'p> {
+    pub(in crate::optimizer) fn new(planner: &'p mut Planner, outer: &'p [Col], rows: f64) -> Decorrelation<'p> {
+        Decorrelation { planner, outer, rows, conditions: Vec::new() }
     }
 
     /// The query for all outer values, with their number as its last column, and the conditions that these must meet.
@@ -240,7 +240,7 @@ impl<'p> Pushdown<'p> {
             }
             passes.push(Expr::compare(CompareOp::Le, counted, limit));
         }
-        let call = |function| WindowCall { function, args: Vec::new(), frame: Frame::default(), ty: Type::Int8 };
+        let call = |function| WindowCall { function, args: Vec::new(), frame: FrameSpec::default(), ty: Type::Int8 };
         let window =
             Window { partition, order, calls: [WindowFunction::RowNumber, WindowFunction::Rank].map(call).into() };
         rows.map(|input| Rel::Extend { input, columns: keys })

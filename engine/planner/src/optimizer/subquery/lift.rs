@@ -8,8 +8,8 @@
 //! The conditions under which CASE, COALESCE, AND and OR reach a subquery are its guard. An Apply runs only for rows that pass
 //! it. An init plan obeys the part of the guard that reads no row; an error of its data is raised where its value is read.
 
-use super::memoize::Shareable;
-use crate::optimizer::build::{Built, Planner, no_row, nothing};
+use super::memoize::ShareableSubquery;
+use crate::optimizer::build::{BuiltNode, Planner, no_row, nothing};
 use crate::plan::logical::{Subquery, SubqueryKind, subqueries_of};
 use crate::plan::safety::has_subquery;
 use crate::plan::{ApplyKind, Expr, InitPlan, Node, NodeKind};
@@ -21,7 +21,7 @@ const LONG_GUARD: usize = 16;
 
 impl Planner {
     /// The expression with its subqueries replaced by init plans, and by columns of Apply operators over `built`.
-    pub(in crate::optimizer) fn lift(&mut self, mut expr: Expr, built: &mut Built) -> Result<Expr> {
+    pub(in crate::optimizer) fn lift(&mut self, mut expr: Expr, built: &mut BuiltNode) -> Result<Expr> {
         self.lift_under(&mut expr, &[], Some(built))?;
         Ok(expr)
     }
@@ -48,7 +48,7 @@ impl Planner {
         &mut self,
         expr: &mut Expr,
         guard: &[Expr],
-        rows: Option<&mut Built>,
+        rows: Option<&mut BuiltNode>,
     ) -> Result<()> {
         if !has_subquery(expr) {
             return Ok(());
@@ -56,7 +56,7 @@ impl Planner {
         self.room.descend(|| self.lift_parts(expr, guard, rows))
     }
 
-    fn lift_parts(&mut self, expr: &mut Expr, guard: &[Expr], mut rows: Option<&mut Built>) -> Result<()> {
+    fn lift_parts(&mut self, expr: &mut Expr, guard: &[Expr], mut rows: Option<&mut BuiltNode>) -> Result<()> {
         match expr {
             Expr::Subquery(_) => {
                 if let Expr::Subquery(subquery) = std::mem::replace(expr, Expr::bool(true)) {
@@ -99,7 +99,7 @@ impl Planner {
         mut steps: Vec<(&mut Expr, Option<&mut Expr>)>,
         goes_on: fn(Expr) -> Expr,
         guard: &[Expr],
-        mut rows: Option<&mut Built>,
+        mut rows: Option<&mut BuiltNode>,
     ) -> Result<()> {
         let is_plain = |(test, result): &mut (&mut Expr, Option<&mut Expr>)| {
             !has_subquery(test) && !result.as_deref().is_some_and(has_subquery)
@@ -142,7 +142,7 @@ impl Planner {
     }
 
     /// Replaces an expression by a new column of `built`, which is NULL for rows that fail the guard.
-    fn make_column(&mut self, expr: &mut Expr, guard: &[Expr], built: &mut Built) -> Result<()> {
+    fn make_column(&mut self, expr: &mut Expr, guard: &[Expr], built: &mut BuiltNode) -> Result<()> {
         self.spare_projections = self.spare_projections.saturating_sub(1);
         let (id, ty) = (self.new_col(), expr.ty().clone());
         let mut value = std::mem::replace(expr, Expr::column(id, ty.clone()));
@@ -155,7 +155,7 @@ impl Planner {
         Ok(())
     }
 
-    fn lift_one(&mut self, subquery: Subquery, guard: &[Expr], mut rows: Option<&mut Built>) -> Result<Expr> {
+    fn lift_one(&mut self, subquery: Subquery, guard: &[Expr], mut rows: Option<&mut BuiltNode>) -> Result<Expr> {
         let Subquery { kind, query, ty } = subquery;
         self.spare_projections += 2;
         let correlated = !query.free().is_empty();
@@ -185,7 +185,7 @@ impl Planner {
         };
         let pass = if correlated { self.one_pass(&kind, &query, built) } else { None };
         let runs = self.rows_filtered.map_or(built.node.rows, |rows| rows.min(built.node.rows));
-        let shareable = (correlated && self.may_share(&query.rel, runs)).then(|| Shareable {
+        let shareable = (correlated && self.may_share(&query.rel, runs)).then(|| ShareableSubquery {
             query: query.clone(),
             runs,
             one_is_enough: limit.is_some(),
@@ -235,7 +235,7 @@ impl Planner {
     pub(in crate::optimizer) fn lifted_without_input(
         &mut self,
         mut args: Vec<Expr>,
-    ) -> Result<(Option<Built>, Vec<Expr>)> {
+    ) -> Result<(Option<BuiltNode>, Vec<Expr>)> {
         let mut row = args.iter().any(needs_apply).then(no_row);
         args.iter_mut().try_for_each(|arg| self.lift_under(arg, &[], row.as_mut()))?;
         let depth = self.outer.len();
@@ -256,7 +256,7 @@ fn needs_apply(expr: &Expr) -> bool {
 }
 
 /// Puts an operator over `built` that adds one column.
-fn append(built: &mut Built, id: usize, ty: Type, kind: impl FnOnce(Box<Node>) -> NodeKind) {
+fn append(built: &mut BuiltNode, id: usize, ty: Type, kind: impl FnOnce(Box<Node>) -> NodeKind) {
     let input = std::mem::replace(&mut built.node, nothing());
     meter::keep(size_of_val(input.types.as_slice()));
     let (types, rows) = (input.types.iter().cloned().chain([ty]).collect(), input.rows);

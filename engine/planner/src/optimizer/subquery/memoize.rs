@@ -10,33 +10,33 @@
 //!
 //! Invariant: a subquery that locks, is volatile or calls a routine runs for each row.
 
-use super::dependent::{Pushdown, has_rule};
-use crate::optimizer::build::{Built, Planner};
-use crate::plan::choices::{Rule, RuleSet};
+use super::dependent::{Decorrelation, has_rule};
+use crate::optimizer::build::{BuiltNode, Planner};
+use crate::plan::choices::{OptimizerRule, RuleSet};
 use crate::plan::cost;
 use crate::plan::logical::{Col, Query, Rel, SubqueryKind, subqueries_of};
 use crate::plan::node::Memoize;
 use crate::plan::{Expr, Node, NodeKind, TableFunction};
 use quorate_types::error::Result;
-use quorate_types::stack::Room;
+use quorate_types::stack::StackAllowance;
 
 /// Fewer outer rows are not worth a second plan.
-const LEAST_RUNS: f64 = 8.0;
+const MIN_RUNS: f64 = 8.0;
 /// Maximum nesting of passes. Each level plans its subquery twice.
-const MOST_NESTED: usize = 3;
+const MAX_NESTED: usize = 3;
 /// Maximum relations of a subquery that gets a pass: the rewriting takes quadratic time, and makes the plan deeper.
-const MOST_RELATIONS: usize = 64;
+const MAX_RELATIONS: usize = 64;
 /// The cost of finding the rows of an outer row in the cache.
-const FIND: f64 = 150.0;
+const CACHE_LOOKUP_COST: f64 = 150.0;
 /// The cost of caching an outer value, or a row for it.
-const KEEP: f64 = 150.0;
+const CACHE_INSERT_COST: f64 = 150.0;
 /// The extra cost of a read that is sent alone rather than in a batch: its request, its admission and its iterators.
-const REQUEST: f64 = 4_000.0;
+const REQUEST_COST: f64 = 4_000.0;
 /// The share of the present cost that another way must stay below, since its estimates are less sure.
-const MARGIN: f64 = 0.7;
+const COST_MARGIN: f64 = 0.7;
 
 /// A subquery whose runs may be shared among outer rows.
-pub(in crate::optimizer) struct Shareable {
+pub(in crate::optimizer) struct ShareableSubquery {
     pub query: Query,
     /// The expected outer rows.
     pub runs: f64,
@@ -55,8 +55,9 @@ impl Planner {
     /// Whether `runs` runs of a correlated relation may be shared, and statistics can estimate the cost.
     pub(in crate::optimizer) fn may_share(&self, rel: &Rel, runs: f64) -> bool {
         // Inside another subquery, the cache would be rebuilt for each outer row.
-        let is_allowed = (self.allows(Rule::Memoize) || self.allows(Rule::DependentJoin)) && self.outer.is_empty();
-        if !is_allowed || runs < LEAST_RUNS || !self.estimator.has_statistics() {
+        let is_allowed =
+            (self.allows(OptimizerRule::Memoize) || self.allows(OptimizerRule::DependentJoin)) && self.outer.is_empty();
+        if !is_allowed || runs < MIN_RUNS || !self.estimator.has_statistics() {
             return false;
         }
         let mut fits = true;
@@ -74,12 +75,12 @@ impl Planner {
     /// The cheapest way to the rows of `per_row` for the rows of `outer` that pass the `guard`.
     pub(in crate::optimizer) fn shared(
         &mut self,
-        subquery: Shareable,
+        subquery: ShareableSubquery,
         per_row: Node,
-        outer: &mut Built,
+        outer: &mut BuiltNode,
         guard: &[Expr],
     ) -> Result<Node> {
-        let Shareable { query, runs, one_is_enough } = subquery;
+        let ShareableSubquery { query, runs, one_is_enough } = subquery;
         let slot_of = |id| outer.layout.iter().position(|known| *known == id);
         let Some(keys) = query.free().into_iter().map(slot_of).collect::<Option<Vec<usize>>>() else {
             return Ok(per_row);
@@ -88,21 +89,21 @@ impl Planner {
         let columns: Vec<Col> = keys.iter().map(col).collect();
         let distinct = self.estimator.groups(&columns.iter().map(Col::expr).collect::<Vec<_>>(), runs);
         let rows = if one_is_enough { 1.0 } else { per_row.rows.max(1.0) };
-        let begin = cost::RERUN + REQUEST * requests(&per_row);
+        let begin = cost::RERUN_COST + REQUEST_COST * requests(&per_row);
         let each = |runs: f64| begin + cost::of(&per_row, runs).of_fraction(rows / per_row.rows.max(1.0));
-        let kept = runs * FIND + distinct * KEEP * (1.0 + rows);
+        let kept = runs * CACHE_LOOKUP_COST + distinct * CACHE_INSERT_COST * (1.0 + rows);
         let (mut least, mut memoizes) = (runs * each(runs), false);
-        if self.allows(Rule::Memoize) && kept + distinct * each(distinct) < MARGIN * least {
+        if self.allows(OptimizerRule::Memoize) && kept + distinct * each(distinct) < COST_MARGIN * least {
             (least, memoizes) = (kept + distinct * each(distinct), true);
         }
         // A pass reads outer rows ahead, which a LIMIT or a cursor may never ask for.
-        if kept < MARGIN * least && self.may_push(&query.rel, one_is_enough) && !has_effects(&mut outer.node) {
+        if kept < COST_MARGIN * least && self.may_push(&query.rel, one_is_enough) && !has_effects(&mut outer.node) {
             let values = distinct.min(Memoize::MOST_AHEAD as f64);
             let (inits, ctes) = (self.init.len(), self.cte_nodes.iter().flatten().count());
             let Pass { node, conditions, rules } = self.pass(query, &columns, values, one_is_enough)?;
-            let cost = kept + distinct / values * (begin + cost::of(&node, 1.0).all + node.rows * cost::ROW);
-            if cost < MARGIN * least {
-                self.fired = self.fired.union(rules).with(Rule::DependentJoin);
+            let cost = kept + distinct / values * (begin + cost::of(&node, 1.0).all + node.rows * cost::ROW_COST);
+            if cost < COST_MARGIN * least {
+                self.fired = self.fired.union(rules).with(OptimizerRule::DependentJoin);
                 // A later part of a guard may rely on an earlier one to keep it from failing.
                 let known = guard.iter().take_while(|part| part.is_harmless_at_run_time()).cloned();
                 let condition = self.slots(Expr::and(known.chain(conditions).collect()), &outer.layout)?;
@@ -116,7 +117,7 @@ impl Planner {
         if !memoizes {
             return Ok(per_row);
         }
-        self.fire(Rule::Memoize);
+        self.fire(OptimizerRule::Memoize);
         Ok(memoized(per_row, None, Memoize { keys, condition: Expr::bool(true), cost: least }))
     }
 
@@ -130,8 +131,8 @@ impl Planner {
             may_be_endless |=
                 matches!(rel, Rel::Function { .. } | Rel::ExtendSet { .. } | Rel::Recursive { .. } | Rel::Cte { .. });
         });
-        let fits = self.open_passes < MOST_NESTED && size <= MOST_RELATIONS && !(stops_early && may_be_endless);
-        fits && self.allows(Rule::DependentJoin) && has_rule(rel)
+        let fits = self.open_passes < MAX_NESTED && size <= MAX_RELATIONS && !(stops_early && may_be_endless);
+        fits && self.allows(OptimizerRule::DependentJoin) && has_rule(rel)
     }
 
     /// Plans a query for so many distinct `values` of the `outer` columns at once.
@@ -149,8 +150,8 @@ impl Planner {
         }
         let rows_filtered = self.rows_filtered.take();
         self.open_passes += 1;
-        let planned = self.room.plus(Room::new(2, 2 * MOST_RELATIONS)).provide(|| {
-            let (query, conditions) = Pushdown::new(self, outer, values).run(query, one_is_enough);
+        let planned = self.room.plus(StackAllowance::new(2, 2 * MAX_RELATIONS)).provide(|| {
+            let (query, conditions) = Decorrelation::new(self, outer, values).run(query, one_is_enough);
             let (built, rules) = self.on_trial(|planner| planner.query(query, None))?;
             Ok(Pass { node: built.node, conditions, rules })
         });

@@ -13,16 +13,16 @@
 //! The subquery stays what it is, so NULLs, duplicates and errors come out as written. Where an index serves the equality, it
 //! is used instead.
 
-use crate::optimizer::build::{Built, Planner, nothing};
+use crate::optimizer::build::{BuiltNode, Planner, nothing};
 use crate::optimizer::join::equal_sides;
-use crate::optimizer::scan::access::Path;
+use crate::optimizer::scan::access::AccessPath;
 use crate::plan::logical::{ColId, columns_of};
 use crate::plan::{Expr, Node, NodeKind, Scan};
 use quorate_types::error::Result;
 use std::collections::BTreeSet;
 
 /// The share of rows that have the wanted keys, without statistics.
-const FOUND: f64 = 0.001;
+const DEFAULT_SELECTIVITY: f64 = 0.001;
 
 impl Planner {
     /// Columns of all rows outside.
@@ -32,7 +32,7 @@ impl Planner {
 
     /// Takes the conditions that depend on rows outside out of those of a scan, if a probe can serve one of them and the
     /// path serves none. Returns those that stay, and those that were taken.
-    pub(in crate::optimizer) fn apart(&self, path: &mut Path, conjuncts: Vec<Expr>) -> (Vec<Expr>, Vec<Expr>) {
+    pub(in crate::optimizer) fn apart(&self, path: &mut AccessPath, conjuncts: Vec<Expr>) -> (Vec<Expr>, Vec<Expr>) {
         let outside = self.outside();
         let depends = |conjunct: &Expr| !columns_of(conjunct).is_disjoint(&outside);
         let is_equality = |conjunct: &Expr| {
@@ -61,7 +61,7 @@ impl Planner {
 
     /// Serves equalities with values from outside by a probe, if the rows themselves depend on nothing outside. Returns the
     /// other conditions.
-    pub(in crate::optimizer) fn probe(&self, built: &mut Built, conjuncts: Vec<Expr>) -> Result<Vec<Expr>> {
+    pub(in crate::optimizer) fn probe(&self, built: &mut BuiltNode, conjuncts: Vec<Expr>) -> Result<Vec<Expr>> {
         if !self.options.optimizer || self.outer.is_empty() || !is_fixed(&built.node) {
             return Ok(conjuncts);
         }
@@ -82,7 +82,7 @@ impl Planner {
         }
         if !keys.is_empty() {
             let input = std::mem::replace(&mut built.node, nothing());
-            let (types, rows) = (input.types.clone(), (input.rows * found.unwrap_or(FOUND)).max(1.0));
+            let (types, rows) = (input.types.clone(), (input.rows * found.unwrap_or(DEFAULT_SELECTIVITY)).max(1.0));
             built.node = Node { kind: NodeKind::Probe { input: Box::new(input), keys, values }, types, rows };
         }
         Ok(rest)

@@ -3,7 +3,7 @@
 use crate::binder::BindContext;
 use crate::catalog::*;
 use crate::compile::plan;
-use crate::optimizer::Options;
+use crate::optimizer::OptimizerOptions;
 use crate::parser::parse;
 use crate::plan::ddl::{AlterAction, CreateTable, NewIndex};
 use crate::plan::{Ddl, Plan, PlanBody};
@@ -24,7 +24,7 @@ impl World {
         let path = SearchPath::new(DatabaseId(5), vec!["public".into()]);
         let mut world = World { view, path, next: FIRST_USER_OID };
         for statement in parse(ddl).unwrap() {
-            let mut planned = plan(&statement, world.context(ddl, &[]), Options::default()).unwrap();
+            let mut planned = plan(&statement, world.context(ddl, &[]), OptimizerOptions::default()).unwrap();
             let body = std::mem::replace(&mut planned.body, PlanBody::Nothing);
             let PlanBody::Ddl(ddl) = body else { panic!("not DDL") };
             world.apply(*ddl);
@@ -37,14 +37,14 @@ impl World {
     }
 
     pub(super) fn plan(&self, sql: &str, parameters: &[Option<Type>]) -> quorate_types::error::Result<Plan> {
-        self.plan_with(sql, parameters, Options::default())
+        self.plan_with(sql, parameters, OptimizerOptions::default())
     }
 
     pub(super) fn plan_with(
         &self,
         sql: &str,
         parameters: &[Option<Type>],
-        options: Options,
+        options: OptimizerOptions,
     ) -> quorate_types::error::Result<Plan> {
         let statements = parse(sql)?;
         plan(&statements[0], self.context(sql, parameters), options)
@@ -56,7 +56,7 @@ impl World {
         let statements = parse(found.sql())?;
         let parameters = found.parameter_types();
         let context = BindContext { literals: true, ..self.context(found.sql(), &parameters) };
-        plan(&statements[0], context, Options::default())
+        plan(&statements[0], context, OptimizerOptions::default())
     }
 
     pub(super) fn change_tables(&mut self, change: fn(&mut Table)) {
@@ -112,7 +112,7 @@ impl World {
         let checks = create
             .checks
             .into_iter()
-            .map(|check| Check {
+            .map(|check| CheckConstraint {
                 id: 0,
                 name: check.name,
                 expression: check.expression,
@@ -145,7 +145,7 @@ impl World {
         table.foreign_keys.push(key);
         self.view = self.view.with(Descriptor::Table(table));
         let mut parent = Table::clone(self.view.table(parent).unwrap());
-        parent.referenced_by.push(Reference { child, foreign_key: id, suspended: false });
+        parent.referenced_by.push(IncomingForeignKey { child, foreign_key: id, suspended: false });
         self.view = self.view.with(Descriptor::Table(parent));
     }
 }

@@ -1,7 +1,7 @@
 //! Plans of the statements that benchmark drivers send, as golden texts.
 
 use super::catalog::World;
-use crate::optimizer::Options;
+use crate::optimizer::OptimizerOptions;
 use crate::parser::ExplainOptions;
 use crate::plan::explain::explain;
 
@@ -51,7 +51,12 @@ fn without_the_optimizer_a_plan_follows_the_text() {
     let shown = ExplainOptions { no_costs: true, ..ExplainOptions::default() };
     let explained = |optimizer, hash_joins| {
         let sql = "SELECT i_name FROM item JOIN stock ON s_i_id = i_id WHERE s_w_id = 1 AND i_id = 7";
-        explain(&world.plan_with(sql, &[], Options { optimizer, hash_joins, ..Options::default() }).unwrap(), shown)
+        explain(
+            &world
+                .plan_with(sql, &[], OptimizerOptions { optimizer, hash_joins, ..OptimizerOptions::default() })
+                .unwrap(),
+            shown,
+        )
     };
     assert!(explained(true, true).iter().any(|line| line.ends_with("Index Cond: ((s_w_id = 1) AND (s_i_id = 7))")));
     let filtered = ["Project", "  ->  Filter", "        Filter: ((s_w_id = 1) AND (i_id = 7))"];

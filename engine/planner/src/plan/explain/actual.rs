@@ -12,11 +12,11 @@ use crate::plan::Node;
 use std::collections::BTreeMap;
 use std::time::Duration;
 
-/// The key in [`Actuals`] for the work outside of all operators, such as writes and the checks of constraints.
-pub const STATEMENT: usize = 0;
+/// The key in [`PlanActuals`] for the work outside of all operators, such as writes and the checks of constraints.
+pub const STATEMENT_KEY: usize = 0;
 
 /// Figures by the [`origin`] of each node that has run.
-pub type Actuals = BTreeMap<usize, Actual>;
+pub type PlanActuals = BTreeMap<usize, OperatorActuals>;
 
 /// Identifies a node for as long as its plan lives.
 pub fn origin(node: &Node) -> usize {
@@ -25,7 +25,7 @@ pub fn origin(node: &Node) -> usize {
 
 /// The figures of one operator, over all its loops.
 #[derive(Clone, Debug, Default)]
-pub struct Actual {
+pub struct OperatorActuals {
     /// How often the operator was started.
     pub loops: u64,
     pub rows: u64,
@@ -45,7 +45,7 @@ pub struct Actual {
     pub remarks: BTreeMap<&'static str, String>,
 }
 
-impl Actual {
+impl OperatorActuals {
     /// The end of the operator's first line.
     pub(super) fn headline(&self) -> String {
         if self.loops == 0 {

@@ -7,23 +7,23 @@ use crate::plan::cost;
 const VARIABLE_WIDTH: usize = 32;
 
 #[derive(Clone, Copy)]
-pub(in crate::plan) struct Estimate {
+pub(in crate::plan) struct PlanEstimate {
     /// Microseconds to the first row and to the last.
     costs: [f64; 2],
     /// The rows, and the bytes of one; `None` for the line of a write, which has the costs of its input.
     output: Option<(f64, usize)>,
 }
 
-impl Estimate {
-    pub(super) fn of(node: &Node) -> Estimate {
+impl PlanEstimate {
+    pub(super) fn of(node: &Node) -> PlanEstimate {
         let cost = cost::of(node, 1.0);
         let width = node.types.iter().map(|ty| usize::try_from(ty.type_len()).unwrap_or(VARIABLE_WIDTH)).sum();
         let costs = [cost.first, cost.all].map(|nanoseconds| nanoseconds.min(f64::MAX) / 1_000.0);
-        Estimate { costs, output: Some((node.rows, width)) }
+        PlanEstimate { costs, output: Some((node.rows, width)) }
     }
 
-    pub(super) fn without_output(self) -> Estimate {
-        Estimate { output: None, ..self }
+    pub(super) fn without_output(self) -> PlanEstimate {
+        PlanEstimate { output: None, ..self }
     }
 
     /// The part of the operator's first line.

@@ -16,38 +16,38 @@ mod estimate;
 pub(super) mod show;
 mod structured;
 
-use super::choices::Rule;
-use super::fragment::{Fragment, Grouping};
+use super::choices::OptimizerRule;
+use super::fragment::{Fragment, FragmentGrouping};
 use super::{Ddl, Delete, Expr, Insert, Node, NodeKind, Plan, PlanBody, Scan, SortKey, Update};
 use crate::parser::{ExplainFormat, ExplainOptions};
-use actual::{Actual, Actuals};
-use estimate::Estimate;
+use actual::{OperatorActuals, PlanActuals};
+use estimate::PlanEstimate;
 use quorate_types::meter;
 use quorate_types::stack::descend;
-use show::{Names, show, show_index_condition};
+use show::{ColumnNames, show, show_index_condition};
 
 /// The name under which each `name = 'value'` of the option SETTINGS is passed among the measured figures.
 pub const SETTINGS: &str = "Settings";
 /// Blanks for each level.
 const INDENT: usize = 6;
 /// A text is held as an entry, as a line and as a row.
-const COPIES: usize = 3;
+const TEXT_COPIES: usize = 3;
 
 /// One operator, or something that is shown like one.
-pub(super) struct Entry {
+pub(super) struct ExplainEntry {
     /// The nesting depth.
     pub depth: usize,
     /// As the text shows it: `Index Scan using t_pkey on t`.
     pub name: String,
     /// The name in parts, for JSON: `Node Type`, `Index Name`, ...
     pub parts: Vec<(&'static str, String)>,
-    pub estimate: Option<Estimate>,
-    /// `Filter`, `Output`, ... with their texts.
+    pub estimate: Option<PlanEstimate>,
+    /// `Filter`, `OutputColumns`, ... with their texts.
     pub facts: Vec<(&'static str, Vec<String>)>,
     /// Identifies its node, if it has one.
     pub origin: Option<usize>,
     /// The figures of EXPLAIN ANALYZE.
-    pub actual: Option<Actual>,
+    pub actual: Option<OperatorActuals>,
 }
 
 /// The lines of EXPLAIN for a plan.
@@ -58,7 +58,7 @@ pub fn explain(plan: &Plan, options: ExplainOptions) -> Vec<String> {
 /// The output of EXPLAIN before it is written. A statement that commits has more to add after its plan has run.
 pub struct Explanation {
     options: ExplainOptions,
-    entries: Vec<Entry>,
+    entries: Vec<ExplainEntry>,
     /// The figures below the plan, each with its name.
     pub totals: Vec<(&'static str, String)>,
 }
@@ -69,19 +69,19 @@ impl Explanation {
     pub fn new(
         plan: &Plan,
         options: ExplainOptions,
-        actuals: Option<&Actuals>,
+        actuals: Option<&PlanActuals>,
         is_false: &dyn Fn(&Expr) -> bool,
     ) -> Explanation {
         let mut entries = plan.room.provide(|| entries(plan, options, is_false));
         for (place, entry) in entries.iter_mut().enumerate() {
-            let origin = entry.origin.or((place == 0).then_some(actual::STATEMENT));
+            let origin = entry.origin.or((place == 0).then_some(actual::STATEMENT_KEY));
             entry.actual = actuals.zip(origin).map(|(actuals, origin)| {
                 let actual = actuals.get(&origin).cloned().unwrap_or_default();
-                Actual { times: actual.times.filter(|_| !options.no_timing), ..actual }
+                OperatorActuals { times: actual.times.filter(|_| !options.no_timing), ..actual }
             });
         }
         if let [first, input, ..] = entries.as_mut_slice() {
-            first.estimate = first.estimate.or(input.estimate.map(Estimate::without_output));
+            first.estimate = first.estimate.or(input.estimate.map(PlanEstimate::without_output));
         }
         if options.format != ExplainFormat::Text {
             // Subqueries that run before the plan are shown inside of it.
@@ -90,7 +90,8 @@ impl Explanation {
         }
         // The fused operator changes nothing else in the text, and tools that compare plans need not see it.
         let is_point = options.verbose && plan.room.provide(|| plan.point()).is_some();
-        let rules = if is_point { plan.choices.rules.with(Rule::PointPlan) } else { plan.choices.rules }.names();
+        let rules =
+            if is_point { plan.choices.rules.with(OptimizerRule::PointPlan) } else { plan.choices.rules }.names();
         let rules = (!rules.is_empty() && !options.no_costs).then(|| ("Rules", rules.join(", ")));
         Explanation { options, entries, totals: Vec::from_iter(rules) }
     }
@@ -106,12 +107,12 @@ impl Explanation {
                 0 => String::new(),
                 depth => format!("{}->  ", " ".repeat(INDENT * (depth - 1) + 2)),
             };
-            let rows = entry.estimate.and_then(Estimate::headline).unwrap_or_default();
+            let rows = entry.estimate.and_then(PlanEstimate::headline).unwrap_or_default();
             let actual = entry.actual.as_ref().map(|actual| format!(" {}", actual.headline())).unwrap_or_default();
             lines.push(format!("{indent}{}{rows}{actual}", entry.name));
             let indent = " ".repeat(INDENT * entry.depth + 2);
             lines.extend(entry.facts.iter().map(|(name, texts)| format!("{indent}{name}: {}", texts.join(", "))));
-            lines.extend(entry.actual.iter().flat_map(Actual::lines).map(|line| format!("{indent}{line}")));
+            lines.extend(entry.actual.iter().flat_map(OperatorActuals::lines).map(|line| format!("{indent}{line}")));
         }
         for figures in self.totals.chunk_by(|one, next| one.0 == next.0) {
             let values: Vec<&str> = figures.iter().map(|(_, value)| value.as_str()).collect();
@@ -121,7 +122,7 @@ impl Explanation {
     }
 }
 
-fn entries(plan: &Plan, options: ExplainOptions, is_false: &dyn Fn(&Expr) -> bool) -> Vec<Entry> {
+fn entries(plan: &Plan, options: ExplainOptions, is_false: &dyn Fn(&Expr) -> bool) -> Vec<ExplainEntry> {
     let mut text = Text { entries: Vec::new(), options, is_false };
     match &plan.body {
         PlanBody::Query(node) => text.node(node, 0, &[]),
@@ -136,7 +137,10 @@ fn entries(plan: &Plan, options: ExplainOptions, is_false: &dyn Fn(&Expr) -> boo
             let (main, others): (Vec<_>, Vec<_>) = parts.iter().partition(|part| part.cte.is_none());
             for part in main.into_iter().chain(others) {
                 part.cte.iter().for_each(|cte| text.line(0, format!("CTE {}", cte.0 + 1)));
-                let below = |entry: Entry| Entry { depth: entry.depth + usize::from(part.cte.is_some()), ..entry };
+                let below = |entry: ExplainEntry| ExplainEntry {
+                    depth: entry.depth + usize::from(part.cte.is_some()),
+                    ..entry
+                };
                 text.entries.extend(entries(&part.plan, options, is_false).into_iter().map(below));
             }
         }
@@ -155,7 +159,7 @@ fn entries(plan: &Plan, options: ExplainOptions, is_false: &dyn Fn(&Expr) -> boo
     let mut constants = Vec::new();
     for (number, init) in plan.init.iter().enumerate() {
         if let Some(constant) = init.constant() {
-            constants.push((format!("(InitPlan {})", number + 1), show(constant, &Names::default(), &[])));
+            constants.push((format!("(InitPlan {})", number + 1), show(constant, &ColumnNames::default(), &[])));
             continue;
         }
         text.line(0, format!("InitPlan {}", number + 1));
@@ -181,16 +185,24 @@ fn ddl_name(ddl: &Ddl) -> &'static str {
 
 struct Text<'t> {
     is_false: &'t dyn Fn(&Expr) -> bool,
-    entries: Vec<Entry>,
+    entries: Vec<ExplainEntry>,
     options: ExplainOptions,
 }
 
 impl Text<'_> {
     fn line(&mut self, depth: usize, name: impl Into<String>) {
         let name = name.into();
-        meter::keep(size_of::<Entry>() + COPIES * (name.len() + INDENT * depth));
+        meter::keep(size_of::<ExplainEntry>() + TEXT_COPIES * (name.len() + INDENT * depth));
         let parts = vec![("Node Type", name.clone())];
-        self.entries.push(Entry { depth, name, parts, estimate: None, facts: Vec::new(), origin: None, actual: None });
+        self.entries.push(ExplainEntry {
+            depth,
+            name,
+            parts,
+            estimate: None,
+            facts: Vec::new(),
+            origin: None,
+            actual: None,
+        });
     }
 
     /// A fact about the last operator.
@@ -200,7 +212,7 @@ impl Text<'_> {
 
     fn facts(&mut self, name: &'static str, texts: Vec<String>) {
         if let Some(entry) = self.entries.last_mut() {
-            meter::keep(COPIES * (texts.iter().map(String::len).sum::<usize>() + INDENT * entry.depth));
+            meter::keep(TEXT_COPIES * (texts.iter().map(String::len).sum::<usize>() + INDENT * entry.depth));
             entry.facts.push((name, texts));
         }
     }
@@ -208,7 +220,7 @@ impl Text<'_> {
     fn operator(&mut self, depth: usize, name: impl Into<String>, node: &Node) {
         self.line(depth, name);
         if let Some(entry) = self.entries.last_mut() {
-            entry.estimate = (!self.options.no_costs).then(|| Estimate::of(node));
+            entry.estimate = (!self.options.no_costs).then(|| PlanEstimate::of(node));
             entry.origin = Some(actual::origin(node));
         }
     }
@@ -244,11 +256,11 @@ impl Text<'_> {
         self.node(&delete.source, 1, &[]);
     }
 
-    fn node(&mut self, node: &Node, depth: usize, outer: &[Names]) {
+    fn node(&mut self, node: &Node, depth: usize, outer: &[ColumnNames]) {
         descend(|| self.node_with_inputs(node, depth, outer));
     }
 
-    fn node_with_inputs(&mut self, node: &Node, depth: usize, outer: &[Names]) {
+    fn node_with_inputs(&mut self, node: &Node, depth: usize, outer: &[ColumnNames]) {
         match &node.kind {
             NodeKind::Scan(scan) => self.scan(scan, None, node, depth, outer),
             NodeKind::LookupJoin { left, scan, kind, filter } => {
@@ -261,11 +273,11 @@ impl Text<'_> {
                     ("Index Name", index_name(scan).into()),
                     ("Relation Name", scan.table.name.clone()),
                 ]);
-                let known = Names::of(left);
+                let known = ColumnNames::of(left);
                 self.fact("Index Cond", show_index_condition(scan, &known, outer));
                 self.scan_facts(scan, outer);
                 if let Some(filter) = filter {
-                    let both = known.join(&Names::of_scan(scan));
+                    let both = known.join(&ColumnNames::of_scan(scan));
                     self.fact("Join Filter", show(filter, &both, outer));
                 }
                 self.node(left, depth + 1, outer);
@@ -273,7 +285,7 @@ impl Text<'_> {
             NodeKind::HashJoin { left, right, kind, left_keys, right_keys, filter, .. } => {
                 self.operator(depth, format!("Hash {}Join", join_word(*kind)), node);
                 self.parts([("Node Type", "Hash Join".into()), ("Join Type", join_name(*kind).into())]);
-                let (lefts, rights) = (Names::of(left), Names::of(right));
+                let (lefts, rights) = (ColumnNames::of(left), ColumnNames::of(right));
                 self.fact("Hash Cond", equalities((left_keys, &lefts), (right_keys, &rights), outer));
                 if let Some(filter) = filter {
                     self.fact("Join Filter", show(filter, &lefts.join(&rights), outer));
@@ -284,7 +296,7 @@ impl Text<'_> {
             NodeKind::NestedLoop { left, right, kind, filter, lateral } => {
                 self.operator(depth, format!("Nested Loop{}", loop_word(*kind)), node);
                 self.parts([("Node Type", "Nested Loop".into()), ("Join Type", join_name(*kind).into())]);
-                let (lefts, rights) = (Names::of(left), Names::of(right));
+                let (lefts, rights) = (ColumnNames::of(left), ColumnNames::of(right));
                 if let Some(filter) = filter {
                     self.fact("Join Filter", show(filter, &lefts.join(&rights), outer));
                 }
@@ -299,12 +311,12 @@ impl Text<'_> {
             NodeKind::Apply { input, subquery, correlated, guard, .. } => {
                 self.operator(depth, if *correlated { "SubPlan per row" } else { "SubPlan" }, node);
                 if let Some(guard) = guard {
-                    self.fact("Run Condition", show(guard, &Names::of(input), outer));
+                    self.fact("Run Condition", show(guard, &ColumnNames::of(input), outer));
                 }
                 self.node(input, depth + 1, outer);
                 let mut inside = outer.to_vec();
                 if *correlated {
-                    inside.push(Names::of(input));
+                    inside.push(ColumnNames::of(input));
                 }
                 self.node(subquery, depth + 1, &inside);
             }
@@ -322,42 +334,45 @@ impl Text<'_> {
             NodeKind::Recursive { start, step, all } => {
                 self.operator(depth, if *all { "Recursive Union All" } else { "Recursive Union" }, node);
                 self.node(start, depth + 1, outer);
-                self.node(step, depth + 1, &[outer, &[Names::default()]].concat());
+                self.node(step, depth + 1, &[outer, &[ColumnNames::default()]].concat());
             }
             _ => self.plain(node, depth, outer),
         }
     }
 
     /// Operators with inputs that all see the same rows outside.
-    fn plain(&mut self, node: &Node, depth: usize, outer: &[Names]) {
+    fn plain(&mut self, node: &Node, depth: usize, outer: &[ColumnNames]) {
         self.operator(depth, plain_name(&node.kind), node);
         match &node.kind {
             NodeKind::Filter { input, predicate } => {
-                self.fact("Filter", show(predicate, &Names::of(input), outer));
+                self.fact("Filter", show(predicate, &ColumnNames::of(input), outer));
             }
             NodeKind::Probe { input, keys, values } => {
-                let values = (values.as_slice(), &Names::default());
-                self.fact("Hash Cond", equalities((keys, &Names::of(input)), values, outer));
+                let values = (values.as_slice(), &ColumnNames::default());
+                self.fact("Hash Cond", equalities((keys, &ColumnNames::of(input)), values, outer));
             }
             NodeKind::LockRows { locking, .. } => {
                 self.facts("Locks", locking.marks.iter().map(|mark| format!("{} {}", mark.alias, mark.lock)).collect());
             }
             NodeKind::Sort { input, keys, .. } => {
-                self.facts("Sort Key", sort_keys(keys, &Names::of(input), outer));
+                self.facts("Sort Key", sort_keys(keys, &ColumnNames::of(input), outer));
             }
-            NodeKind::MergeAppend { keys, .. } => self.facts("Sort Key", sort_keys(keys, &Names::of(node), outer)),
+            NodeKind::MergeAppend { keys, .. } => {
+                self.facts("Sort Key", sort_keys(keys, &ColumnNames::of(node), outer))
+            }
             NodeKind::Aggregate { input, groups, .. } if !groups.is_empty() => {
-                let names = Names::of(input);
+                let names = ColumnNames::of(input);
                 let keys: Vec<String> = groups.iter().map(|key| show(key, &names, outer)).collect();
                 self.facts("Group Key", keys);
             }
             NodeKind::Project { input, exprs } if self.options.verbose => {
-                let names = Names::of(input);
+                let names = ColumnNames::of(input);
                 let shown: Vec<String> = exprs.iter().map(|expr| show(expr, &names, outer)).collect();
                 self.facts("Output", shown);
             }
             NodeKind::Values { rows } if self.options.verbose && rows.len() == 1 && !rows[0].is_empty() => {
-                let shown: Vec<String> = rows[0].iter().map(|expr| show(expr, &Names::default(), outer)).collect();
+                let shown: Vec<String> =
+                    rows[0].iter().map(|expr| show(expr, &ColumnNames::default(), outer)).collect();
                 self.facts("Output", shown);
             }
             _ => {}
@@ -384,8 +399,15 @@ impl Text<'_> {
         }
     }
 
-    fn scan(&mut self, scan: &Scan, grouping: Option<Grouping<'_>>, node: &Node, depth: usize, outer: &[Names]) {
-        let nothing = Names::default();
+    fn scan(
+        &mut self,
+        scan: &Scan,
+        grouping: Option<FragmentGrouping<'_>>,
+        node: &Node,
+        depth: usize,
+        outer: &[ColumnNames],
+    ) {
+        let nothing = ColumnNames::default();
         let condition =
             if scan.nearest.is_some() { String::new() } else { show_index_condition(scan, &nothing, outer) };
         let is_primary = scan.index == scan.table.primary.id;
@@ -423,22 +445,22 @@ impl Text<'_> {
         }
     }
 
-    fn scan_facts(&mut self, scan: &Scan, outer: &[Names]) {
+    fn scan_facts(&mut self, scan: &Scan, outer: &[ColumnNames]) {
         if let Some(nearest) = &scan.nearest {
-            self.fact("Order By", show(&nearest.distance.expr(), &Names::of_scan(scan), outer));
+            self.fact("Order By", show(&nearest.distance.expr(), &ColumnNames::of_scan(scan), outer));
             if let Some((entries, index)) = nearest.exact_below.zip(scan.table.index(scan.index)) {
                 self.fact("Exact Below", format!("{entries} entries of {}", index.name));
             }
         }
         if let Some(filter) = &scan.filter {
-            self.fact("Filter", show(filter, &Names::of_scan(scan), outer));
+            self.fact("Filter", show(filter, &ColumnNames::of_scan(scan), outer));
         }
         if let Some(skip) = &scan.skip {
-            let (rows, columns) = (show(&skip.rows, &Names::default(), outer), skip.columns);
+            let (rows, columns) = (show(&skip.rows, &ColumnNames::default(), outer), skip.columns);
             self.fact("Skip", format!("after {rows} with the same first {columns} of the key"));
         }
         if let Some(limit) = &scan.limit {
-            self.fact("Limit", show(limit, &Names::default(), outer));
+            self.fact("Limit", show(limit, &ColumnNames::default(), outer));
         }
         if let Some(lock) = scan.lock {
             self.fact("Lock", lock.to_string());
@@ -486,7 +508,7 @@ fn plain_name(kind: &NodeKind) -> String {
 }
 
 /// The equality of two lists of expressions, each over its own row.
-fn equalities(left: (&[Expr], &Names), right: (&[Expr], &Names), outer: &[Names]) -> String {
+fn equalities(left: (&[Expr], &ColumnNames), right: (&[Expr], &ColumnNames), outer: &[ColumnNames]) -> String {
     let pairs = left.0.iter().zip(right.0);
     let shown = pairs.map(|(a, b)| format!("({} = {})", show(a, left.1, outer), show(b, right.1, outer)));
     conjunction(shown.collect())
@@ -537,7 +559,7 @@ fn loop_word(kind: super::JoinKind) -> String {
     }
 }
 
-fn sort_keys(keys: &[SortKey], names: &Names, outer: &[Names]) -> Vec<String> {
+fn sort_keys(keys: &[SortKey], names: &ColumnNames, outer: &[ColumnNames]) -> Vec<String> {
     let shown = keys.iter().map(|key| {
         let direction = if key.descending { " DESC" } else { "" };
         let nulls = match (key.nulls_first, key.descending) {

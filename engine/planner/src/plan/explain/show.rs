@@ -1,6 +1,6 @@
 //! Bound expressions as SQL text, for EXPLAIN.
 
-use crate::plan::{Bound, Expr, IndexSpan, JoinKind, Node, NodeKind, Scan};
+use crate::plan::{Expr, IndexSpan, JoinKind, Node, NodeKind, Scan, SpanBound};
 use quorate_function::extension::vector;
 use quorate_types::stack::descend;
 use quorate_types::{Type, TypeContext, Value, meter};
@@ -10,18 +10,18 @@ const MAX_NAME: usize = 2_000;
 
 /// The names of the values of a row.
 #[derive(Clone, Debug, Default)]
-pub(in crate::plan) struct Names(Vec<String>);
+pub(in crate::plan) struct ColumnNames(Vec<String>);
 
-impl Names {
+impl ColumnNames {
     /// The names of the rows of an operator.
-    pub(in crate::plan) fn of(node: &Node) -> Names {
+    pub(in crate::plan) fn of(node: &Node) -> ColumnNames {
         meter::step(node.types.len());
-        descend(|| Names::made_by(node))
+        descend(|| ColumnNames::made_by(node))
     }
 
-    fn made_by(node: &Node) -> Names {
+    fn made_by(node: &Node) -> ColumnNames {
         let names = match &node.kind {
-            NodeKind::Scan(scan) => return Names::of_scan(scan),
+            NodeKind::Scan(scan) => return ColumnNames::of_scan(scan),
             NodeKind::VirtualScan { table, columns, .. } => {
                 columns.iter().map(|place| table.columns[*place].0.to_string()).collect()
             }
@@ -31,40 +31,40 @@ impl Names {
             | NodeKind::Limit { input, .. }
             | NodeKind::Distinct { input, .. }
             | NodeKind::Memoize { input, .. }
-            | NodeKind::Probe { input, .. } => return Names::of(input),
+            | NodeKind::Probe { input, .. } => return ColumnNames::of(input),
             NodeKind::Project { input, exprs } => {
-                let below = Names::of(input);
+                let below = ColumnNames::of(input);
                 exprs.iter().map(|expr| name_of(expr, &below)).collect()
             }
             NodeKind::ProjectSet { input, functions } => {
-                let mut names = Names::of(input).0;
+                let mut names = ColumnNames::of(input).0;
                 names.extend(functions.iter().map(|(function, _)| function.name().to_string()));
                 names
             }
             NodeKind::Window { input, window } => {
-                let mut names = Names::of(input).0;
+                let mut names = ColumnNames::of(input).0;
                 names.extend(window.calls.iter().map(|call| format!("{}() OVER (?)", call.function.name())));
                 names
             }
             NodeKind::Apply { input, .. } => {
-                let mut names = Names::of(input).0;
+                let mut names = ColumnNames::of(input).0;
                 names.push("(SubPlan)".into());
                 names
             }
             NodeKind::HashJoin { left, right, kind, .. } | NodeKind::NestedLoop { left, right, kind, .. } => {
-                return Names::joined(Names::of(left), Names::of(right), *kind);
+                return ColumnNames::joined(ColumnNames::of(left), ColumnNames::of(right), *kind);
             }
             NodeKind::LookupJoin { left, scan, kind, .. } => {
-                return Names::joined(Names::of(left), Names::of_scan(scan), *kind);
+                return ColumnNames::joined(ColumnNames::of(left), ColumnNames::of_scan(scan), *kind);
             }
             NodeKind::Aggregate { input, groups, aggregates, .. } => {
-                let below = Names::of(input);
+                let below = ColumnNames::of(input);
                 let groups = groups.iter().map(|expr| name_of(expr, &below));
                 groups.chain(aggregates.iter().map(|call| shortened(show_aggregate(call, &below)))).collect()
             }
-            NodeKind::SetOp { left, .. } | NodeKind::Recursive { start: left, .. } => return Names::of(left),
+            NodeKind::SetOp { left, .. } | NodeKind::Recursive { start: left, .. } => return ColumnNames::of(left),
             NodeKind::Append { inputs, .. } | NodeKind::MergeAppend { inputs, .. } => {
-                return inputs.first().map(Names::of).unwrap_or_default();
+                return inputs.first().map(ColumnNames::of).unwrap_or_default();
             }
             NodeKind::FunctionScan { function, .. } => vec![function.name().to_string(); node.types.len()],
             NodeKind::OuterValues => (1..node.types.len())
@@ -76,16 +76,16 @@ impl Names {
             | NodeKind::Values { .. }
             | NodeKind::ValueList(_) => (1..=node.types.len()).map(|number| format!("column{number}")).collect(),
         };
-        Names(names)
+        ColumnNames(names)
     }
 
     /// The names of the values that a scan yields.
-    pub(super) fn of_scan(scan: &Scan) -> Names {
+    pub(super) fn of_scan(scan: &Scan) -> ColumnNames {
         let prefix = scan.alias.as_ref().map(|alias| format!("{alias}.")).unwrap_or_default();
-        Names(scan.columns.iter().map(|place| format!("{prefix}{}", scan.table.columns[*place].name)).collect())
+        ColumnNames(scan.columns.iter().map(|place| format!("{prefix}{}", scan.table.columns[*place].name)).collect())
     }
 
-    fn joined(left: Names, right: Names, kind: JoinKind) -> Names {
+    fn joined(left: ColumnNames, right: ColumnNames, kind: JoinKind) -> ColumnNames {
         match kind {
             JoinKind::Semi | JoinKind::Anti => left,
             _ => left.join(&right),
@@ -93,8 +93,8 @@ impl Names {
     }
 
     /// The names of both rows side by side.
-    pub(in crate::plan) fn join(&self, right: &Names) -> Names {
-        Names(self.0.iter().chain(&right.0).cloned().collect())
+    pub(in crate::plan) fn join(&self, right: &ColumnNames) -> ColumnNames {
+        ColumnNames(self.0.iter().chain(&right.0).cloned().collect())
     }
 
     fn get(&self, slot: usize) -> String {
@@ -102,7 +102,7 @@ impl Names {
     }
 }
 
-fn name_of(expr: &Expr, below: &Names) -> String {
+fn name_of(expr: &Expr, below: &ColumnNames) -> String {
     shortened(show(expr, below, &[]))
 }
 
@@ -115,7 +115,7 @@ fn shortened(mut name: String) -> String {
     name
 }
 
-fn show_aggregate(call: &crate::plan::AggregateCall, names: &Names) -> String {
+fn show_aggregate(call: &crate::plan::AggregateCall, names: &ColumnNames) -> String {
     let args: Vec<String> = call.args.iter().map(|arg| show(arg, names, &[])).collect();
     let args = if call.args.is_empty() { "*".to_string() } else { args.join(", ") };
     let distinct = if call.distinct { "DISTINCT " } else { "" };
@@ -124,7 +124,7 @@ fn show_aggregate(call: &crate::plan::AggregateCall, names: &Names) -> String {
 }
 
 /// The condition that the spans of a scan stand for; empty for the whole index.
-pub(super) fn show_index_condition(scan: &Scan, known: &Names, outer: &[Names]) -> String {
+pub(super) fn show_index_condition(scan: &Scan, known: &ColumnNames, outer: &[ColumnNames]) -> String {
     let Some(index) = scan.table.index(scan.index) else { return String::new() };
     let prefix = scan.alias.as_ref().map(|alias| format!("{alias}.")).unwrap_or_default();
     let names = index.keys().map(|(key, expression)| match (scan.table.column(key.column), expression) {
@@ -142,7 +142,7 @@ pub(super) fn show_index_condition(scan: &Scan, known: &Names, outer: &[Names]) 
     }
 }
 
-fn show_span(span: &IndexSpan, names: &[String], known: &Names, outer: &[Names]) -> String {
+fn show_span(span: &IndexSpan, names: &[String], known: &ColumnNames, outer: &[ColumnNames]) -> String {
     let equal = span.equal.iter().zip(names).enumerate().map(|(place, (value, name))| {
         if span.nulls.contains(&place) {
             return format!("({name} IS NULL)");
@@ -154,9 +154,9 @@ fn show_span(span: &IndexSpan, names: &[String], known: &Names, outer: &[Names])
     let next = names.get(span.equal.len()).map_or("?", String::as_str);
     for (bound, inclusive, exclusive) in [(&span.lower, ">=", ">"), (&span.upper, "<=", "<")] {
         match bound {
-            Bound::Unbounded => {}
-            Bound::Inclusive(value) => parts.push(format!("({next} {inclusive} {})", show(value, known, outer))),
-            Bound::Exclusive(value) => parts.push(format!("({next} {exclusive} {})", show(value, known, outer))),
+            SpanBound::Unbounded => {}
+            SpanBound::Inclusive(value) => parts.push(format!("({next} {inclusive} {})", show(value, known, outer))),
+            SpanBound::Exclusive(value) => parts.push(format!("({next} {exclusive} {})", show(value, known, outer))),
         }
     }
     if parts.len() == 1 {
@@ -169,7 +169,7 @@ fn show_span(span: &IndexSpan, names: &[String], known: &Names, outer: &[Names])
 }
 
 /// An expression over a row of these names.
-pub(in crate::plan) fn show(expr: &Expr, names: &Names, outer: &[Names]) -> String {
+pub(in crate::plan) fn show(expr: &Expr, names: &ColumnNames, outer: &[ColumnNames]) -> String {
     let sub = |expr: &Expr| show(expr, names, outer);
     let list = |exprs: &[Expr]| exprs.iter().map(sub).collect::<Vec<_>>().join(", ");
     match expr {

@@ -1,7 +1,7 @@
-//! EXPLAIN as JSON, XML or YAML: the operators as nested objects, laid out as PostgreSQL does. Drivers read `Output`, `Join Type`
+//! EXPLAIN as JSON, XML or YAML: the operators as nested objects, laid out as PostgreSQL does. Drivers read `OutputColumns`, `Join Type`
 //! and `Plans` from it to learn which columns may be null.
 
-use super::{Entry, SETTINGS};
+use super::{ExplainEntry, SETTINGS};
 use crate::parser::ExplainFormat;
 use quorate_types::stack::descend;
 use quorate_types::write_json_string;
@@ -10,7 +10,7 @@ use quorate_types::write_json_string;
 const LISTS: [&str; 4] = ["Output", "Sort Key", "Group Key", "Conflict Arbiter Indexes"];
 
 /// The document of a plan, the operators of which come in the order of the text.
-pub(super) fn write(format: ExplainFormat, entries: &[Entry], measured: &[(&'static str, String)]) -> String {
+pub(super) fn write(format: ExplainFormat, entries: &[ExplainEntry], measured: &[(&'static str, String)]) -> String {
     let mut out = Document { format, text: String::new(), level: 0, is_first: true, dashes: 0 };
     out.group(Key::Element("explain"), Shape::Array, |out| {
         out.group(Key::Element("Query"), Shape::Object, |out| {
@@ -36,7 +36,7 @@ pub(super) fn write(format: ExplainFormat, entries: &[Entry], measured: &[(&'sta
 }
 
 /// Writes the fields of the first operator, with its descendants: the entries up to the first that is not deeper.
-fn write_node(entries: &[Entry], out: &mut Document) {
+fn write_node(entries: &[ExplainEntry], out: &mut Document) {
     let Some((entry, mut below)) = entries.split_first() else { return };
     entry.parts.iter().for_each(|(name, value)| out.string(Key::Field(name), value));
     let figures =
@@ -49,7 +49,7 @@ fn write_node(entries: &[Entry], out: &mut Document) {
             false => out.string(Key::Field(name), &texts.join(", ")),
         }
     }
-    let deeper = |entries: &[Entry], depth| entries.iter().take_while(|other| other.depth > depth).count();
+    let deeper = |entries: &[ExplainEntry], depth| entries.iter().take_while(|other| other.depth > depth).count();
     below = &below[..deeper(below, entry.depth)];
     if below.is_empty() {
         return;

@@ -7,10 +7,10 @@
 //! | a view became `security_invoker` or `security_barrier`, or was replaced under an open transaction | also the reader's own rights below it |
 //! | the reader's policies, or their functions and views, have changed | a later state |
 
-use super::{Need, Needs, reader};
+use super::{RequiredPrivilege, RequiredPrivileges, reader};
 use crate::catalog::routine::Routine;
-use crate::catalog::stored::Used;
-use crate::catalog::{Actor, CatalogView, Stored, Table, TableId, View};
+use crate::catalog::stored::UsedObject;
+use crate::catalog::{ActingRole, CatalogView, StoredSql, Table, TableId, View};
 use crate::parser::Outline;
 use quorate_types::error::{Error, Result, SqlState};
 use std::collections::BTreeSet;
@@ -19,16 +19,16 @@ use std::collections::BTreeSet;
 struct Versions<'c> {
     now: &'c CatalogView,
     then: &'c CatalogView,
-    actor: &'c Actor,
+    actor: &'c ActingRole,
 }
 
-impl Needs {
-    /// Like [`Needs::check`], for a plan that was made with `then`. The catalog `now` has the dropped objects of `then`
+impl RequiredPrivileges {
+    /// Like [`RequiredPrivileges::check`], for a plan that was made with `then`. The catalog `now` has the dropped objects of `then`
     /// with their last rights. `is_as_of`: the statement has asked for the past.
     ///
     /// # Errors
     /// 42501, or 40001 if a new transaction would be planned with a view that the role may read.
-    pub fn check_past(&self, now: &CatalogView, then: &CatalogView, actor: &Actor, is_as_of: bool) -> Result<()> {
+    pub fn check_past(&self, now: &CatalogView, then: &CatalogView, actor: &ActingRole, is_as_of: bool) -> Result<()> {
         self.check_secured(then, actor)?;
         self.check_rights(now, actor)?;
         if std::ptr::eq(now, then) {
@@ -36,7 +36,7 @@ impl Needs {
         }
         let versions = Versions { now, then, actor };
         for (view, need) in self.with_readers() {
-            let Need::Rows { relation, columns, .. } = need else { continue };
+            let RequiredPrivilege::Rows { relation, columns, .. } = need else { continue };
             let Some((old, new)) = versions.table(*relation) else { continue };
             versions.check_policies((old, view), (new, view))?;
             let is_redefined = old.plain_view() != new.plain_view();
@@ -58,15 +58,15 @@ impl Versions<'_> {
     }
 
     /// Checks a need that arises from `table`, against the roles and rights of that time.
-    fn check_then(&self, table: &Table, view: Option<TableId>, need: &Need) -> Result<()> {
+    fn check_then(&self, table: &Table, view: Option<TableId>, need: &RequiredPrivilege) -> Result<()> {
         let database = self.then.schema(table.schema).map(|schema| schema.database).unwrap_or_default();
-        let actor = Actor::new(self.then, database, self.actor.role);
+        let actor = ActingRole::new(self.then, database, self.actor.role);
         let actor = if self.actor.superuser { self.actor } else { &actor };
         need.check_for(self.then, &reader(self.then, view, actor))
     }
 
     /// Checks a need of the old query of a view that has been redefined.
-    fn check_below(&self, (old, new): (&Table, &Table), need: &Need, is_as_of: bool) -> Result<()> {
+    fn check_below(&self, (old, new): (&Table, &Table), need: &RequiredPrivilege, is_as_of: bool) -> Result<()> {
         // The current owner has not agreed to that query.
         self.check_then(old, Some(old.id), need)?;
         let (Some(before), Some(after)) = (old.plain_view(), new.plain_view()) else { return Ok(()) };
@@ -83,9 +83,9 @@ impl Versions<'_> {
     }
 
     /// Fails unless the role could do by itself what the plan does as the owner of `view`.
-    fn check_own(&self, view: TableId, need: &Need) -> Result<()> {
+    fn check_own(&self, view: TableId, need: &RequiredPrivilege) -> Result<()> {
         need.check_for(self.now, self.actor)?;
-        let Need::Rows { relation, .. } = need else { return Ok(()) };
+        let RequiredPrivilege::Rows { relation, .. } = need else { return Ok(()) };
         self.table(*relation).map_or(Ok(()), |(old, new)| self.check_policies((old, Some(view)), (new, None)))
     }
 
@@ -142,12 +142,12 @@ impl Versions<'_> {
     }
 }
 
-fn query_of(catalog: &CatalogView, view: u32) -> Option<&Stored> {
+fn query_of(catalog: &CatalogView, view: u32) -> Option<&StoredSql> {
     Some(&catalog.table(TableId(view))?.plain_view()?.query)
 }
 
-fn ids_of(text: &Stored) -> impl Iterator<Item = u32> {
-    text.uses().into_iter().map(Used::id)
+fn ids_of(text: &StoredSql) -> impl Iterator<Item = u32> {
+    text.uses().into_iter().map(UsedObject::id)
 }
 
 fn outdated(state: SqlState, subject: String) -> Error {

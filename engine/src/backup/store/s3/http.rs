@@ -1,7 +1,7 @@
 //! A small HTTP/1 client that retries while the service is unreachable or busy. Every request of a backup can be
 //! repeated.
 
-use crate::backup::store::objects::{MOST_BYTES, Trouble};
+use crate::backup::store::objects::{MAX_BYTES, TransientError};
 use async_trait::async_trait;
 use http_body_util::{BodyExt, Full, Limited};
 use hyper::client::conn::http1::{SendRequest, handshake};
@@ -26,19 +26,19 @@ use tokio::io::{AsyncRead, AsyncWrite};
 use tokio::net::TcpStream;
 use tokio_rustls::TlsConnector;
 
-const CONNECTING: Duration = Duration::from_secs(10);
+const CONNECT_TIMEOUT: Duration = Duration::from_secs(10);
 /// Time limit of one request, with an object of the usual size.
-const REQUEST: Duration = Duration::from_secs(120);
+const HTTP_TIMEOUT: Duration = Duration::from_secs(120);
 /// How long a request is retried once the service has worked. Its signature lasts for 15 minutes.
-const PATIENCE: Duration = Duration::from_secs(300);
+const RETRY_TIMEOUT: Duration = Duration::from_secs(300);
 /// How long a request is retried before that, when the address may be wrong: if the service is busy, and if it is
 /// unreachable.
-const FIRST_PATIENCE: (Duration, Duration) = (Duration::from_secs(20), Duration::from_secs(1));
+const FIRST_RETRY_TIMEOUT: (Duration, Duration) = (Duration::from_secs(20), Duration::from_secs(1));
 const PAUSES: Backoff = Backoff::new(Duration::from_millis(100), Duration::from_secs(5));
 
 /// Sends each request over a connection that is idle, or over a new one.
 #[derive(Clone, Debug)]
-pub(super) struct Connector {
+pub(super) struct S3Connector {
     runtime: Runtime,
     certificate: Option<String>,
     /// Idle connections, with their scheme and authority. The lock is held for one look-up.
@@ -46,35 +46,35 @@ pub(super) struct Connector {
     /// Whether the last finished request got an answer. If not, the clean-up after the failure does not wait as long
     /// again.
     has_worked: Arc<AtomicBool>,
-    trouble: Trouble,
+    trouble: TransientError,
 }
 
-impl HttpConnector for Connector {
+impl HttpConnector for S3Connector {
     fn connect(&self, _: &ClientOptions) -> object_store::Result<HttpClient> {
         Ok(HttpClient::new(self.clone()))
     }
 }
 
 #[async_trait]
-impl HttpService for Connector {
+impl HttpService for S3Connector {
     async fn call(&self, request: HttpRequest) -> Result<HttpResponse, HttpError> {
         let (began, mut pauses) = (self.runtime.now(), PAUSES);
         loop {
             let outcome = self.send(request.clone()).await;
             let has_worked = self.has_worked.load(Ordering::Relaxed);
-            let (complaint, first_patience) = match &outcome {
+            let (complaint, first_timeout) = match &outcome {
                 Ok(response) if !is_passing(response.status()) => (None, Duration::ZERO),
-                Ok(response) => (Some(format!("the service answers {}", response.status())), FIRST_PATIENCE.0),
-                Err(error) => (Some(format!("the service cannot be reached: {error}")), FIRST_PATIENCE.1),
+                Ok(response) => (Some(format!("the service answers {}", response.status())), FIRST_RETRY_TIMEOUT.0),
+                Err(error) => (Some(format!("the service cannot be reached: {error}")), FIRST_RETRY_TIMEOUT.1),
             };
-            let patience = if has_worked { PATIENCE } else { first_patience };
-            let Some(complaint) = complaint.as_ref().filter(|_| self.runtime.now() - began < patience) else {
+            let timeout = if has_worked { RETRY_TIMEOUT } else { first_timeout };
+            let Some(complaint) = complaint.as_ref().filter(|_| self.runtime.now() - began < timeout) else {
                 self.has_worked.store(complaint.is_none(), Ordering::Relaxed);
                 *self.trouble.lock() = None;
                 return outcome.map_err(|error| HttpError::new(HttpErrorKind::Request, error));
             };
             if self.trouble.lock().replace(complaint.clone()).is_none() && has_worked {
-                tracing::warn!("a backup store fails, and is tried again for {} s: {complaint}", patience.as_secs());
+                tracing::warn!("a backup store fails, and is tried again for {} s: {complaint}", timeout.as_secs());
             }
             pauses.wait(&self.runtime).await;
         }
@@ -87,9 +87,9 @@ fn is_passing(status: StatusCode) -> bool {
         || [StatusCode::TOO_MANY_REQUESTS, StatusCode::REQUEST_TIMEOUT].contains(&status)
 }
 
-impl Connector {
-    pub(super) fn new(runtime: &Runtime, certificate: Option<String>, trouble: Trouble) -> Connector {
-        Connector { runtime: runtime.clone(), certificate, idle: Arc::default(), has_worked: Arc::default(), trouble }
+impl S3Connector {
+    pub(super) fn new(runtime: &Runtime, certificate: Option<String>, trouble: TransientError) -> S3Connector {
+        S3Connector { runtime: runtime.clone(), certificate, idle: Arc::default(), has_worked: Arc::default(), trouble }
     }
 
     async fn send(&self, request: HttpRequest) -> io::Result<HttpResponse> {
@@ -97,9 +97,9 @@ impl Connector {
         let origin = format!("{}://{}", uri.scheme_str().unwrap_or_default(), authority(&uri));
         let mut sender = match self.take_idle(&origin) {
             Some(sender) => sender,
-            None => self.runtime.timeout(CONNECTING, self.dial(&uri)).await.ok_or(io::ErrorKind::TimedOut)??,
+            None => self.runtime.timeout(CONNECT_TIMEOUT, self.dial(&uri)).await.ok_or(io::ErrorKind::TimedOut)??,
         };
-        let response = self.runtime.timeout(REQUEST, exchange(&mut sender, request)).await;
+        let response = self.runtime.timeout(HTTP_TIMEOUT, exchange(&mut sender, request)).await;
         let response = response.ok_or(io::ErrorKind::TimedOut)??;
         self.idle.lock().push((origin, sender));
         Ok(response)
@@ -159,7 +159,7 @@ async fn exchange(sender: &mut SendRequest<HttpRequestBody>, mut request: HttpRe
     *request.uri_mut() = request.uri().path_and_query().cloned().map(Uri::from).unwrap_or_default();
     sender.ready().await.map_err(io::Error::other)?;
     let (mut head, body) = sender.send_request(request).await.map_err(io::Error::other)?.into_parts();
-    let bytes = Limited::new(body, MOST_BYTES).collect().await.map_err(io::Error::other)?.to_bytes();
+    let bytes = Limited::new(body, MAX_BYTES).collect().await.map_err(io::Error::other)?.to_bytes();
     // AWS reports an upload that has stalled in this way.
     if head.status == StatusCode::BAD_REQUEST && String::from_utf8_lossy(&bytes).contains("<Code>RequestTimeout<") {
         head.status = StatusCode::REQUEST_TIMEOUT;

@@ -1,30 +1,30 @@
 //! A store in an S3-compatible service: `object_store` signs, and `http.rs` sends and retries.
 //!
-//! Invariant: a metadata service is asked only for `Credentials::Instance`; the environment is never read.
+//! Invariant: a metadata service is asked only for `S3Credentials::Instance`; the environment is never read.
 //! Invariant: requests go to the endpoint that was given, and follow no redirect.
 
 mod http;
 
-use super::objects::{HEADER, Objects, Trouble, Verb, invalid, no_credentials};
+use super::objects::{HEADER, ObjectBackend, StoreOperation, TransientError, invalid, no_credentials};
 use crate::error::Result;
 use async_trait::async_trait;
 use bytes::Bytes;
-use http::Connector;
+use http::S3Connector;
 use hyper::Uri;
 use object_store::aws::{AmazonS3, AmazonS3Builder, Checksum};
 use object_store::path::Path;
 use object_store::{ObjectStore, ObjectStoreExt, PutMode, RetryConfig};
 use quorate_net::Runtime;
-use quorate_planner::parser::maintenance::{Credentials, StoreSpec};
+use quorate_planner::parser::maintenance::{S3Credentials, StoreSpec};
 use rustls::pki_types::ServerName;
 use std::io;
 use std::sync::atomic::{AtomicBool, Ordering};
 use tokio::sync::OnceCell;
 
 /// Maximum characters of a service's error text that a message repeats.
-const MOST_COMPLAINT: usize = 700;
+const MAX_COMPLAINT: usize = 700;
 
-pub(in crate::backup) struct S3 {
+pub(in crate::backup) struct S3Store {
     /// The client that puts the bucket in the path of each request.
     by_path: Bucket,
     /// A client without the bucket in the path, if the endpoint's name begins with the bucket's. That may be chance, so
@@ -32,7 +32,7 @@ pub(in crate::backup) struct S3 {
     by_host: Option<Bucket>,
     is_by_host: OnceCell<bool>,
     prefix: String,
-    trouble: Trouble,
+    trouble: TransientError,
 }
 
 /// Two clients for a bucket: Object Lock refuses objects without a checksum, and some services refuse those with one.
@@ -71,10 +71,10 @@ fn is_unknown_header(error: &object_store::Error) -> bool {
     (text.contains("400 Bad Request") || text.contains("501 Not Implemented")) && !text.contains("BadDigest")
 }
 
-impl S3 {
-    pub(in crate::backup) fn new(spec: &StoreSpec, bucket: &str, prefix: &str, runtime: &Runtime) -> Result<S3> {
-        let trouble = Trouble::default();
-        let connector = Connector::new(runtime, spec.certificate.clone(), trouble.clone());
+impl S3Store {
+    pub(in crate::backup) fn new(spec: &StoreSpec, bucket: &str, prefix: &str, runtime: &Runtime) -> Result<S3Store> {
+        let trouble = TransientError::default();
+        let connector = S3Connector::new(runtime, spec.certificate.clone(), trouble.clone());
         let retry = RetryConfig { max_retries: 0, ..RetryConfig::default() };
         let mut builder = AmazonS3Builder::new().with_bucket_name(bucket).with_retry(retry);
         builder = builder.with_http_connector(connector).with_disable_bulk_delete(true);
@@ -88,7 +88,7 @@ impl S3 {
             builder = builder.with_region(region);
         }
         builder = match spec.credentials.as_ref().ok_or_else(no_credentials)? {
-            Credentials::Keys { user, password, token } => {
+            S3Credentials::Keys { user, password, token } => {
                 // These values are sent in headers.
                 if !token.iter().map(|token| &token.0).chain([user]).all(|it| it.chars().all(|c| c.is_ascii_graphic()))
                 {
@@ -97,13 +97,13 @@ impl S3 {
                 let builder = builder.with_access_key_id(user).with_secret_access_key(&password.0);
                 token.iter().fold(builder, |builder, token| builder.with_token(&token.0))
             }
-            Credentials::Instance(Some(service)) => builder.with_metadata_endpoint(address(service)?),
-            Credentials::Instance(None) => builder,
+            S3Credentials::Instance(Some(service)) => builder.with_metadata_endpoint(address(service)?),
+            S3Credentials::Instance(None) => builder,
         };
         let has_bucket = spec.endpoint.as_ref().is_some_and(|endpoint| endpoint.contains(&format!("://{bucket}.")));
         let by_host = has_bucket.then(|| Bucket::new(builder.clone().with_virtual_hosted_style_request(true)));
         let (by_path, by_host) = (Bucket::new(builder)?, by_host.transpose()?);
-        Ok(S3 { by_path, by_host, is_by_host: OnceCell::new(), prefix: prefix.to_owned(), trouble })
+        Ok(S3Store { by_path, by_host, is_by_host: OnceCell::new(), prefix: prefix.to_owned(), trouble })
     }
 
     fn path(&self, name: &str) -> object_store::Result<Path> {
@@ -124,20 +124,20 @@ impl S3 {
         Ok(if *is_by_host.await? { by_host } else { &self.by_path })
     }
 
-    async fn request(&self, verb: Verb, name: &str, data: Bytes) -> object_store::Result<Option<Bytes>> {
+    async fn request(&self, verb: StoreOperation, name: &str, data: Bytes) -> object_store::Result<Option<Bytes>> {
         let (bucket, path) = (self.bucket().await?, self.path(name)?);
         match verb {
-            Verb::Get => bucket.plain.get(&path).await?.bytes().await.map(Some),
-            Verb::Put if name == HEADER => match bucket.put(&path, data.clone(), PutMode::Create).await {
+            StoreOperation::Get => bucket.plain.get(&path).await?.bytes().await.map(Some),
+            StoreOperation::Put if name == HEADER => match bucket.put(&path, data.clone(), PutMode::Create).await {
                 Ok(()) | Err(object_store::Error::AlreadyExists { .. }) => Ok(None),
                 Err(error) if is_unknown_header(&error) => {
                     bucket.put(&path, data, PutMode::Overwrite).await.map(|()| None)
                 }
                 Err(error) => Err(error),
             },
-            Verb::Put => bucket.put(&path, data, PutMode::Overwrite).await.map(|()| None),
-            Verb::Delete => bucket.plain.delete(&path).await.map(|()| None),
-            Verb::List => {
+            StoreOperation::Put => bucket.put(&path, data, PutMode::Overwrite).await.map(|()| None),
+            StoreOperation::Delete => bucket.plain.delete(&path).await.map(|()| None),
+            StoreOperation::List => {
                 let listed = bucket.plain.list_with_delimiter(Some(&path)).await?;
                 let paths = listed.common_prefixes.iter().chain(listed.objects.iter().map(|it| &it.location));
                 let names: Vec<&str> = paths.filter(|it| **it != path).filter_map(Path::filename).collect();
@@ -148,16 +148,20 @@ impl S3 {
 }
 
 #[async_trait]
-impl Objects for S3 {
-    async fn call(&self, verb: Verb, name: &str, data: Bytes) -> io::Result<Option<Bytes>> {
+impl ObjectBackend for S3Store {
+    async fn call(&self, verb: StoreOperation, name: &str, data: Bytes) -> io::Result<Option<Bytes>> {
         match self.request(verb, name, data).await {
             Ok(answer) => Ok(answer),
-            Err(object_store::Error::NotFound { .. }) if matches!(verb, Verb::Get | Verb::Delete) => Ok(None),
+            Err(object_store::Error::NotFound { .. })
+                if matches!(verb, StoreOperation::Get | StoreOperation::Delete) =>
+            {
+                Ok(None)
+            }
             Err(error) => Err(io::Error::other(complaint(&error.to_string()))),
         }
     }
 
-    fn trouble(&self) -> Option<Trouble> {
+    fn trouble(&self) -> Option<TransientError> {
         Some(self.trouble.clone())
     }
 }
@@ -168,7 +172,7 @@ fn complaint(text: &str) -> String {
     let said =
         field("Code").map(|code| format!("the service answered {code}: {}", field("Message").unwrap_or_default()));
     let said = said.or_else(|| Some(format!("the service cannot be reached: {}", text.split_once("HTTP error: ")?.1)));
-    said.as_deref().unwrap_or(text).chars().take(MOST_COMPLAINT).collect()
+    said.as_deref().unwrap_or(text).chars().take(MAX_COMPLAINT).collect()
 }
 
 /// Checks that an endpoint is a plain HTTP address.

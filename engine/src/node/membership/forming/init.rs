@@ -1,7 +1,7 @@
 //! Creates a cluster by the three steps in [`super`]. An init keeps nothing: each round begins with a new survey.
 
-use super::messages::{Answer, CandidateStatus, MemberStatus, Request, Ticket};
-use super::{ASKING, Forming, Heard, PAUSE};
+use super::messages::{CandidateId, CandidateStatus, FormingReply, FormingRequest, MemberStatus};
+use super::{Forming, Heard, REQUEST_TIMEOUT, SURVEY_INTERVAL};
 use crate::error::{Error, Result, SqlState};
 use quorate_exec::password;
 use quorate_storage::mutation::planted;
@@ -9,7 +9,7 @@ use std::collections::BTreeMap;
 use std::time::Duration;
 
 /// The least time that the listed nodes get to join a cluster which this init has created.
-const JOINING: Duration = Duration::from_secs(60);
+const MIN_JOIN_TIME: Duration = Duration::from_secs(60);
 
 /// The result of [`MemberList::init`](super::MemberList::init).
 #[derive(Clone, Debug, PartialEq, Eq)]
@@ -60,7 +60,7 @@ impl Forming {
             };
             let waited = runtime.now() - began;
             if init.has_asked && !had_asked {
-                limit = limit.max(waited + JOINING);
+                limit = limit.max(waited + MIN_JOIN_TIME);
             }
             if waited >= limit {
                 return Err(Error::new(SqlState::QUERY_CANCELED, format!("the cluster is not complete: {obstacles}"))
@@ -70,14 +70,14 @@ impl Forming {
                 report(&obstacles);
                 told = obstacles;
             }
-            runtime.sleep(PAUSE).await;
+            runtime.sleep(SURVEY_INTERVAL).await;
         }
     }
 }
 
 fn members<'a>(survey: &'a [(&'a str, Heard)]) -> impl Iterator<Item = (&'a str, &'a MemberStatus)> {
     survey.iter().filter_map(|(name, heard)| match heard {
-        Ok(Answer::Member(status)) => Some((*name, status)),
+        Ok(FormingReply::Member(status)) => Some((*name, status)),
         _ => None,
     })
 }
@@ -102,8 +102,8 @@ impl Init<'_> {
             self.get_consent(name, candidate.ticket, founder).await?;
         }
         self.has_asked = true;
-        let found = Request::Found { ticket: founder, init: self.id, verifier: self.verifier.clone() };
-        Err(vec![self.sentence(name, &self.forming.ask(name, &found, ASKING).await)])
+        let found = FormingRequest::Found { ticket: founder, init: self.id, verifier: self.verifier.clone() };
+        Err(vec![self.sentence(name, &self.forming.ask(name, &found, REQUEST_TIMEOUT).await)])
     }
 
     fn sentence(&self, name: &str, heard: &Heard) -> String {
@@ -114,8 +114,8 @@ impl Init<'_> {
     fn conclude(&mut self, survey: &[(&str, Heard)], member: &MemberStatus) -> std::result::Result<Formed, Obstacles> {
         self.creator = self.creator.or_else(|| members(survey).find_map(|(_, status)| status.init));
         let obstacle = |(name, heard): &(&str, Heard)| match heard {
-            Ok(Answer::Member(status)) => (!status.is_replicated).then(|| format!("{name} copies its ranges")),
-            Ok(Answer::Candidate(_)) => Some(format!("{name} has not joined yet")),
+            Ok(FormingReply::Member(status)) => (!status.is_replicated).then(|| format!("{name} copies its ranges")),
+            Ok(FormingReply::Candidate(_)) => Some(format!("{name} has not joined yet")),
             _ => Some(self.sentence(name, heard)),
         };
         let obstacles: Obstacles = survey.iter().filter_map(obstacle).collect();
@@ -134,7 +134,7 @@ impl Init<'_> {
         let (mut candidates, mut obstacles, mut seen) = (Vec::new(), Vec::new(), BTreeMap::new());
         for (name, heard) in survey {
             match heard {
-                Ok(Answer::Candidate(status))
+                Ok(FormingReply::Candidate(status))
                     if status.names == self.forming.names || planted("lists-not-compared") =>
                 {
                     match seen.insert(status.ticket, name) {
@@ -149,17 +149,24 @@ impl Init<'_> {
         if suffice { Ok(candidates) } else { Err(obstacles) }
     }
 
-    async fn get_consent(&self, name: &str, ticket: Ticket, founder: Ticket) -> std::result::Result<(), Obstacles> {
-        match self.forming.ask(name, &Request::Consent { ticket, founder }, ASKING).await {
-            Ok(Answer::Candidate(status)) if status.ticket == ticket && status.founder == Some(founder) => Ok(()),
-            Ok(Answer::Candidate(_)) => Err(vec![format!("{name} has changed since it was asked")]),
+    async fn get_consent(
+        &self,
+        name: &str,
+        ticket: CandidateId,
+        founder: CandidateId,
+    ) -> std::result::Result<(), Obstacles> {
+        match self.forming.ask(name, &FormingRequest::Consent { ticket, founder }, REQUEST_TIMEOUT).await {
+            Ok(FormingReply::Candidate(status)) if status.ticket == ticket && status.founder == Some(founder) => Ok(()),
+            Ok(FormingReply::Candidate(_)) => Err(vec![format!("{name} has changed since it was asked")]),
             heard => Err(vec![self.sentence(name, &heard)]),
         }
     }
 }
 
 /// The founder that has consents already, and otherwise the first of the list.
-fn choose_founder<'a>(candidates: &[(&'a str, &CandidateStatus)]) -> std::result::Result<(&'a str, Ticket), Obstacles> {
+fn choose_founder<'a>(
+    candidates: &[(&'a str, &CandidateStatus)],
+) -> std::result::Result<(&'a str, CandidateId), Obstacles> {
     let chosen = candidates.iter().find_map(|(_, status)| status.founder);
     let founder = candidates.iter().find(|(_, status)| chosen.is_none_or(|chosen| status.ticket == chosen));
     let founder = founder.map(|(name, status)| (*name, status.ticket));

@@ -5,28 +5,30 @@
 //! Invariant: no candidate is admitted in the place of a member that is connected to this node.
 
 use super::Forming;
-use super::candidate::{Candidacy, Stage};
-use super::messages::{self, Answer, Application, Credentials, MemberStatus, Request, Welcome};
+use super::candidate::{Candidacy, CandidacyStage};
+use super::messages::{
+    self, CandidateApplication, FormingReply, FormingRequest, JoinAccepted, MemberStatus, NodeCredentials,
+};
 use crate::error::{Error, Result, SqlState};
-use crate::node::membership::records::{self, NodeRecord, Standing};
-use crate::node::membership::{ATTEMPTS, Membership, authority, enrol, identity_error, read, version};
+use crate::node::membership::records::{self, MemberLifecycle, NodeRecord};
+use crate::node::membership::{MAX_ATTEMPTS, Membership, authority, enrol, identity_error, read, version};
 use crate::node::placement::voters_among;
 use crate::node::start::FIRST_NODE;
-use crate::node::{Inner, Node};
+use crate::node::{Node, NodeInner};
 use crate::session::{ExecuteMode, Session, StartupParams};
 use async_trait::async_trait;
 use bytes::Bytes;
 use quorate_exec::cluster::no_authority;
 use quorate_exec::password;
 use quorate_net::ClusterId;
-use quorate_net::secret::Responder;
+use quorate_net::secret::SecretServer;
 use quorate_storage::{Feature, NodeId, RangeDescriptor, ReplicaRole};
 use quorate_txn::TxnOptions;
 use std::collections::BTreeSet;
 use std::sync::{Arc, Weak};
 
 struct Member {
-    node: Weak<Inner>,
+    node: Weak<NodeInner>,
     cluster: Option<ClusterId>,
     /// See [`MemberStatus::init`].
     init: Option<u64>,
@@ -35,18 +37,18 @@ struct Member {
 }
 
 /// Completes the founding if the node has begun one, and returns the member's responder.
-pub(super) async fn responder(node: &Node, listed: usize) -> Result<Arc<dyn Responder>> {
+pub(super) async fn responder(node: &Node, listed: usize) -> Result<Arc<dyn SecretServer>> {
     let place = node.inner.running.place.lock().clone();
     let place = place.ok_or_else(|| Error::new(SqlState::ADMIN_SHUTDOWN, "the node has ended"))?;
     let init = match place.candidacy()?.filter(|_| node.inner.id == FIRST_NODE) {
-        Some(Candidacy { ticket, stage: Stage::Founds { init, verifier } }) => {
+        Some(Candidacy { ticket, stage: CandidacyStage::Founds { init, verifier } }) => {
             if let Some(verifier) = verifier {
                 set_root_password(node, &verifier).await?;
             }
-            place.set_candidacy(&Candidacy { ticket, stage: Stage::Founded { init } })?;
+            place.set_candidacy(&Candidacy { ticket, stage: CandidacyStage::Founded { init } })?;
             Some(init)
         }
-        Some(Candidacy { stage: Stage::Founded { init }, .. }) => Some(init),
+        Some(Candidacy { stage: CandidacyStage::Founded { init }, .. }) => Some(init),
         _ => None,
     };
     let cluster = place.identity()?.map(|identity| identity.cluster());
@@ -73,27 +75,27 @@ impl Forming {
     /// # Errors
     /// As [`Node::start`].
     #[crate::boxed]
-    pub async fn complete_simulated(&self, node: &Node) -> Result<Arc<dyn Responder>> {
+    pub async fn complete_simulated(&self, node: &Node) -> Result<Arc<dyn SecretServer>> {
         responder(node, self.names.len()).await
     }
 }
 
 #[async_trait]
-impl Responder for Member {
+impl SecretServer for Member {
     async fn respond(&self, request: Bytes) -> Option<Bytes> {
         let node = self.node.upgrade()?;
-        let Request::Join(application) = messages::decode(&request)? else {
-            return Some(messages::encode(&Answer::Member(self.status(&node))));
+        let FormingRequest::Join(application) = messages::decode(&request)? else {
+            return Some(messages::encode(&FormingReply::Member(self.status(&node))));
         };
         let (membership, connected) = (node.membership.clone(), node.connected_nodes());
         drop(node);
         let answer = membership.welcome_candidate(&application, &connected).await;
-        Some(messages::encode(&answer.unwrap_or_else(|error| Answer::Refused(error.message().to_owned()))))
+        Some(messages::encode(&answer.unwrap_or_else(|error| FormingReply::Refused(error.message().to_owned()))))
     }
 }
 
 impl Member {
-    fn status(&self, node: &Inner) -> MemberStatus {
+    fn status(&self, node: &NodeInner) -> MemberStatus {
         let wanted = voters_among(self.listed.min(node.settings().replication_factor()));
         let voters = |range: &RangeDescriptor| range.replicas.iter().filter(|it| it.role == ReplicaRole::Voter).count();
         let is_replicated = node.running.store.all_views().iter().all(|view| voters(&view.descriptor) >= wanted);
@@ -101,7 +103,7 @@ impl Member {
     }
 }
 
-impl Application {
+impl CandidateApplication {
     /// Whether a member is known by the candidate's name, or by its address if neither has a name.
     fn takes_place_of(&self, member: &NodeRecord) -> bool {
         match (&self.name, member.name()) {
@@ -113,25 +115,35 @@ impl Application {
 }
 
 impl Membership {
-    async fn welcome_candidate(&self, application: &Application, connected: &BTreeSet<NodeId>) -> Result<Answer> {
+    async fn welcome_candidate(
+        &self,
+        application: &CandidateApplication,
+        connected: &BTreeSet<NodeId>,
+    ) -> Result<FormingReply> {
         let version = self.client.version();
         if !version.has(Feature::SharedSecret) {
             let since = Feature::SharedSecret.since();
-            return Ok(Answer::Refused(format!("joining by a secret needs cluster version {since}; use a token")));
+            return Ok(FormingReply::Refused(format!(
+                "joining by a secret needs cluster version {since}; use a token"
+            )));
         }
         // The candidate would remove that member: it does not dial its own address, and so takes the member for lost.
         let members = self.nodes().await?;
         if let Some(twin) = members.iter().find(|it| connected.contains(&it.id) && application.takes_place_of(it)) {
             let twin = twin.id.0;
-            return Ok(Answer::Refused(format!("node {twin} is still connected under the same name or address")));
+            return Ok(FormingReply::Refused(format!("node {twin} is still connected under the same name or address")));
         }
-        let Some(node) = self.enrol_candidate(application).await? else { return Ok(Answer::TicketUsed) };
+        let Some(node) = self.enrol_candidate(application).await? else { return Ok(FormingReply::TicketUsed) };
         let credentials = match self.cluster().await? {
             None => None,
             Some(cluster) => {
                 let signed = authority(&cluster)?.sign(&application.csr_der, node.0, self.runtime.wall());
                 let certificate_pem = signed.map_err(identity_error)?;
-                Some(Credentials { cluster_name: cluster.name, certificate_pem, ca_pem: cluster.ca_certificate_pem })
+                Some(NodeCredentials {
+                    cluster_name: cluster.name,
+                    certificate_pem,
+                    ca_pem: cluster.ca_certificate_pem,
+                })
             }
         };
         let others = self.nodes().await?.into_iter().filter(|member| member.id != node);
@@ -139,7 +151,7 @@ impl Membership {
         tracing::info!(node = node.0, "admitted a node");
         // Read in this order, since both rise and the required one must not be behind.
         let (reached, required) = (version.reached(), version.required());
-        Ok(Answer::Welcome(Welcome {
+        Ok(FormingReply::Welcome(JoinAccepted {
             node,
             versions: (required, reached),
             members: others.iter().map(|member| (member.id.0, member.socket_addresses())).collect(),
@@ -150,7 +162,7 @@ impl Membership {
     }
 
     /// Enrols a candidate, once for each ticket; `None` if the id of its ticket is spent.
-    async fn enrol_candidate(&self, application: &Application) -> Result<Option<NodeId>> {
+    async fn enrol_candidate(&self, application: &CandidateApplication) -> Result<Option<NodeId>> {
         let (now, key) = (self.runtime.wall(), records::candidate_key(application.ticket.0));
         transaction!(self, |txn| {
             let required = read(txn, &records::version_key(), "version").await?.unwrap_or(version::FIRST).required;
@@ -161,7 +173,7 @@ impl Membership {
             if let Some(node) = read(txn, &key, "candidate").await? {
                 let has_run = txn.get(&records::release_key(node), None).await?.is_some();
                 let standing = read(txn, &records::standing_key(node), "standing").await?;
-                return Ok((!has_run && standing != Some(Standing::Removed)).then_some(node));
+                return Ok((!has_run && standing != Some(MemberLifecycle::Removed)).then_some(node));
             }
             let addresses = application.addresses.iter().map(ToString::to_string).chain(application.name.clone());
             let node = enrol(txn, addresses.collect(), now).await?.ok_or_else(no_authority)?;

@@ -1,7 +1,7 @@
 //! The requests that candidates and inits send, and their answers. They have a protocol name of their own in TLS, so
 //! releases without `Feature::SharedSecret` never get one.
 
-use crate::node::start::storage::Names;
+use crate::node::start::storage::MemberAddresses;
 use bincode::{Decode, Encode};
 use bytes::Bytes;
 use quorate_net::{ClusterId, codec};
@@ -13,33 +13,33 @@ const MAX_MESSAGE: usize = 4 << 20;
 
 /// The random name of one empty directory.
 #[derive(Clone, Copy, Debug, PartialEq, Eq, PartialOrd, Ord, Encode, Decode)]
-pub(super) struct Ticket(pub(super) u64);
+pub(super) struct CandidateId(pub(super) u64);
 
 /// All but `Join` are answered by the status that the node has afterwards.
 #[derive(Encode, Decode)]
-pub(super) enum Request {
+pub(super) enum FormingRequest {
     Status,
     /// The candidate with `ticket` shall consent to `founder`.
     Consent {
-        ticket: Ticket,
-        founder: Ticket,
+        ticket: CandidateId,
+        founder: CandidateId,
     },
     /// All listed nodes have consented to the candidate with `ticket`.
     Found {
-        ticket: Ticket,
+        ticket: CandidateId,
         /// The random name of the init.
         init: u64,
         /// The SCRAM verifier of the password of `root`.
         verifier: Option<String>,
     },
-    Join(Application),
+    Join(CandidateApplication),
 }
 
 /// A candidate's request to become a member.
 #[derive(Encode, Decode)]
-pub(super) struct Application {
+pub(super) struct CandidateApplication {
     /// Makes a request whose answer was lost repeatable.
-    pub(super) ticket: Ticket,
+    pub(super) ticket: CandidateId,
     pub(super) csr_der: Vec<u8>,
     pub(super) addresses: Vec<SocketAddr>,
     pub(super) name: Option<String>,
@@ -48,12 +48,12 @@ pub(super) struct Application {
 }
 
 #[derive(Encode, Decode)]
-pub(super) enum Answer {
+pub(super) enum FormingReply {
     Candidate(CandidateStatus),
     /// The node is about to start as the first of its cluster.
     Founding,
     Member(MemberStatus),
-    Welcome(Welcome),
+    Welcome(JoinAccepted),
     /// A node has run under the id of this ticket, so the directory is a copy from before that.
     TicketUsed,
     Refused(String),
@@ -61,11 +61,11 @@ pub(super) enum Answer {
 
 #[derive(Encode, Decode)]
 pub(super) struct CandidateStatus {
-    pub(super) ticket: Ticket,
+    pub(super) ticket: CandidateId,
     /// The list that it was started with.
     pub(super) names: Vec<String>,
     /// The founder to which it has consented.
-    pub(super) founder: Option<Ticket>,
+    pub(super) founder: Option<CandidateId>,
 }
 
 #[derive(Clone, Encode, Decode)]
@@ -80,20 +80,20 @@ pub(super) struct MemberStatus {
 }
 
 #[derive(Encode, Decode)]
-pub(super) struct Welcome {
+pub(super) struct JoinAccepted {
     pub(super) node: NodeId,
     /// The cluster versions that are required and reached.
     pub(super) versions: (u16, u16),
     pub(super) members: Vec<(u64, Vec<SocketAddr>)>,
-    pub(super) names: Names,
+    pub(super) names: MemberAddresses,
     /// The members that were in the candidate's place before it was emptied.
     pub(super) former: Vec<NodeId>,
     /// `None` in a cluster without an authority.
-    pub(super) credentials: Option<Credentials>,
+    pub(super) credentials: Option<NodeCredentials>,
 }
 
 #[derive(Encode, Decode)]
-pub(super) struct Credentials {
+pub(super) struct NodeCredentials {
     pub(super) cluster_name: String,
     pub(super) certificate_pem: String,
     pub(super) ca_pem: String,

@@ -37,11 +37,11 @@ use crate::error::{Error, Result, SqlState};
 use crate::node::start::storage::NodeHome;
 use crate::node::start::{FIRST_NODE, identity, network_error, no_network};
 use crate::node::{Network, Node};
-use candidate::{Applicant, Inbox};
+use candidate::{Applicant, CandidateInbox};
 use futures::future::join_all;
-use messages::{Answer, Request};
+use messages::{FormingReply, FormingRequest};
 use quorate_net::Runtime;
-use quorate_net::secret::{Caller, Lobby, Reception, SecretCaller, SecretFile};
+use quorate_net::secret::{SecretAcceptor, SecretCaller, SecretClient, SecretFile, SecretListener};
 use std::collections::BTreeSet;
 use std::net::{IpAddr, SocketAddr};
 use std::path::PathBuf;
@@ -51,11 +51,11 @@ use std::time::Duration;
 /// The port of a listed node that names none.
 const USUAL_PORT: u16 = 7433;
 /// Maximum nodes in a list.
-const LONGEST_LIST: usize = 100;
+const MAX_LIST: usize = 100;
 /// The pause between two surveys.
-const PAUSE: Duration = Duration::from_millis(500);
+const SURVEY_INTERVAL: Duration = Duration::from_millis(500);
 /// The time limit of a request that needs no transaction.
-const ASKING: Duration = Duration::from_secs(5);
+const REQUEST_TIMEOUT: Duration = Duration::from_secs(5);
 
 /// The configuration that all nodes of a cluster share: the names of some of them, and a file of secrets.
 ///
@@ -82,8 +82,8 @@ impl MemberList {
     /// A name is malformed, or the file cannot be used.
     pub fn new(names: impl IntoIterator<Item: AsRef<str>>, secret_file: impl Into<PathBuf>) -> Result<MemberList> {
         let names = names.into_iter().map(|name| canonical(name.as_ref())).collect::<Result<BTreeSet<_>>>()?;
-        if !(1..=LONGEST_LIST).contains(&names.len()) {
-            return Err(misconfigured(format!("a list of members has 1 to {LONGEST_LIST} names")));
+        if !(1..=MAX_LIST).contains(&names.len()) {
+            return Err(misconfigured(format!("a list of members has 1 to {MAX_LIST} names")));
         }
         let secrets = SecretFile::open(secret_file).map_err(|error| {
             misconfigured(error.to_string())
@@ -148,31 +148,32 @@ fn misconfigured(message: impl Into<String>) -> Error {
 #[derive(Clone)]
 pub struct Forming {
     names: Vec<String>,
-    caller: Arc<dyn Caller>,
+    caller: Arc<dyn SecretClient>,
     runtime: Runtime,
 }
 
 /// The answer of a listed node, or the reason why there is none, as words that follow its name.
-type Heard = std::result::Result<Answer, String>;
+type Heard = std::result::Result<FormingReply, String>;
 
 impl Forming {
     /// `names` are sorted.
     #[must_use]
-    pub fn new(names: Vec<String>, caller: Arc<dyn Caller>, runtime: Runtime) -> Forming {
+    pub fn new(names: Vec<String>, caller: Arc<dyn SecretClient>, runtime: Runtime) -> Forming {
         Forming { names, caller, runtime }
     }
 
-    async fn ask(&self, name: &str, request: &Request, deadline: Duration) -> Heard {
+    async fn ask(&self, name: &str, request: &FormingRequest, deadline: Duration) -> Heard {
         let answer = self.caller.call(name, messages::encode(request), deadline).await;
         match messages::decode(&answer.map_err(|error| error.to_string())?) {
-            Some(Answer::Refused(reason)) => Err(format!("refuses: {reason}")),
+            Some(FormingReply::Refused(reason)) => Err(format!("refuses: {reason}")),
             answer => answer.ok_or_else(|| "gives an answer that cannot be read".to_owned()),
         }
     }
 
     /// The status of each listed node.
     async fn survey(&self) -> Vec<(&str, Heard)> {
-        let answers = join_all(self.names.iter().map(|name| self.ask(name, &Request::Status, ASKING))).await;
+        let answers =
+            join_all(self.names.iter().map(|name| self.ask(name, &FormingRequest::Status, REQUEST_TIMEOUT))).await;
         self.names.iter().map(String::as_str).zip(answers).collect()
     }
 }
@@ -209,8 +210,9 @@ pub(in crate::node) async fn prepare(
     check_advertised(network, &list.names)?;
     let addresses = identity::addresses_to_join(network, &list.names)?;
     let applicant = Applicant { addresses, name: list.own_name.clone(), known: release };
-    let (inbox, responder) = Inbox::new();
-    let lobby = Lobby::bind(network.listen, Reception::new(list.secrets.clone(), responder), runtime.clone());
+    let (inbox, responder) = CandidateInbox::new();
+    let lobby =
+        SecretListener::bind(network.listen, SecretAcceptor::new(list.secrets.clone(), responder), runtime.clone());
     let lobby = lobby.map_err(|error| network_error(network.listen, &error))?;
     let outcome = list.forming(runtime).wait(place, inbox, &applicant).await;
     lobby.close().await;
@@ -237,7 +239,7 @@ pub(in crate::node) async fn complete(list: Option<&MemberList>, node: &Node) ->
     }
     let responder = member::responder(node, list.map_or(0, |list| list.names.len())).await?;
     if let Some(list) = list {
-        node.inner.membership.reception.get_or_init(|| Reception::new(list.secrets.clone(), responder));
+        node.inner.membership.reception.get_or_init(|| SecretAcceptor::new(list.secrets.clone(), responder));
     }
     Ok(())
 }

@@ -1,8 +1,8 @@
 //! The cuts that samples of typical workloads suggest.
 
-use super::super::cuts::Cuts;
+use super::super::cuts::SplitPoints;
 use quorate_storage::{NodeId, Span};
-use quorate_txn::footprint::Footprint;
+use quorate_txn::footprint::RangeFootprint;
 use quorate_types::row::TableKey;
 use rand::rngs::StdRng;
 use rand::{RngExt, SeedableRng};
@@ -15,17 +15,17 @@ fn row(table: u32, id: u16) -> Vec<u8> {
     key(table, 1, &[id])
 }
 
-fn transaction(gateway: u16, reads: Vec<Vec<u8>>, mut writes: Vec<Vec<u8>>) -> Footprint {
+fn transaction(gateway: u16, reads: Vec<Vec<u8>>, mut writes: Vec<Vec<u8>>) -> RangeFootprint {
     writes.sort_unstable();
     let reads = reads.iter().map(|key| Span::point(key)).collect();
-    Footprint { gateway: NodeId(gateway.into()), requests: 0, reads, writes, commits_alone: true }
+    RangeFootprint { gateway: NodeId(gateway.into()), requests: 0, reads, writes, commits_alone: true }
 }
 
 /// The cuts for a thousand transactions in small tables. Each is made from its number, and from random numbers below 1000.
-fn cuts(make: impl Fn(u16, &mut dyn FnMut() -> u16) -> Footprint) -> Cuts {
+fn cuts(make: impl Fn(u16, &mut dyn FnMut() -> u16) -> RangeFootprint) -> SplitPoints {
     let mut rng = StdRng::seed_from_u64(1);
     let sample = Vec::from_iter((0..1_000).map(|number| make(number, &mut || rng.random_range(0..1_000))));
-    Cuts::of(&sample, &Span::new([0x10], [0xff]), 20, true, &|_| 0)
+    SplitPoints::of(&sample, &Span::new([0x10], [0xff]), 20, true, &|_| 0)
 }
 
 #[test]
@@ -126,7 +126,7 @@ fn a_lookup_table_gets_its_own_range_unless_that_divides_commits() {
         let order = |_, any: &mut dyn FnMut() -> u16| {
             let (reads, writes) =
                 (vec![row(8, any()), row(8, any())], written.iter().map(|it| row(*it, any())).collect());
-            Footprint { commits_alone, ..transaction(any() % 9, reads, writes) }
+            RangeFootprint { commits_alone, ..transaction(any() % 9, reads, writes) }
         };
         cuts(order).due
     };

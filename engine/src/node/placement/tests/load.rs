@@ -1,8 +1,8 @@
 //! Placement by load, in a model whose leaders report rates that vary by some percent.
 
-use super::super::memory::Memory;
-use super::super::survey::{Fitness, LedRange, NodeState, Order, Survey};
-use super::super::traffic::{LoadReport, LoadReports, MEASURED, RangeLoad, WARM, WINDOW};
+use super::super::memory::PlacementMemory;
+use super::super::survey::{ClusterSurvey, LeaderFitness, LedRange, NodeState, PlacementOrder};
+use super::super::traffic::{LoadReport, LoadReports, MIN_WINDOWS, RangeLoad, WARM_REQUESTS_PER_MINUTE, WINDOW_LENGTH};
 use super::{Effort, MIB, founded};
 use quorate_net::runtime::Instant;
 use quorate_storage::{NodeId, ORACLE_RANGE, RangeDescriptor, RangeId, ReplicaRole, Span};
@@ -15,8 +15,8 @@ const ROUNDS_PER_WINDOW: u32 = 4;
 const USER: usize = 3;
 
 struct Model {
-    survey: Survey,
-    memory: Memory,
+    survey: ClusterSurvey,
+    memory: PlacementMemory,
     loads: BTreeMap<RangeId, RangeLoad>,
     saturated: BTreeSet<NodeId>,
     now: Instant,
@@ -46,7 +46,7 @@ fn lookups(callers: impl IntoIterator<Item = u64>) -> RangeLoad {
 impl Model {
     fn new(nodes: u64, sizes: impl IntoIterator<Item = u64>) -> Model {
         let mut survey = founded(sizes);
-        (survey.warm, survey.allows_copies) = (WARM, true);
+        (survey.warm, survey.allows_copies) = (WARM_REQUESTS_PER_MINUTE, true);
         survey.grow_to(3.min(nodes));
         let (memory, loads, saturated) = Default::default();
         let mut model = Model { survey, memory, loads, saturated, now: Instant::now(), rng: StdRng::seed_from_u64(1) };
@@ -78,7 +78,7 @@ impl Model {
                 *rate = (u64::from(*rate) * percent / 100) as u32;
             }
             load.generation = range.descriptor.generation;
-            let measured = (range.led_for > WINDOW * MEASURED as u32).then_some(load);
+            let measured = (range.led_for > WINDOW_LENGTH * MIN_WINDOWS as u32).then_some(load);
             reports.entry(range.leader).or_default().ranges.insert(range.id(), measured);
         }
         LoadReports(reports)
@@ -86,7 +86,7 @@ impl Model {
 
     /// Runs the planner for so many seconds, and returns the number of its orders.
     fn run(&mut self, seconds: u32) -> usize {
-        let (round, mut count) = (WINDOW / ROUNDS_PER_WINDOW, 0);
+        let (round, mut count) = (WINDOW_LENGTH / ROUNDS_PER_WINDOW, 0);
         for number in 0..Duration::from_secs(seconds.into()).div_duration_f64(round) as u32 {
             self.now += round;
             self.survey.ranges.iter_mut().for_each(|range| range.led_for = range.led_for.saturating_add(round));
@@ -99,14 +99,17 @@ impl Model {
         count
     }
 
-    fn obey(&mut self, order: Order) {
-        let (Order::Change(id, _) | Order::Transfer(id, _) | Order::Halve(id, _) | Order::Divide(id, ..)) = order;
+    fn obey(&mut self, order: PlacementOrder) {
+        let (PlacementOrder::Change(id, _)
+        | PlacementOrder::Transfer(id, _)
+        | PlacementOrder::Halve(id, _)
+        | PlacementOrder::Divide(id, ..)) = order;
         let at = self.survey.ranges.iter().position(|range| range.id() == id).unwrap();
         match order {
-            Order::Divide(_, _, pieces) => return self.divide(at, pieces),
-            Order::Halve(..) => return self.divide(at, 2),
-            Order::Transfer(..) => self.survey.ranges[at].led_for = Duration::ZERO,
-            Order::Change(..) => {}
+            PlacementOrder::Divide(_, _, pieces) => return self.divide(at, pieces),
+            PlacementOrder::Halve(..) => return self.divide(at, 2),
+            PlacementOrder::Transfer(..) => self.survey.ranges[at].led_for = Duration::ZERO,
+            PlacementOrder::Change(..) => {}
         }
         self.survey.obey(order, &mut Effort::default(), &mut BTreeSet::new());
     }
@@ -264,7 +267,7 @@ fn localities_and_health_outrank_callers() {
     for (node, zone) in (1..).zip("abcabc".chars()) {
         model.survey.nodes.insert(NodeId(node), (NodeState::Live, format!("zone={zone}").parse().unwrap()));
     }
-    model.survey.unfit.insert(NodeId(5), Fitness::BadlyLinked);
+    model.survey.unfit.insert(NodeId(5), LeaderFitness::BadlyLinked);
     model.loads.extend([(RangeId(4), load([4], 500, 10)), (RangeId(5), load([5], 500, 10))]);
     model.settle();
     assert_eq!(model.range(4).leader, NodeId(4));
@@ -298,7 +301,7 @@ fn with_copies() -> Model {
 }
 
 #[test]
-fn copies_outlast_their_planner_and_its_patience_with_learners() {
+fn copies_outlast_their_planner_and_its_timeout_for_learners() {
     let mut model = with_copies();
     // Nodes with a copy send few requests.
     model.loads.insert(RangeId(4), load(1..=6, 1, 0));

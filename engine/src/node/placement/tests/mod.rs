@@ -3,9 +3,9 @@
 mod cuts;
 mod load;
 
-use super::leaders::{ATTRACTS, KEEPS};
+use super::leaders::{VOTES_TO_ATTRACT, VOTES_TO_KEEP};
 use super::planner::pause;
-use super::survey::{Fitness, LedRange, NodeState, Order, Survey};
+use super::survey::{ClusterSurvey, LeaderFitness, LedRange, NodeState, PlacementOrder};
 use quorate_storage::range::ReplicaChange;
 use quorate_storage::{NodeId, RangeDescriptor, RangeId, ReplicaDescriptor, ReplicaId, ReplicaRole, Span};
 use std::collections::BTreeSet;
@@ -25,7 +25,7 @@ struct Effort {
 }
 
 /// Node 1 with the system's ranges and user ranges of these sizes.
-fn founded(sizes: impl IntoIterator<Item = u64>) -> Survey {
+fn founded(sizes: impl IntoIterator<Item = u64>) -> ClusterSurvey {
     let key = |at: u64| [&[0x10][..], &at.to_be_bytes()].concat();
     let range = |(id, bytes)| {
         let replicas = vec![ReplicaDescriptor { node: NodeId(1), replica: ReplicaId(1), role: ReplicaRole::Voter }];
@@ -44,10 +44,10 @@ fn founded(sizes: impl IntoIterator<Item = u64>) -> Survey {
     let mut ranges: Vec<LedRange> = (1..).zip([0; 3].into_iter().chain(sizes)).map(range).collect();
     ranges[0].descriptor.span.start = vec![0x01];
     ranges.last_mut().unwrap().descriptor.span.end = vec![0xff];
-    Survey { ranges, replication_factor: 3, range_size: 64 * MIB, is_central: true, ..Survey::default() }
+    ClusterSurvey { ranges, replication_factor: 3, range_size: 64 * MIB, is_central: true, ..ClusterSurvey::default() }
 }
 
-impl Survey {
+impl ClusterSurvey {
     fn grow_to(&mut self, nodes: u64) -> Effort {
         for node in 1..=nodes {
             self.nodes.entry(NodeId(node)).or_insert((NodeState::Live, Default::default()));
@@ -73,21 +73,24 @@ impl Survey {
         panic!("no rest: {:?}", self.steps());
     }
 
-    fn obey(&mut self, order: Order, effort: &mut Effort, left: &mut BTreeSet<(RangeId, NodeId)>) {
-        let (Order::Change(id, _) | Order::Transfer(id, _) | Order::Halve(id, _) | Order::Divide(id, ..)) = order;
+    fn obey(&mut self, order: PlacementOrder, effort: &mut Effort, left: &mut BTreeSet<(RangeId, NodeId)>) {
+        let (PlacementOrder::Change(id, _)
+        | PlacementOrder::Transfer(id, _)
+        | PlacementOrder::Halve(id, _)
+        | PlacementOrder::Divide(id, ..)) = order;
         let new_id = RangeId(self.ranges.len() as u64 + 1);
         let range = self.ranges.iter_mut().find(|range| range.id() == id).unwrap();
         match order {
             // The planner looks at keys only to see that no range is missing, so the new half may be an empty span at the end.
-            Order::Halve(..) | Order::Divide(..) => {
+            PlacementOrder::Halve(..) | PlacementOrder::Divide(..) => {
                 range.bytes /= 2;
                 let descriptor =
                     RangeDescriptor { id: new_id, span: Span::new([0xff], [0xff]), ..range.descriptor.clone() };
                 let half = LedRange { descriptor, ..range.clone() };
                 return self.ranges.push(half);
             }
-            Order::Transfer(_, choices) => range.leader = choices[0],
-            Order::Change(_, change) => {
+            PlacementOrder::Transfer(_, choices) => range.leader = choices[0],
+            PlacementOrder::Change(_, change) => {
                 let entered = range.descriptor.enter(&change).unwrap();
                 range.descriptor = entered.leave().unwrap_or(entered);
                 for step in change.changes {
@@ -232,7 +235,7 @@ fn replicas_spread_over_zones_and_are_even_inside_each() {
 fn former_copies_bring_no_two_voters_into_one_zone() {
     for lost in [None, Some(3)] {
         let mut cluster = founded([0]);
-        let join = |cluster: &mut Survey, node: u64, zone: char| {
+        let join = |cluster: &mut ClusterSurvey, node: u64, zone: char| {
             cluster.nodes.insert(NodeId(node), (NodeState::Live, format!("zone={zone}").parse().unwrap()));
         };
         (1..).zip("abc".chars()).for_each(|(node, zone)| join(&mut cluster, node, zone));
@@ -262,9 +265,12 @@ fn leaders_follow_callers_then_counts_and_leave_a_draining_node() {
     let mut cluster = founded([0; 6]);
     cluster.grow_to(3);
     assert_eq!(cluster.leaders(), [2, 2, 2]);
-    for (votes, rate, leaders) in
-        [(KEEPS, 0, [2, 2, 2]), (ATTRACTS, 0, [0, 6, 0]), (KEEPS, 500, [0, 6, 0]), (0, 500, [2, 2, 2])]
-    {
+    for (votes, rate, leaders) in [
+        (VOTES_TO_KEEP, 0, [2, 2, 2]),
+        (VOTES_TO_ATTRACT, 0, [0, 6, 0]),
+        (VOTES_TO_KEEP, 500, [0, 6, 0]),
+        (0, 500, [2, 2, 2]),
+    ] {
         cluster.ranges.iter_mut().for_each(|range| (range.caller, range.rate) = ((NodeId(2), votes), rate));
         cluster.settle();
         assert_eq!(cluster.leaders(), leaders, "{votes} votes, {rate} requests a second");
@@ -296,7 +302,7 @@ fn fifty_nodes_settle() {
     assert_even(&cluster.loads(|_, _| 1), 10);
 }
 
-impl Survey {
+impl ClusterSurvey {
     /// Damages the present replicas of these nodes.
     fn damage(&mut self, nodes: &[u64]) {
         for node in nodes.iter().copied().map(NodeId) {
@@ -344,16 +350,16 @@ fn fitness_outranks_the_preferred_locality_and_callers() {
     cluster.grow_to(3);
     cluster.preferred = "zone=a".parse().unwrap();
     cluster.nodes.get_mut(&NodeId(1)).unwrap().1 = cluster.preferred.clone();
-    cluster.ranges.iter_mut().for_each(|range| range.caller = (NodeId(1), ATTRACTS));
-    let mut leaders_with = |unfit: &[(u64, Fitness)]| {
+    cluster.ranges.iter_mut().for_each(|range| range.caller = (NodeId(1), VOTES_TO_ATTRACT));
+    let mut leaders_with = |unfit: &[(u64, LeaderFitness)]| {
         cluster.unfit = unfit.iter().map(|(node, fitness)| (NodeId(*node), *fitness)).collect();
         cluster.settle();
         Vec::from_iter(BTreeSet::from_iter(cluster.ranges.iter().map(|range| range.leader.0)))
     };
     assert_eq!(leaders_with(&[]), [1]);
-    assert_eq!(leaders_with(&[(1, Fitness::Recovering)]), [1], "it keeps what it leads");
-    assert_eq!(leaders_with(&[1, 2, 3].map(|node| (node, Fitness::BadlyLinked))), [1], "no other is better");
-    assert_eq!(leaders_with(&[(1, Fitness::Sick), (2, Fitness::BadlyLinked)]), [3]);
-    assert_eq!(leaders_with(&[(1, Fitness::Recovering)]), [2, 3]);
+    assert_eq!(leaders_with(&[(1, LeaderFitness::Recovering)]), [1], "it keeps what it leads");
+    assert_eq!(leaders_with(&[1, 2, 3].map(|node| (node, LeaderFitness::BadlyLinked))), [1], "no other is better");
+    assert_eq!(leaders_with(&[(1, LeaderFitness::Sick), (2, LeaderFitness::BadlyLinked)]), [3]);
+    assert_eq!(leaders_with(&[(1, LeaderFitness::Recovering)]), [2, 3]);
     assert_eq!(leaders_with(&[]), [1]);
 }

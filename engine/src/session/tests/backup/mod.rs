@@ -3,7 +3,7 @@
 use super::{answer, connect, node, run_all};
 use crate::node::Node;
 use crate::session::Session;
-use quorate_planner::catalog::{CatalogView, Shared};
+use quorate_planner::catalog::{CatalogView, SharedDescriptor};
 use quorate_storage::Span;
 use quorate_txn::{Scan, TxnOptions};
 use std::collections::BTreeSet;
@@ -140,12 +140,12 @@ async fn every_kind_of_object_comes_back() {
         old.run("CREATE INDEX ON shop.customers (name COLLATE \"en-x-icu\")").await;
     }
     let (store, before) = (folder.path().display(), old.catalog().await);
-    let kinds: BTreeSet<u8> = before.descriptors().map(Shared::tag).collect();
-    assert_eq!(kinds, Shared::TAGS.iter().copied().collect(), "objects.sql needs an object of the new kind");
+    let kinds: BTreeSet<u8> = before.descriptors().map(SharedDescriptor::tag).collect();
+    assert_eq!(kinds, SharedDescriptor::TAGS.iter().copied().collect(), "objects.sql needs an object of the new kind");
     old.run(&format!("BACKUP INTO '{store}'")).await;
 
     let mut new = Site::with(&format!("RESTORE CLUSTER FROM '{store}'")).await;
-    let all = |catalog: &CatalogView| Vec::from_iter(catalog.descriptors().map(Shared::to_descriptor));
+    let all = |catalog: &CatalogView| Vec::from_iter(catalog.descriptors().map(SharedDescriptor::to_descriptor));
     assert_eq!(all(&*new.catalog().await), all(&before));
     new.assert_usable("postgres").await;
 

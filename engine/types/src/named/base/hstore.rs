@@ -8,7 +8,7 @@
 //! The count and each end have four bytes. An end is twice the offset behind its string, plus one for NULL.
 
 use super::{BaseCast, BaseType};
-use crate::budget::Budget;
+use crate::budget::ValueBudget;
 use crate::error::{Error, Result, SqlState};
 use crate::{CastKind, Json, Text, Type, Value, binary, interrupt, oid};
 use quorate_sort::IndirectSort;
@@ -57,22 +57,22 @@ pub static HSTORE: BaseType = BaseType {
 };
 
 /// A key and its value.
-pub type Pair<'a> = (&'a str, Option<&'a str>);
+pub type HstorePair<'a> = (&'a str, Option<&'a str>);
 
 /// A view of a stored map.
 #[derive(Clone, Copy, Debug, Default)]
-pub struct Pairs<'a> {
+pub struct HstorePairs<'a> {
     strings: &'a [u8],
     ends: &'a [[u8; 4]],
 }
 
-impl<'a> Pairs<'a> {
+impl<'a> HstorePairs<'a> {
     /// The pairs of a value; NULL has none.
-    pub fn of(value: &'a Value) -> Pairs<'a> {
-        let Value::Bytea(bytes) = value else { return Pairs::default() };
+    pub fn of(value: &'a Value) -> HstorePairs<'a> {
+        let Value::Bytea(bytes) = value else { return HstorePairs::default() };
         let length = bytes.last_chunk().map_or(0, |last| u32::from_be_bytes(*last) as usize / 2);
         let (strings, rest) = bytes.split_at_checked(length).unwrap_or_default();
-        Pairs { strings, ends: rest.get(5..).unwrap_or_default().as_chunks().0 }
+        HstorePairs { strings, ends: rest.get(5..).unwrap_or_default().as_chunks().0 }
     }
 
     pub fn len(self) -> usize {
@@ -84,7 +84,7 @@ impl<'a> Pairs<'a> {
     }
 
     /// The pairs in their stored order.
-    pub fn iter(self) -> impl Iterator<Item = Pair<'a>> {
+    pub fn iter(self) -> impl Iterator<Item = HstorePair<'a>> {
         (0..self.len()).map(move |at| (self.string(2 * at).unwrap_or_default(), self.string(2 * at + 1)))
     }
 
@@ -118,10 +118,10 @@ fn by_key(one: &[u8], other: &[u8]) -> Ordering {
 }
 
 /// The map of some pairs. Of equal keys the first counts.
-pub fn from_pairs<'a>(pairs: impl IntoIterator<Item = Pair<'a>>) -> Result<Value> {
-    let (mut sorted, mut budget) = (Vec::new(), Budget::default());
+pub fn from_pairs<'a>(pairs: impl IntoIterator<Item = HstorePair<'a>>) -> Result<Value> {
+    let (mut sorted, mut budget) = (Vec::new(), ValueBudget::default());
     for (key, value) in pairs {
-        budget.grow(size_of::<Pair<'_>>() + key.len() + value.map_or(0, str::len))?;
+        budget.grow(size_of::<HstorePair<'_>>() + key.len() + value.map_or(0, str::len))?;
         sorted.push((key, value));
     }
     sorted.indirect_sort_by(|one, other| by_key(one.0.as_bytes(), other.0.as_bytes()));
@@ -163,8 +163,8 @@ pub fn from_array(array: &Value) -> Result<Value> {
 
 /// The map as an object whose members are strings or null.
 pub fn to_json(value: &Value) -> Result<Json> {
-    let (mut members, mut budget) = (Vec::new(), Budget::default());
-    for (key, value) in Pairs::of(value).iter() {
+    let (mut members, mut budget) = (Vec::new(), ValueBudget::default());
+    for (key, value) in HstorePairs::of(value).iter() {
         budget.grow(2 * size_of::<Json>() + key.len() + value.map_or(0, str::len))?;
         members.push((Text::from(key), value.map_or(Json::Null, |value| Json::String(value.into()))));
     }
@@ -178,7 +178,7 @@ fn null_key() -> Error {
 /// Reads the text form: `key => value`, separated by commas.
 pub fn parse(text: &str) -> Result<Value> {
     let mut reader = Reader { whole: crate::parse::checked(text)?, rest: text };
-    let (mut pairs, mut budget) = (Vec::new(), Budget::default());
+    let (mut pairs, mut budget) = (Vec::new(), ValueBudget::default());
     while !reader.is_at_end() {
         budget.grow(2 * size_of::<Cow<'_, str>>())?;
         let (key, _) = reader.string('=')?;
@@ -260,7 +260,7 @@ fn write(value: &Value, out: &mut String) {
         }
         out.push('"');
     };
-    for (at, (key, value)) in Pairs::of(value).iter().enumerate().take_while(|_| !interrupt::stopped(4)) {
+    for (at, (key, value)) in HstorePairs::of(value).iter().enumerate().take_while(|_| !interrupt::stopped(4)) {
         out.push_str(if at == 0 { "" } else { ", " });
         quoted(key, out);
         out.push_str("=>");
@@ -272,7 +272,7 @@ fn write(value: &Value, out: &mut String) {
 }
 
 fn send(value: &Value, out: &mut Vec<u8>) {
-    let pairs = Pairs::of(value);
+    let pairs = HstorePairs::of(value);
     out.extend((pairs.len() as i32).to_be_bytes());
     for string in pairs.iter().flat_map(|(key, value)| [Some(key), value]) {
         out.extend(string.map_or(-1, |string| string.len() as i32).to_be_bytes());
@@ -290,9 +290,9 @@ fn receive(mut bytes: &[u8]) -> Result<Value> {
         let Some(length) = number(bytes)? else { return Ok(None) };
         binary::utf8(bytes.split_off(..length).ok_or_else(binary::malformed)?).map(Some)
     }
-    let (mut pairs, mut budget) = (Vec::new(), Budget::default());
+    let (mut pairs, mut budget) = (Vec::new(), ValueBudget::default());
     for _ in 0..number(&mut bytes)?.ok_or_else(binary::malformed)? {
-        budget.grow(size_of::<Pair<'_>>())?;
+        budget.grow(size_of::<HstorePair<'_>>())?;
         pairs.push((string(&mut bytes)?.ok_or_else(null_key)?, string(&mut bytes)?));
     }
     if bytes.is_empty() { from_pairs(pairs) } else { Err(binary::malformed()) }

@@ -6,8 +6,8 @@
 //! Matching keeps the set of the numbers of labels that the items so far can take, so it never backtracks.
 
 use super::BaseType;
-use super::ltree::{self, MAX_LEVELS, Reader, Word};
-use crate::budget::Budget;
+use super::ltree::{self, LabelWord, MAX_LEVELS, PathReader};
+use crate::budget::ValueBudget;
 use crate::error::{Error, Result, SqlState};
 use crate::{Type, Value, interrupt};
 
@@ -32,14 +32,14 @@ pub static LQUERY: BaseType = BaseType {
 
 struct Item<'a> {
     /// The alternatives; `*` has none.
-    words: Vec<Word<'a>>,
+    words: Vec<LabelWord<'a>>,
     is_negated: bool,
     /// The least and the greatest number of labels, if they are written.
     count: Option<(usize, usize)>,
 }
 
 impl<'a> Item<'a> {
-    fn read(reader: &mut Reader<'a>) -> Result<Item<'a>> {
+    fn read(reader: &mut PathReader<'a>) -> Result<Item<'a>> {
         let mut item = Item { words: Vec::new(), is_negated: false, count: None };
         if !reader.eat('*') {
             item.is_negated = reader.eat('!');
@@ -85,14 +85,14 @@ impl<'a> Item<'a> {
 }
 
 /// Reads what follows `{`.
-fn count(reader: &mut Reader<'_>) -> Result<(usize, usize)> {
+fn count(reader: &mut PathReader<'_>) -> Result<(usize, usize)> {
     let least = number(reader)?;
     let most = if reader.eat(',') { number(reader)?.or(Some(MAX_LEVELS)) } else { least };
     let least = least.unwrap_or(0);
     most.filter(|most| least <= *most && reader.eat('}')).map(|most| (least, most)).ok_or_else(|| reader.error())
 }
 
-fn number(reader: &mut Reader<'_>) -> Result<Option<usize>> {
+fn number(reader: &mut PathReader<'_>) -> Result<Option<usize>> {
     let digits;
     (digits, reader.rest) = reader.rest.split_at(reader.rest.bytes().take_while(u8::is_ascii_digit).count());
     match digits.parse() {
@@ -104,8 +104,8 @@ fn number(reader: &mut Reader<'_>) -> Result<Option<usize>> {
 }
 
 fn parse(text: &str) -> Result<Value> {
-    let _budget = Budget::of(text.len())?;
-    let (mut reader, mut normal) = (Reader::new("lquery", text), String::new());
+    let _budget = ValueBudget::of(text.len())?;
+    let (mut reader, mut normal) = (PathReader::new("lquery", text), String::new());
     for count in 1.. {
         ltree::check_levels("lquery", count)?;
         Item::read(&mut reader)?.write(&mut normal);
@@ -118,7 +118,7 @@ fn parse(text: &str) -> Result<Value> {
 }
 
 fn items(query: &Value) -> impl Iterator<Item = Result<Item<'_>>> {
-    ltree::stored_text(query).split('.').map(|item| Item::read(&mut Reader::new("lquery", item)))
+    ltree::stored_text(query).split('.').map(|item| Item::read(&mut PathReader::new("lquery", item)))
 }
 
 /// The stored bytes with which every matching path begins.

@@ -70,7 +70,7 @@ pub fn to_text(value: &Value) -> String {
 
 /// Reads the text form of a path.
 pub fn parse(text: &str) -> Result<Value> {
-    let (mut reader, mut labels) = (Reader::new("ltree", text), Vec::new());
+    let (mut reader, mut labels) = (PathReader::new("ltree", text), Vec::new());
     while !text.is_empty() && (labels.is_empty() || reader.eat('.')) {
         check_levels("ltree", labels.len() + 1)?;
         labels.push(reader.label()?);
@@ -106,15 +106,15 @@ pub(super) fn received(bytes: &[u8]) -> Result<&str> {
 }
 
 /// A place in the text form of a path or query.
-pub(super) struct Reader<'a> {
+pub(super) struct PathReader<'a> {
     ty: &'static str,
     whole: &'a str,
     pub(super) rest: &'a str,
 }
 
-impl<'a> Reader<'a> {
-    pub(super) fn new(ty: &'static str, text: &'a str) -> Reader<'a> {
-        Reader { ty, whole: text, rest: text }
+impl<'a> PathReader<'a> {
+    pub(super) fn new(ty: &'static str, text: &'a str) -> PathReader<'a> {
+        PathReader { ty, whole: text, rest: text }
     }
 
     pub(super) fn eat(&mut self, symbol: char) -> bool {
@@ -140,8 +140,8 @@ impl<'a> Reader<'a> {
         if label.is_empty() { Err(self.error()) } else { Ok(label) }
     }
 
-    pub(super) fn word(&mut self) -> Result<Word<'a>> {
-        let mut word = Word { text: self.label()?, by_parts: false, ignores_case: false, is_prefix: false };
+    pub(super) fn word(&mut self) -> Result<LabelWord<'a>> {
+        let mut word = LabelWord { text: self.label()?, by_parts: false, ignores_case: false, is_prefix: false };
         loop {
             interrupt::spend(1)?;
             match () {
@@ -165,7 +165,7 @@ impl<'a> Reader<'a> {
 
 /// A condition on one label.
 #[derive(Clone, Copy)]
-pub(super) struct Word<'a> {
+pub(super) struct LabelWord<'a> {
     text: &'a str,
     /// `%`: each of its parts between underscores must match some part of the label.
     by_parts: bool,
@@ -175,7 +175,7 @@ pub(super) struct Word<'a> {
     is_prefix: bool,
 }
 
-impl<'a> Word<'a> {
+impl<'a> LabelWord<'a> {
     /// The only label that matches, if there is just one.
     pub(super) fn exact(self) -> Option<&'a str> {
         Some(self.text).filter(|_| !(self.by_parts || self.ignores_case || self.is_prefix))

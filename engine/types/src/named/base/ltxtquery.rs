@@ -6,7 +6,7 @@
 //! It is stored in postfix order, so that nothing here recurses.
 
 use super::BaseType;
-use super::ltree::{self, Reader};
+use super::ltree::{self, PathReader};
 use crate::error::Result;
 use crate::{Type, Value};
 
@@ -30,7 +30,7 @@ pub static LTXTQUERY: BaseType = BaseType {
 };
 
 fn parse(text: &str) -> Result<Value> {
-    let (mut reader, mut postfix) = (Reader::new("ltxtquery", text), String::new());
+    let (mut reader, mut postfix) = (PathReader::new("ltxtquery", text), String::new());
     let (mut waiting, mut wants_operand, mut items) = (Vec::new(), true, 0);
     let release = |waiting: &mut Vec<char>, which: &str, postfix: &mut String| {
         while let Some(symbol) = waiting.pop_if(|symbol| which.contains(*symbol)) {
@@ -130,7 +130,7 @@ pub fn matches(path: &Value, query: &Value) -> Result<bool> {
             "&" => operand() & operand(),
             "|" => operand() | operand(),
             word => {
-                let word = Reader::new("ltxtquery", word).word()?;
+                let word = PathReader::new("ltxtquery", word).word()?;
                 labels.clone().try_fold(false, |found, label| if found { Ok(true) } else { word.matches(label) })?
             }
         };

@@ -22,7 +22,7 @@ pub mod vector;
 pub mod xid8;
 pub mod xml;
 
-use super::{Form, NamedType};
+use super::{NamedKind, NamedType};
 use crate::error::Result;
 use crate::oid::Oid;
 use crate::{CastKind, Type, TypeContext, Value};
@@ -131,7 +131,7 @@ impl BaseType {
     }
 
     pub(crate) fn with_typmod(&'static self, typmod: i32) -> Type {
-        let form = Form::Base(self, if self.modifier.is_some() { typmod.max(-1) } else { -1 });
+        let form = NamedKind::Base(self, if self.modifier.is_some() { typmod.max(-1) } else { -1 });
         Type::Named(Arc::new(NamedType { oid: self.oid, array_oid: self.array_oid, name: self.name.to_owned(), form }))
     }
 

@@ -3,7 +3,7 @@
 use super::BaseType;
 use crate::error::{Error, Result, SqlState};
 use crate::search::{
-    Configuration, Query, UNACCENT_DICTIONARY, parse_query, parse_vector, receive_vector, write_vector,
+    TsConfiguration, TsQuery, UNACCENT_DICTIONARY, parse_query, parse_vector, receive_vector, write_vector,
 };
 use crate::{Type, TypeContext, Value, binary};
 
@@ -37,10 +37,10 @@ pub static TSQUERY: BaseType = BaseType {
     length: -1,
     needs_session: false,
     stored: Type::Bytea,
-    parse: |text, _| Ok(parse_query(text, &mut |term| Ok(Query::term(term)?.into()))?.value()),
-    write: |value, _, out| Query::of(value).unwrap_or_default().write(out),
-    send: Query::send,
-    receive: |bytes| Ok(Query::receive(bytes)?.value()),
+    parse: |text, _| Ok(parse_query(text, &mut |term| Ok(TsQuery::term(term)?.into()))?.value()),
+    write: |value, _, out| TsQuery::of(value).unwrap_or_default().write(out),
+    send: TsQuery::send,
+    receive: |bytes| Ok(TsQuery::receive(bytes)?.value()),
     modifier: None,
     casts: &[],
 };
@@ -56,8 +56,8 @@ pub static REGCONFIG: BaseType = BaseType {
     length: 4,
     needs_session: false,
     stored: Type::Oid,
-    parse: |text, ctx| parse_name(text, Configuration::named(text).map(Configuration::oid), "configuration", ctx),
-    write: |value, ctx, out| match Configuration::all().find(|known| value.as_i64() == Some(known.oid().into())) {
+    parse: |text, ctx| parse_name(text, TsConfiguration::named(text).map(TsConfiguration::oid), "configuration", ctx),
+    write: |value, ctx, out| match TsConfiguration::all().find(|known| value.as_i64() == Some(known.oid().into())) {
         Some(known) => out.push_str(known.name()),
         None => value.write_text(&Type::Oid, ctx, out),
     },
@@ -82,12 +82,13 @@ pub static REGDICTIONARY: BaseType = BaseType {
         let unaccent = (text.rsplit('.').next() == Some("unaccent")).then_some(UNACCENT_DICTIONARY);
         parse_name(
             text,
-            Configuration::of_dictionary(text).map(Configuration::dictionary_oid).or(unaccent),
+            TsConfiguration::of_dictionary(text).map(TsConfiguration::dictionary_oid).or(unaccent),
             "dictionary",
             ctx,
         )
     },
-    write: |value, ctx, out| match Configuration::all().find(|it| value.as_i64() == Some(it.dictionary_oid().into())) {
+    write: |value, ctx, out| match TsConfiguration::all().find(|it| value.as_i64() == Some(it.dictionary_oid().into()))
+    {
         Some(known) => out.push_str(&known.dictionary_name()),
         None if *value == Value::Oid(UNACCENT_DICTIONARY) => out.push_str("unaccent"),
         None => value.write_text(&Type::Oid, ctx, out),

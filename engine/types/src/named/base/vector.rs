@@ -10,7 +10,7 @@ use std::sync::Arc;
 
 const VECTOR_OID: u32 = 13_890;
 const HALFVEC_OID: u32 = 13_892;
-const MOST_DIMENSIONS: usize = 16_000;
+const MAX_DIMENSIONS: usize = 16_000;
 
 macro_rules! declare {
     ($name:literal, $oid:expr, $precision:expr, to_array: $to_array:ident, $to_other:expr) => {
@@ -128,9 +128,9 @@ fn check_dimensions(precision: Precision, count: usize) -> Result<()> {
     let name = name(precision);
     match count {
         0 => Err(invalid(format!("{name} must have at least 1 dimension"))),
-        1..=MOST_DIMENSIONS => Ok(()),
+        1..=MAX_DIMENSIONS => Ok(()),
         _ => {
-            let message = format!("{name} cannot have more than {MOST_DIMENSIONS} dimensions");
+            let message = format!("{name} cannot have more than {MAX_DIMENSIONS} dimensions");
             Err(Error::new(SqlState::PROGRAM_LIMIT_EXCEEDED, message))
         }
     }
@@ -156,7 +156,7 @@ fn out_of_range(precision: Precision, number: &str) -> Error {
 fn read_modifier(precision: Precision, written: i64) -> Result<i32> {
     let problem = match written {
         ..1 => "must be at least 1".to_owned(),
-        _ if written > MOST_DIMENSIONS as i64 => format!("cannot exceed {MOST_DIMENSIONS}"),
+        _ if written > MAX_DIMENSIONS as i64 => format!("cannot exceed {MAX_DIMENSIONS}"),
         _ => return Ok(written as i32),
     };
     Err(Error::new(SqlState::INVALID_PARAMETER_VALUE, format!("dimensions for type {} {problem}", name(precision))))

@@ -3,9 +3,9 @@
 use super::super::steps::failure;
 use super::ScaleArgs;
 use crate::exit::{Exit, Failure};
-use quorate_bench::scale::{Clients, Cost, CpuClocks, Meter, Placement, Setup};
+use quorate_bench::scale::{Clients, ClusterMeter, CpuClocks, RangePlacement, TransactionCost, WorkloadSetup};
 use quorate_bench::target::{Connection, Target, TargetError};
-use quorate_bench::tpcc::Progress;
+use quorate_bench::tpcc::LoadProgress;
 use std::hash::{BuildHasher as _, RandomState};
 use std::sync::Arc;
 use std::time::Duration;
@@ -14,19 +14,19 @@ use tokio::time::{sleep, timeout};
 use tokio_util::sync::CancellationToken;
 
 /// The time limit for dropping the database, which a cluster that has failed would never do.
-const DROPPING: Duration = Duration::from_secs(60);
+const DROP_TIMEOUT: Duration = Duration::from_secs(60);
 
 pub(super) struct Measurement<'a> {
     pub(super) args: &'a ScaleArgs,
-    pub(super) setup: Setup,
+    pub(super) setup: WorkloadSetup,
     /// The line that tells the user of the progress.
     pub(super) status: &'a watch::Sender<String>,
     pub(super) interrupted: &'a CancellationToken,
 }
 
-pub(super) struct Measured {
+pub(super) struct MeasuredWorkload {
     /// One for each run.
-    pub(super) costs: Vec<Cost>,
+    pub(super) costs: Vec<TransactionCost>,
     /// The time from the first transaction to the last move; `None` if the ranges did not come to rest.
     pub(super) rest: Option<Duration>,
     /// The ranges that have moved during the runs.
@@ -64,7 +64,11 @@ impl Measurement<'_> {
     }
 
     /// Measures the servers. With `clocks` they are this program's own, and end with their database.
-    pub(super) async fn run(&self, servers: &Arc<dyn Target>, clocks: Option<CpuClocks>) -> Result<Measured, Failure> {
+    pub(super) async fn run(
+        &self,
+        servers: &Arc<dyn Target>,
+        clocks: Option<CpuClocks>,
+    ) -> Result<MeasuredWorkload, Failure> {
         let is_own = clocks.is_some();
         let connect = self.unless_interrupted(async { servers.connect(0).await.map_err(failure) });
         let (mut admin, name) = (connect.await?, format!("quorate_scale_{:016x}", RandomState::new().hash_one(0)));
@@ -75,7 +79,7 @@ impl Measurement<'_> {
             return measured;
         }
         let sql = format!("DROP DATABASE {name} WITH (FORCE)");
-        let why = match timeout(DROPPING, async { servers.connect(0).await?.batch(&sql).await }).await {
+        let why = match timeout(DROP_TIMEOUT, async { servers.connect(0).await?.batch(&sql).await }).await {
             Ok(Ok(())) => return measured,
             Ok(Err(error)) => error.to_string(),
             Err(elapsed) => elapsed.to_string(),
@@ -84,20 +88,24 @@ impl Measurement<'_> {
         Err(left.with_hint(format!("The benchmark's database is left. Remove it with: {sql}")))
     }
 
-    async fn measure(&self, target: &Arc<dyn Target>, clocks: Option<CpuClocks>) -> Result<Measured, TargetError> {
+    async fn measure(
+        &self,
+        target: &Arc<dyn Target>,
+        clocks: Option<CpuClocks>,
+    ) -> Result<MeasuredWorkload, TargetError> {
         let ScaleArgs { duration, runs, calm, settle, .. } = *self.args;
         let is_own = clocks.is_some();
         self.tell("measuring the idle cost");
-        let mut meter = Meter::new(target.connect(0).await?, self.setup.nodes, clocks);
+        let mut meter = ClusterMeter::new(target.connect(0).await?, self.setup.nodes, clocks);
         let idle = meter.idle(duration).await?;
         self.load(target).await?;
         if is_own {
             self.setup.cut_as_if_full(target.as_ref()).await?;
         }
-        let mut placement = Placement::watch(target.connect(0).await?).await?;
+        let mut placement = RangePlacement::watch(target.connect(0).await?).await?;
         let mut clients = Clients::start(target, self.setup, Duration::ZERO);
         let committed = clients.committed();
-        let tell = |now: &Placement| {
+        let tell = |now: &RangePlacement| {
             now.news().iter().for_each(|news| tracing::info!("{news}"));
             self.tell(format!("placing: {now}"));
         };
@@ -110,11 +118,11 @@ impl Measurement<'_> {
             late_moves += placement.look().await?;
         }
         self.setup.check(target.as_ref(), clients.stop().await?).await?;
-        Ok(Measured { costs, rest, late_moves, ranges: placement.ranges() })
+        Ok(MeasuredWorkload { costs, rest, late_moves, ranges: placement.ranges() })
     }
 
     async fn load(&self, target: &Arc<dyn Target>) -> Result<(), TargetError> {
-        let progress = Arc::new(Progress::default());
+        let progress = Arc::new(LoadProgress::default());
         let mut loading = std::pin::pin!(self.setup.load(target, progress.clone()));
         loop {
             tokio::select! {

@@ -9,15 +9,15 @@ mod measure;
 mod processes;
 mod report;
 
-use super::super::{Context, runtime, units};
+use super::super::{CommandContext, runtime, units};
 use super::{progress, target};
 use crate::exit::{Exit, Failure};
 use clap::{Args, ValueEnum};
-use measure::{Measured, Measurement};
-use processes::Processes;
-use quorate_bench::scale::{Setup, Workload};
-use quorate_bench::target::{Protocol, Target};
-use quorate_bench::tpcc::Layout;
+use measure::{MeasuredWorkload, Measurement};
+use processes::NodeProcesses;
+use quorate_bench::scale::{ScaleWorkload, WorkloadSetup};
+use quorate_bench::target::{QueryProtocol, Target};
+use quorate_bench::tpcc::SchemaLayout;
 use std::io::Write;
 use std::path::PathBuf;
 use std::sync::Arc;
@@ -98,12 +98,12 @@ enum Named {
 }
 
 impl Named {
-    fn workload(self) -> Workload {
+    fn workload(self) -> ScaleWorkload {
         match self {
-            Named::Reads => Workload::Reads,
-            Named::Updates => Workload::Updates,
-            Named::Plain => Workload::Orders(Layout::Plain),
-            Named::Partitioned => Workload::Orders(Layout::Partitioned),
+            Named::Reads => ScaleWorkload::Reads,
+            Named::Updates => ScaleWorkload::Updates,
+            Named::Plain => ScaleWorkload::Orders(SchemaLayout::Plain),
+            Named::Partitioned => ScaleWorkload::Orders(SchemaLayout::Partitioned),
         }
     }
 
@@ -137,7 +137,7 @@ impl ScaleArgs {
         let cluster = |nodes: usize, source| Cluster { label: units::counted(nodes as u64, "node"), nodes, source };
         let running = |urls: &String| {
             let urls: Vec<String> = urls.split(',').map(str::to_owned).collect();
-            Ok(cluster(urls.len(), Source::Servers(target::servers(&urls, Protocol::Prepared)?)))
+            Ok(cluster(urls.len(), Source::Servers(target::servers(&urls, QueryProtocol::Prepared)?)))
         };
         if !self.url.is_empty() {
             return self.url.iter().map(running).collect();
@@ -158,15 +158,15 @@ impl ScaleArgs {
         })
     }
 
-    fn setup(&self, named: Named, nodes: usize) -> Setup {
-        let mut setup = Setup::new(named.workload(), nodes, self.shrink);
+    fn setup(&self, named: Named, nodes: usize) -> WorkloadSetup {
+        let mut setup = WorkloadSetup::new(named.workload(), nodes, self.shrink);
         setup.clients = self.clients.map_or(setup.clients, usize::from);
         setup.remote_stock = self.remote_stock;
         setup
     }
 }
 
-pub(super) fn run(context: &Context, args: &ScaleArgs) -> Result<(), Failure> {
+pub(super) fn run(context: &CommandContext, args: &ScaleArgs) -> Result<(), Failure> {
     let clusters = args.clusters()?;
     let mut results = Vec::new();
     let done = runtime()?.block_on(async {
@@ -179,24 +179,24 @@ pub(super) fn run(context: &Context, args: &ScaleArgs) -> Result<(), Failure> {
                 let measured =
                     measure(cluster, &Measurement { args, setup, status: &status, interrupted: &interrupted }).await;
                 shown.finish();
-                results.push(report::Entry { place, named, measured: measured? });
+                results.push(report::ReportEntry { place, named, measured: measured? });
             }
         }
         Ok(())
     });
     // The figures before a failure may have taken many minutes.
     if !results.is_empty() {
-        let report = report::Report { clusters: &clusters, entries: &results };
+        let report = report::ScaleReport { clusters: &clusters, entries: &results };
         writeln!(std::io::stdout(), "{}", if args.json { report.json().to_string() } else { report.text() })?;
     }
     done
 }
 
-async fn measure(cluster: &Cluster, measurement: &Measurement<'_>) -> Result<Measured, Failure> {
+async fn measure(cluster: &Cluster, measurement: &Measurement<'_>) -> Result<MeasuredWorkload, Failure> {
     let measured = match &cluster.source {
         Source::Servers(servers) => measurement.run(servers, None).await,
         Source::Program(program) => {
-            let processes = measurement.unless_interrupted(Processes::start(program, measurement)).await?;
+            let processes = measurement.unless_interrupted(NodeProcesses::start(program, measurement)).await?;
             measurement.run(&processes.target(), Some(processes.clocks())).await
         }
     };

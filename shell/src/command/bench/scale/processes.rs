@@ -4,7 +4,7 @@ use super::super::steps::failure;
 use super::measure::Measurement;
 use crate::exit::{Exit, Failure};
 use quorate_bench::scale::CpuClocks;
-use quorate_bench::target::{Postgres, Protocol, Target};
+use quorate_bench::target::{PostgresTarget, QueryProtocol, Target};
 use std::fs::{File, read_to_string};
 use std::path::Path;
 use std::process::{Child, Command, Stdio};
@@ -14,26 +14,26 @@ use tempfile::TempDir;
 use tokio::time::{sleep, timeout};
 
 /// The time limit for a cluster to form, and the pause between two looks.
-const FORMING: (Duration, Duration) = (Duration::from_secs(300), Duration::from_millis(50));
+const FORM_TIMEOUT: (Duration, Duration) = (Duration::from_secs(300), Duration::from_millis(50));
 /// By default each node would take the memory of the whole machine.
 const MEMORY: &str = "700MiB";
 
 /// Running nodes. Dropping them kills them, and removes their data.
-pub(super) struct Processes {
+pub(super) struct NodeProcesses {
     children: Vec<Child>,
     urls: Vec<String>,
     directory: TempDir,
 }
 
-impl Processes {
-    pub(super) async fn start(program: &Path, measurement: &Measurement<'_>) -> Result<Processes, Failure> {
+impl NodeProcesses {
+    pub(super) async fn start(program: &Path, measurement: &Measurement<'_>) -> Result<NodeProcesses, Failure> {
         let parent = measurement.args.dir.clone().unwrap_or_else(std::env::temp_dir);
         let directory = TempDir::with_prefix_in("quorate-scale-", &parent).map_err(|error| {
             Failure::new(Exit::Directory, format!("cannot make a directory in {}: {error}", parent.display()))
         })?;
-        let mut processes = Processes { children: Vec::new(), urls: Vec::new(), directory };
-        let late = |_| Failure::new(Exit::TimedOut, format!("the cluster has not formed within {:?}", FORMING.0));
-        timeout(FORMING.0, processes.form(program, measurement)).await.map_err(late)??;
+        let mut processes = NodeProcesses { children: Vec::new(), urls: Vec::new(), directory };
+        let late = |_| Failure::new(Exit::TimedOut, format!("the cluster has not formed within {:?}", FORM_TIMEOUT.0));
+        timeout(FORM_TIMEOUT.0, processes.form(program, measurement)).await.map_err(late)??;
         Ok(processes)
     }
 
@@ -46,7 +46,7 @@ impl Processes {
         }
         measurement.tell("waiting for the replicas");
         while nodes >= 3 && self.ask("SELECT bool_and(cardinality(replicas) >= 3) FROM quorate.ranges").await? != "t" {
-            sleep(FORMING.1).await;
+            sleep(FORM_TIMEOUT.1).await;
         }
         Ok(())
     }
@@ -80,7 +80,7 @@ impl Processes {
                 self.urls.push(url.to_owned());
                 return Ok(());
             }
-            sleep(FORMING.1).await;
+            sleep(FORM_TIMEOUT.1).await;
         }
     }
 
@@ -91,7 +91,7 @@ impl Processes {
     }
 
     pub(super) fn target(&self) -> Arc<dyn Target> {
-        Arc::new(Postgres { urls: self.urls.clone(), protocol: Protocol::Prepared })
+        Arc::new(PostgresTarget { urls: self.urls.clone(), protocol: QueryProtocol::Prepared })
     }
 
     /// Reads the CPU time from outside, which works for the program of any release.
@@ -101,7 +101,7 @@ impl Processes {
     }
 }
 
-impl Drop for Processes {
+impl Drop for NodeProcesses {
     fn drop(&mut self) {
         for child in &mut self.children {
             if let Err(error) = child.kill().and_then(|()| child.wait()) {

@@ -1,9 +1,9 @@
 //! The two tables of `bench scale`: capacities, and the costs that explain them. Each figure is the median of the runs.
 
-use super::measure::Measured;
+use super::measure::MeasuredWorkload;
 use super::{Cluster, Named};
 use clap::ValueEnum;
-use quorate_bench::scale::{COUNTS, Cost};
+use quorate_bench::scale::{COUNTS, TransactionCost};
 use quorate_sort::IndirectSort;
 use serde_json::{Map, Value, json};
 
@@ -17,15 +17,15 @@ written    ranges that a commit writes; entries and fsyncs: of the Raft logs of 
 at rest    from the first transaction to the last split or move; moved: ranges that changed during the runs";
 
 /// One workload on one cluster.
-pub(super) struct Entry {
+pub(super) struct ReportEntry {
     /// The place of the cluster in the list, where the baseline is first.
     pub(super) place: usize,
     pub(super) named: Named,
-    pub(super) measured: Measured,
+    pub(super) measured: MeasuredWorkload,
 }
 
-impl Entry {
-    fn median(&self, figure: impl Fn(&Cost) -> Option<f64>) -> Option<f64> {
+impl ReportEntry {
+    fn median(&self, figure: impl Fn(&TransactionCost) -> Option<f64>) -> Option<f64> {
         let mut all: Vec<f64> = self.measured.costs.iter().filter_map(figure).filter(|it| it.is_finite()).collect();
         all.indirect_sort_by(f64::total_cmp);
         Some(f64::midpoint(*all.get(all.len() / 2)?, all[(all.len() - 1) / 2]))
@@ -45,17 +45,17 @@ impl Entry {
     }
 }
 
-pub(super) struct Report<'a> {
+pub(super) struct ScaleReport<'a> {
     pub(super) clusters: &'a [Cluster],
-    pub(super) entries: &'a [Entry],
+    pub(super) entries: &'a [ReportEntry],
 }
 
-impl Report<'_> {
-    fn entry(&self, place: usize, named: Named) -> Option<&Entry> {
+impl ScaleReport<'_> {
+    fn entry(&self, place: usize, named: Named) -> Option<&ReportEntry> {
         self.entries.iter().find(|entry| (entry.place, entry.named) == (place, named))
     }
 
-    fn capacity(&self, entry: &Entry) -> Option<f64> {
+    fn capacity(&self, entry: &ReportEntry) -> Option<f64> {
         let baseline = self.entry(0, entry.named.baseline())?;
         Some(baseline.busiest_microseconds()? / entry.busiest_microseconds()?).filter(|ratio| ratio.is_finite())
     }
@@ -81,8 +81,8 @@ impl Report<'_> {
         format!("{}\n\n{LEGEND}", lines.join("\n"))
     }
 
-    fn costs(&self, entry: &Entry) -> String {
-        let Measured { rest, late_moves, .. } = entry.measured;
+    fn costs(&self, entry: &ReportEntry) -> String {
+        let MeasuredWorkload { rest, late_moves, .. } = entry.measured;
         let cpu = [figure(entry.busiest_microseconds(), 0), figure(entry.imbalance(), 2)];
         let placement =
             [rest.map_or("never".to_owned(), |time| format!("{} s", time.as_secs())), late_moves.to_string()];
@@ -91,7 +91,7 @@ impl Report<'_> {
     }
 
     pub(super) fn json(&self) -> Value {
-        let result = |entry: &Entry| {
+        let result = |entry: &ReportEntry| {
             let (cluster, measured) = (&self.clusters[entry.place], &entry.measured);
             let counts = COUNTS.iter().zip(entry.counts()).map(|((name, _), count)| ((*name).to_owned(), json!(count)));
             json!({

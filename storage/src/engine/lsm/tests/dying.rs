@@ -1,7 +1,7 @@
 //! A disk that dies at a chosen operation, in the middle of it.
 
 use crate::Error;
-use crate::engine::lsm::files::{Disk, Files};
+use crate::engine::lsm::files::{DiskFiles, FileOperations};
 use parking_lot::Mutex;
 use std::fs::File;
 use std::io::Write;
@@ -61,7 +61,7 @@ pub fn next(random: &mut u64) -> u64 {
     random.wrapping_mul(0x2545_f491_4f6c_dd1d)
 }
 
-impl Files for Dying {
+impl FileOperations for Dying {
     fn append(&self, path: &Path, file: &File, bytes: &[u8]) -> Result<(), Error> {
         if self.fault == Fault::Forgets {
             return self.act(|| Ok(()), |_| {});
@@ -83,28 +83,28 @@ impl Files for Dying {
             let mut end = file;
             end.write_all(&torn).unwrap();
         };
-        self.act(|| Disk.append(path, file, bytes), part)
+        self.act(|| DiskFiles.append(path, file, bytes), part)
     }
 
     fn replace(&self, path: &Path, bytes: &[u8]) -> Result<(), Error> {
         let part = |random: u64| match random % 3 {
             0 => {}
             1 => std::fs::write(path.with_extension("new"), &bytes[..bytes.len() / 2]).unwrap(),
-            _ => Disk.replace(path, bytes).unwrap(),
+            _ => DiskFiles.replace(path, bytes).unwrap(),
         };
-        self.act(|| Disk.replace(path, bytes), part)
+        self.act(|| DiskFiles.replace(path, bytes), part)
     }
 
     fn write_back(&self, path: &Path, table: &File) -> Result<(), Error> {
-        self.act(|| Disk.write_back(path, table), |_| {})
+        self.act(|| DiskFiles.write_back(path, table), |_| {})
     }
 
     fn remove(&self, path: &Path) -> Result<(), Error> {
         let part = |random: u64| {
             if random.is_multiple_of(2) {
-                Disk.remove(path).unwrap();
+                DiskFiles.remove(path).unwrap();
             }
         };
-        self.act(|| Disk.remove(path), part)
+        self.act(|| DiskFiles.remove(path), part)
     }
 }

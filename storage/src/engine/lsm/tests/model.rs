@@ -2,7 +2,7 @@
 //! the state after one of the batches that were not durable yet, or the last that was.
 
 use super::dying::{Dying, Fault, next};
-use crate::engine::lsm::files::Disk;
+use crate::engine::lsm::files::DiskFiles;
 use crate::engine::lsm::{LsmEngine, Sizes};
 use crate::engine::{Engine, EngineView, Op, Pair, SortedLookup};
 use crate::sorted::BlockBuilder;
@@ -257,7 +257,7 @@ fn run(path: &Path, seed: u64, steps: usize, operations: u64, fault: Fault) -> u
         assert_eq!(died, disk.left() == 0, "seed {seed}: only the disk makes it fail");
         run.views.clear();
     }
-    let engine = LsmEngine::open_on(path, 1 << 16, sizes, Arc::new(Disk)).expect("a crash is no damage");
+    let engine = LsmEngine::open_on(path, 1 << 16, sizes, Arc::new(DiskFiles)).expect("a crash is no damage");
     let found = of_engine(&engine).unwrap();
     assert!(
         run.possible.contains(&found),

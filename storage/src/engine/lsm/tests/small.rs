@@ -1,7 +1,7 @@
 //! Individual guarantees of the engine, one test each.
 
 use crate::engine::lsm::LsmEngine;
-use crate::engine::{Duty, Engine, EngineSettings, Op};
+use crate::engine::{Engine, EngineSettings, EngineTask, Op};
 use crate::{Error, Keyspace, Span};
 use std::path::Path;
 use std::sync::atomic::{AtomicBool, Ordering};
@@ -84,8 +84,8 @@ fn threads_do_the_work_and_the_writer_does_not_run_away() {
     let engine = open(&dir.path().join("state")).unwrap();
     let done = AtomicBool::new(false);
     std::thread::scope(|scope| {
-        scope.spawn(|| engine.serve(Duty::Flush));
-        scope.spawn(|| engine.serve(Duty::Compact));
+        scope.spawn(|| engine.serve(EngineTask::Flush));
+        scope.spawn(|| engine.serve(EngineTask::Compact));
         scope.spawn(|| {
             while !done.load(Ordering::Relaxed) {
                 let found = engine.scan(Keyspace::Data, &all()).map(Result::unwrap);
@@ -125,7 +125,7 @@ fn a_large_span_goes_at_once() {
 }
 
 #[test]
-fn a_scan_reads_on_in_tables_that_were_merged_away() {
+fn a_scan_reads_on_in_tables_that_were_compacted_away() {
     let dir = tempfile::tempdir().unwrap();
     let engine = open(&dir.path().join("state")).unwrap();
     let write = |value: u8| {
@@ -147,7 +147,7 @@ fn a_scan_reads_on_in_tables_that_were_merged_away() {
 }
 
 #[test]
-fn spans_come_and_go_beside_a_writer_and_merges() {
+fn spans_come_and_go_beside_a_writer_and_compactions() {
     let dir = tempfile::tempdir().unwrap();
     let engine = open(&dir.path().join("state")).unwrap();
     let get = |key: u32| engine.get(Keyspace::Data, &key.to_be_bytes()).unwrap().map(|value| value[0]);
@@ -335,8 +335,8 @@ fn a_flush_that_two_threads_share_keeps_every_key() {
     let open = || LsmEngine::open(&dir.path().join("state"), &EngineSettings::default()).unwrap();
     let (engine, keyspaces) = (open(), [Keyspace::Data, Keyspace::History]);
     std::thread::scope(|scope| {
-        scope.spawn(|| engine.serve(Duty::Flush));
-        while !engine.pace.has(Duty::Flush) {
+        scope.spawn(|| engine.serve(EngineTask::Flush));
+        while !engine.pace.has(EngineTask::Flush) {
             std::thread::yield_now();
         }
         for keyspace in keyspaces {

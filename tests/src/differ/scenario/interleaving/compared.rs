@@ -4,8 +4,8 @@
 //! second is cancelled once it waits on both sides. A statement with several locks takes them in any order, so while it
 //! waits, the other sessions only commit or roll back. Stories with mixed levels have neither limit.
 
-use super::outcome::{Outcome, Stop};
-use super::side::{Progress, Side};
+use super::outcome::{StopReason, StoryOutcome};
+use super::side::{ComparedDatabase, SessionProgress};
 use super::story::{SESSIONS, Step};
 use crate::differ::answer::Answer;
 use crate::differ::scenario::difference::Difference;
@@ -20,17 +20,17 @@ const BEHIND_WAITER: &str =
 const ANY_CHILD: &str = "a parent has a locked child and a free one, and its check may meet either first";
 
 /// Further time for a wait that only Quorate has, since the release of the lock may be on its way to another node.
-const GRACE: Duration = Duration::from_millis(500);
+const GRACE_PERIOD: Duration = Duration::from_millis(500);
 
 /// The statements that PostgreSQL gets late: their places in the story, each with that of the step to follow.
-pub(super) type Restarts = BTreeMap<usize, usize>;
+pub(super) type DelayedStatements = BTreeMap<usize, usize>;
 
 struct Player<'a> {
-    postgres: &'a mut Side,
-    quorate: &'a mut Side,
+    postgres: &'a mut ComparedDatabase,
+    quorate: &'a mut ComparedDatabase,
     steps: &'a [Step],
-    restarts: &'a Restarts,
-    outcome: &'a mut Outcome,
+    restarts: &'a DelayedStatements,
+    outcome: &'a mut StoryOutcome,
     /// The place of the statement that waits.
     waiter: Option<usize>,
     /// Whether a step of each session's current transaction may have locked a row for a change that it did not make.
@@ -42,11 +42,11 @@ struct Player<'a> {
 }
 
 pub(super) async fn play(
-    [postgres, quorate]: &mut [Side; 2],
+    [postgres, quorate]: &mut [ComparedDatabase; 2],
     steps: &[Step],
-    restarts: &Restarts,
-    outcome: &mut Outcome,
-) -> Result<(), Stop> {
+    restarts: &DelayedStatements,
+    outcome: &mut StoryOutcome,
+) -> Result<(), StopReason> {
     let (waiter, may_hold_unchanged, has_restarted, has_rolled_back) = Default::default();
     let mut player = Player {
         postgres,
@@ -69,7 +69,7 @@ pub(super) async fn play(
 }
 
 impl Player<'_> {
-    async fn step(&mut self, at: usize) -> Result<(), Stop> {
+    async fn step(&mut self, at: usize) -> Result<(), StopReason> {
         let (steps, session) = (self.steps, self.steps[at].session);
         self.send(at).await?;
         let mut all = self.compare(at).await?;
@@ -113,14 +113,14 @@ impl Player<'_> {
     }
 
     /// The progress of the sessions after the step `at`, which must be the same on both sides.
-    async fn compare(&mut self, at: usize) -> Result<[Progress; SESSIONS], Stop> {
+    async fn compare(&mut self, at: usize) -> Result<[SessionProgress; SESSIONS], StopReason> {
         let mut expected = self.postgres.take();
         // An earlier play has shown that PostgreSQL waits there.
         for (waiter, _) in self.restarts.iter().filter(|(waiter, wakeup)| (**waiter..**wakeup).contains(&at)) {
-            expected[self.steps[*waiter].session] = Progress::Waits;
+            expected[self.steps[*waiter].session] = SessionProgress::Waits;
         }
         if self.quorate.progress().iter().zip(&expected).any(|(actual, expected)| actual.waits() && !expected.waits()) {
-            self.quorate.ends_within(GRACE).await;
+            self.quorate.ends_within(GRACE_PERIOD).await;
             self.quorate.settle().await?;
         }
         let (actual, mover) = (self.quorate.take(), self.steps[at].session);
@@ -128,22 +128,28 @@ impl Player<'_> {
         let mut sessions = [mover].into_iter().chain(0..SESSIONS);
         let Some(session) = sessions.find(|at| !expected[*at].agrees_with(&actual[*at])) else { return Ok(actual) };
         if let Some(reason) = self.explanation(session, &expected, &actual).await {
-            return Err(Stop::Explained(reason));
+            return Err(StopReason::Explained(reason));
         }
         let (expected, actual) = (&expected[session], &actual[session]);
         self.outcome.meets_restarted = self.meets_restarted(session, expected, actual);
-        Err(Stop::Differs {
+        Err(StopReason::Differs {
             outline: format!("{}: {} / {}", self.outcome.verb(session), expected.outline(), actual.outline()),
             details: format!("-- session {}\n-- expected: {expected}\n-- Quorate:  {actual}\n", session + 1),
         })
     }
 
     /// The reason why the progress of a session may differ.
-    async fn explanation(&self, session: usize, expected: &[Progress], actual: &[Progress]) -> Option<&'static str> {
+    async fn explanation(
+        &self,
+        session: usize,
+        expected: &[SessionProgress],
+        actual: &[SessionProgress],
+    ) -> Option<&'static str> {
         if self.may_meet_either_child(session, [&expected[session], &actual[session]]).await {
             return Some(ANY_CHILD);
         }
-        let victims = |all: &[Progress]| Vec::from_iter((0..SESSIONS).filter(|at| all[*at].state() == Some("40P01")));
+        let victims =
+            |all: &[SessionProgress]| Vec::from_iter((0..SESSIONS).filter(|at| all[*at].state() == Some("40P01")));
         let has_waited = match (&victims(expected)[..], &victims(actual)[..]) {
             ([one], [other]) if one != other => return Some(DEADLOCK),
             _ if !actual[session].waits() && self.is_behind_waiter(session, expected, &actual[session]) => {
@@ -160,7 +166,7 @@ impl Player<'_> {
     }
 
     /// Whether one side refuses the change of a parent for a free child, while the other waits for a locked child in the same table.
-    async fn may_meet_either_child(&self, session: usize, sides: [&Progress; 2]) -> bool {
+    async fn may_meet_either_child(&self, session: usize, sides: [&SessionProgress; 2]) -> bool {
         let refusal = sides.iter().find(|side| side.state() == Some("23503")).map(ToString::to_string);
         let children = refusal.as_deref().and_then(|text| text.split('"').nth(5));
         let condition = self.outcome.last_step(session).and_then(|step| step.sql.split_once(" WHERE "));
@@ -177,7 +183,7 @@ impl Player<'_> {
     }
 
     /// Whether a shared lock waits in PostgreSQL only for other waiters, or gives up beside one, after a partial rollback.
-    fn is_behind_waiter(&self, session: usize, expected: &[Progress], actual: &Progress) -> bool {
+    fn is_behind_waiter(&self, session: usize, expected: &[SessionProgress], actual: &SessionProgress) -> bool {
         let says = |session, words| self.outcome.last_step(session).is_some_and(|step| step.sql.contains(words));
         let is_queued = expected[session].waits()
             && self.beside(session).all(|other| expected[other].waits() || !self.postgres.waits_for(session, other));
@@ -189,7 +195,7 @@ impl Player<'_> {
     }
 
     /// Whether a session's statement may have met a lock of a transaction with a restart.
-    fn meets_restarted(&self, session: usize, expected: &Progress, actual: &Progress) -> bool {
+    fn meets_restarted(&self, session: usize, expected: &SessionProgress, actual: &SessionProgress) -> bool {
         let sql = self.outcome.last_step(session).map_or("", |step| &step.sql);
         // Only under a limit can another row take the place of a skipped one.
         let skips = sql.contains("SKIP LOCKED") && actual.has_skipped(expected, sql.contains("LIMIT"));
@@ -203,13 +209,13 @@ impl Player<'_> {
         (0..SESSIONS).filter(move |other| *other != session && self.quorate.is_in_transaction(*other))
     }
 
-    async fn compare_tables(&self) -> Result<(), Stop> {
-        let rows = async |side: &Side| side.observer.column("TABLE contents").await.map(Answer::lines);
+    async fn compare_tables(&self) -> Result<(), StopReason> {
+        let rows = async |side: &ComparedDatabase| side.observer.column("TABLE contents").await.map(Answer::lines);
         let (expected, actual) = futures::try_join!(rows(self.postgres), rows(self.quorate))?;
         if expected.difference(&actual, &[]).is_none() {
             return Ok(());
         }
         let difference = Difference { subject: "rows of the tables", sql: String::new(), expected, actual };
-        Err(Stop::Differs { outline: difference.subject.to_owned(), details: difference.to_string() })
+        Err(StopReason::Differs { outline: difference.subject.to_owned(), details: difference.to_string() })
     }
 }

@@ -24,5 +24,5 @@ mod run;
 mod side;
 mod story;
 
-pub use run::{Report, Run};
+pub use run::{InterleavingRunner, Report};
 pub use story::{RULES, Story};

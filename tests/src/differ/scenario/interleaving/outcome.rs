@@ -1,10 +1,10 @@
 //! The record of one play of a story.
 
-use super::side::Progress;
+use super::side::SessionProgress;
 use super::story::Step;
 
 /// The reason for which a story ends early.
-pub(super) enum Stop {
+pub(super) enum StopReason {
     /// Shrinking keeps the outline, so that it does not slip to another fault. The details are lines of comments.
     Differs { outline: String, details: String },
     /// The sides are in different states for a reason that is explained.
@@ -13,14 +13,14 @@ pub(super) enum Stop {
     Broken(String),
 }
 
-impl From<String> for Stop {
-    fn from(message: String) -> Stop {
-        Stop::Broken(message)
+impl From<String> for StopReason {
+    fn from(message: String) -> StopReason {
+        StopReason::Broken(message)
     }
 }
 
 #[derive(Default)]
-pub(super) struct Outcome {
+pub(super) struct StoryOutcome {
     /// The steps that were not passed over.
     pub steps: Vec<Step>,
     /// Those steps as a script, with Quorate's waits and errors as comments.
@@ -33,23 +33,23 @@ pub(super) struct Outcome {
     pub restarts: u64,
     /// The story has stopped at a lock of a transaction with such a statement.
     pub meets_restarted: bool,
-    pub stop: Option<Stop>,
+    pub stop: Option<StopReason>,
 }
 
-impl Outcome {
+impl StoryOutcome {
     pub fn add_step(&mut self, step: &Step) {
         self.steps.push(step.clone());
         self.script += &format!("{step}\n");
     }
 
     /// Records the state of Quorate's sessions after a step of the session `mover`.
-    pub fn add_progress(&mut self, mover: usize, all: &[Progress]) {
+    pub fn add_progress(&mut self, mover: usize, all: &[SessionProgress]) {
         self.waits += u64::from(all[mover].waits());
         for (session, progress) in all.iter().enumerate() {
             let is_news = match progress {
-                Progress::Ended(_) => session != mover || progress.state().is_some(),
-                Progress::Waits => session == mover,
-                Progress::Idle | Progress::Hangs => false,
+                SessionProgress::Ended(_) => session != mover || progress.state().is_some(),
+                SessionProgress::Waits => session == mover,
+                SessionProgress::Idle | SessionProgress::Hangs => false,
             };
             if is_news {
                 self.script += &format!("        -- {}: {}\n", session + 1, progress.outline());
@@ -68,6 +68,6 @@ impl Outcome {
 
     /// The outline of the difference, if there is one.
     pub fn outline(&self) -> Option<&str> {
-        if let Some(Stop::Differs { outline, .. }) = &self.stop { Some(outline) } else { None }
+        if let Some(StopReason::Differs { outline, .. }) = &self.stop { Some(outline) } else { None }
     }
 }

@@ -1,9 +1,9 @@
 //! From stories to the shortest scripts that show their differences, and the report of a run.
 
-use super::compared::{self, Restarts};
+use super::compared::{self, DelayedStatements};
 use super::mixed;
-use super::outcome::{Outcome, Stop};
-use super::side::Side;
+use super::outcome::{StopReason, StoryOutcome};
+use super::side::ComparedDatabase;
 use super::story::{Step, Story};
 use crate::differ::scenario::databases::in_fresh_databases;
 use crate::differ::scenario::servers::Servers;
@@ -19,7 +19,7 @@ const RECHECKED_ROW: &str =
 const STORIES_PER_DATABASE: usize = 200;
 
 /// Plays stories, prints the first difference of each kind, and keeps the report.
-pub struct Run<'a> {
+pub struct InterleavingRunner<'a> {
     pub servers: &'a Servers,
     /// Replays that the shrinking of one difference may take.
     pub replays: usize,
@@ -45,7 +45,7 @@ pub struct Report {
     pub differences: BTreeMap<String, Vec<String>>,
 }
 
-impl Run<'_> {
+impl InterleavingRunner<'_> {
     /// Plays stories, each of which comes with its name.
     ///
     /// # Errors
@@ -54,8 +54,8 @@ impl Run<'_> {
         let (servers, mut stories) = (self.servers, stories.peekable());
         while stories.peek().is_some() {
             in_fresh_databases(servers, async |prefix| {
-                let postgres = Side::postgres(&servers.postgres, prefix).await?;
-                let mut sides = [postgres, Side::quorate(&servers.quorate, prefix).await?];
+                let postgres = ComparedDatabase::postgres(&servers.postgres, prefix).await?;
+                let mut sides = [postgres, ComparedDatabase::quorate(&servers.quorate, prefix).await?];
                 for (name, story) in stories.by_ref().take(STORIES_PER_DATABASE) {
                     let named = |message: String| format!("{name}: {message}");
                     self.judge(&mut sides, &name, &story.map_err(named)?).await.map_err(named)?;
@@ -67,7 +67,7 @@ impl Run<'_> {
         Ok(())
     }
 
-    async fn judge(&mut self, sides: &mut [Side; 2], name: &str, story: &Story) -> Result<(), String> {
+    async fn judge(&mut self, sides: &mut [ComparedDatabase; 2], name: &str, story: &Story) -> Result<(), String> {
         let outcome = play_with_restarts(sides, story).await?;
         if self.verbose {
             print(name, story, &outcome);
@@ -84,10 +84,10 @@ impl Run<'_> {
     }
 }
 
-fn print(name: &str, story: &Story, outcome: &Outcome) {
+fn print(name: &str, story: &Story, outcome: &StoryOutcome) {
     let verdict = match &outcome.stop {
-        Some(Stop::Differs { outline, details }) => format!("-- UNEXPLAINED {outline}\n{details}"),
-        Some(Stop::Explained(reason)) => format!("-- explained: {reason}\n"),
+        Some(StopReason::Differs { outline, details }) => format!("-- UNEXPLAINED {outline}\n{details}"),
+        Some(StopReason::Explained(reason)) => format!("-- explained: {reason}\n"),
         _ => String::new(),
     };
     println!("-- {name}\n{}{}{verdict}", story.head(), outcome.script);
@@ -95,8 +95,8 @@ fn print(name: &str, story: &Story, outcome: &Outcome) {
 
 /// Plays a story. After a wait PostgreSQL checks the changed row again, while Quorate may start the whole statement again.
 /// So a story that differs is repeated with PostgreSQL getting such a statement late, for as long as that takes it further.
-async fn play_with_restarts(sides: &mut [Side; 2], story: &Story) -> Result<Outcome, String> {
-    let mut restarts = Restarts::new();
+async fn play_with_restarts(sides: &mut [ComparedDatabase; 2], story: &Story) -> Result<StoryOutcome, String> {
+    let mut restarts = DelayedStatements::new();
     let mut best = play_once(sides, story, &restarts).await?;
     let mut untried = best.wakeups.clone();
     while best.outline().is_some()
@@ -114,15 +114,19 @@ async fn play_with_restarts(sides: &mut [Side; 2], story: &Story) -> Result<Outc
     }
     // PostgreSQL lacks that lock only because it got the statement late.
     if best.meets_restarted {
-        best.stop = Some(Stop::Explained(RECHECKED_ROW));
+        best.stop = Some(StopReason::Explained(RECHECKED_ROW));
     }
     Ok(best)
 }
 
-async fn play_once(sides: &mut [Side; 2], story: &Story, restarts: &Restarts) -> Result<Outcome, String> {
+async fn play_once(
+    sides: &mut [ComparedDatabase; 2],
+    story: &Story,
+    restarts: &DelayedStatements,
+) -> Result<StoryOutcome, String> {
     futures::try_join!(sides[0].begin(story), sides[1].begin(story))?;
     sides[1].choose_rules(story).await?;
-    let (steps, mut outcome) = (story.steps_to_the_end(), Outcome::default());
+    let (steps, mut outcome) = (story.steps_to_the_end(), StoryOutcome::default());
     let played = match story.is_mixed {
         true => mixed::play(&mut sides[1], &steps, &mut outcome).await,
         false => compared::play(sides, &steps, restarts, &mut outcome).await,
@@ -131,19 +135,19 @@ async fn play_once(sides: &mut [Side; 2], story: &Story, restarts: &Restarts) ->
         side.end().await?;
     }
     match played.err() {
-        Some(Stop::Broken(message)) => Err(message),
-        stop => Ok(Outcome { stop, ..outcome }),
+        Some(StopReason::Broken(message)) => Err(message),
+        stop => Ok(StoryOutcome { stop, ..outcome }),
     }
 }
 
 impl Report {
-    fn add(&mut self, name: &str, outcome: &Outcome) {
+    fn add(&mut self, name: &str, outcome: &StoryOutcome) {
         self.stories += 1;
         self.finished += u64::from(outcome.stop.is_none());
         self.statements += outcome.steps.len();
         self.waits += outcome.waits;
         self.restarts += outcome.restarts;
-        if let Some(Stop::Explained(reason)) = outcome.stop {
+        if let Some(StopReason::Explained(reason)) = outcome.stop {
             *self.explained.entry(reason).or_default() += 1;
         }
         if let Some(outline) = outcome.outline() {

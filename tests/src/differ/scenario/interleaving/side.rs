@@ -2,7 +2,7 @@
 
 use super::story::{SESSIONS, SET_LEVEL, Step, Story};
 use crate::differ::answer::{Answer, Row};
-use crate::differ::scenario::connection::{Connection, Reply, Running};
+use crate::differ::scenario::connection::{Connection, Reply, RunningStatement};
 use crate::differ::scenario::databases::connect;
 use futures::future::join_all;
 use std::fmt;
@@ -11,9 +11,9 @@ use tokio::time::{Instant, timeout};
 use tokio_postgres::Config;
 
 /// Interval at which the server is asked for its waits.
-const POLL: Duration = Duration::from_millis(15);
+const POLL_INTERVAL: Duration = Duration::from_millis(15);
 /// A statement hangs if it neither ends nor waits for an idle transaction within this time.
-const HANG: Duration = Duration::from_secs(30);
+const HANG_TIMEOUT: Duration = Duration::from_secs(30);
 
 /// Each schema has all tables. Quorate's are split in the second.
 const SCHEMAS: [&str; 2] = ["whole", "split"];
@@ -21,7 +21,7 @@ const SPLITS: [(&str, u32); 4] = [("item", 3), ("parent", 2), ("bill", 0), ("acc
 
 /// The state of a session after a step.
 #[derive(Clone, Debug)]
-pub(super) enum Progress {
+pub(super) enum SessionProgress {
     Idle,
     Ended(Reply),
     Waits,
@@ -39,14 +39,14 @@ enum Block {
 struct Session {
     connection: Connection,
     /// The statement whose reply has not been taken yet.
-    running: Option<Running>,
+    running: Option<RunningStatement>,
     block: Block,
     has_savepoint: bool,
     /// The process IDs that the statement was last seen waiting for.
     blockers: Vec<String>,
 }
 
-pub(super) struct Side {
+pub(super) struct ComparedDatabase {
     sessions: Vec<Session>,
     /// A further session, which is never in a transaction block.
     pub observer: Connection,
@@ -58,7 +58,7 @@ impl Session {
     }
 
     fn block(&self) -> Block {
-        match self.running.as_ref().and_then(Running::peek).and_then(|reply| reply.tag.chars().last()) {
+        match self.running.as_ref().and_then(RunningStatement::peek).and_then(|reply| reply.tag.chars().last()) {
             Some('T') => Block::Open,
             Some('E') => Block::Failed,
             Some(_) => Block::None,
@@ -67,22 +67,22 @@ impl Session {
     }
 }
 
-impl Side {
-    pub async fn postgres(server: &Config, prefix: &str) -> Result<Side, String> {
-        let side = Side::open(std::slice::from_ref(server), prefix).await?;
+impl ComparedDatabase {
+    pub async fn postgres(server: &Config, prefix: &str) -> Result<ComparedDatabase, String> {
+        let side = ComparedDatabase::open(std::slice::from_ref(server), prefix).await?;
         side.set("SET deadlock_timeout = '10ms'; SET jit = off; SET synchronous_commit = off").await?;
         Ok(side)
     }
 
-    pub async fn quorate(nodes: &[Config], prefix: &str) -> Result<Side, String> {
-        let side = Side::open(nodes, prefix).await?;
+    pub async fn quorate(nodes: &[Config], prefix: &str) -> Result<ComparedDatabase, String> {
+        let side = ComparedDatabase::open(nodes, prefix).await?;
         for (table, id) in SPLITS {
             side.observer.rows(&format!("ALTER TABLE split.{table} SPLIT AT VALUES ({id})")).await?;
         }
         Ok(side)
     }
 
-    async fn open(nodes: &[Config], prefix: &str) -> Result<Side, String> {
+    async fn open(nodes: &[Config], prefix: &str) -> Result<ComparedDatabase, String> {
         let (observer, tables) = (connect(&nodes[0], prefix, "story").await?, include_str!("schema.sql"));
         for schema in SCHEMAS {
             observer.rows(&format!("CREATE SCHEMA {schema}; SET search_path = {schema};\n{tables}")).await?;
@@ -94,7 +94,7 @@ impl Side {
             let (running, has_savepoint, blockers) = Default::default();
             sessions.push(Session { connection, running, block: Block::None, has_savepoint, blockers });
         }
-        Ok(Side { sessions, observer })
+        Ok(ComparedDatabase { sessions, observer })
     }
 
     async fn set(&self, settings: &str) -> Result<(), String> {
@@ -167,7 +167,7 @@ impl Side {
         let Session { connection, running, .. } = &self.sessions[session];
         let Some(running) = running.clone().filter(|running| running.peek().is_none()) else { return Ok(()) };
         self.observer.rows(&format!("SELECT pg_cancel_backend({})", connection.pid)).await?;
-        timeout(HANG, running).await.map(drop).map_err(|_| "a cancelled statement does not end".to_owned())
+        timeout(HANG_TIMEOUT, running).await.map(drop).map_err(|_| "a cancelled statement does not end".to_owned())
     }
 
     /// Whether all statements end within this time.
@@ -177,8 +177,8 @@ impl Side {
 
     /// Returns when each statement has ended, waits for an idle transaction, or hangs.
     pub async fn settle(&mut self) -> Result<(), String> {
-        let (deadline, mut before) = (Instant::now() + HANG, None);
-        while !self.ends_within(POLL).await && Instant::now() < deadline {
+        let (deadline, mut before) = (Instant::now() + HANG_TIMEOUT, None);
+        while !self.ends_within(POLL_INTERVAL).await && Instant::now() < deadline {
             let busy: Vec<usize> = (0..SESSIONS).filter(|at| self.sessions[*at].is_busy()).collect();
             for at in &busy {
                 let query = format!("SELECT unnest(pg_blocking_pids({}))", self.sessions[*at].connection.pid);
@@ -205,23 +205,23 @@ impl Side {
         depth > 0 && session.is_busy() && !session.blockers.is_empty() && session.blockers.iter().all(stays)
     }
 
-    pub fn progress(&self) -> [Progress; SESSIONS] {
+    pub fn progress(&self) -> [SessionProgress; SESSIONS] {
         std::array::from_fn(|at| {
             let is_blocked = self.is_blocked(at, SESSIONS);
-            match self.sessions[at].running.as_ref().map(Running::peek) {
-                None => Progress::Idle,
-                Some(Some(reply)) => Progress::Ended(reply.clone()),
-                Some(None) if is_blocked => Progress::Waits,
-                Some(None) => Progress::Hangs,
+            match self.sessions[at].running.as_ref().map(RunningStatement::peek) {
+                None => SessionProgress::Idle,
+                Some(Some(reply)) => SessionProgress::Ended(reply.clone()),
+                Some(None) if is_blocked => SessionProgress::Waits,
+                Some(None) => SessionProgress::Hangs,
             }
         })
     }
 
     /// Returns the progress, and frees the sessions whose statements have ended.
-    pub fn take(&mut self) -> [Progress; SESSIONS] {
+    pub fn take(&mut self) -> [SessionProgress; SESSIONS] {
         let all = self.progress();
         for (session, progress) in self.sessions.iter_mut().zip(&all) {
-            if let Progress::Ended(_) = progress {
+            if let SessionProgress::Ended(_) = progress {
                 (session.block, session.running) = (session.block(), None);
             }
         }
@@ -229,23 +229,23 @@ impl Side {
     }
 }
 
-impl Progress {
+impl SessionProgress {
     pub fn waits(&self) -> bool {
-        matches!(self, Progress::Waits)
+        matches!(self, SessionProgress::Waits)
     }
 
     /// The SQLSTATE of a statement that has failed.
     pub fn state(&self) -> Option<&str> {
-        if let Progress::Ended(reply) = self { reply.answer.state() } else { None }
+        if let SessionProgress::Ended(reply) = self { reply.answer.state() } else { None }
     }
 
     /// Whether the statement has succeeded without returning or writing a row.
     pub fn has_no_rows(&self) -> bool {
-        matches!(self, Progress::Ended(reply) if reply.tag.contains(" 0,"))
+        matches!(self, SessionProgress::Ended(reply) if reply.tag.contains(" 0,"))
     }
 
     /// Whether it lacks a row of `expected`. It may have other rows only if it `replaces` those that it lacks.
-    pub fn has_skipped(&self, expected: &Progress, replaces: bool) -> bool {
+    pub fn has_skipped(&self, expected: &SessionProgress, replaces: bool) -> bool {
         let (Some(actual), Some(expected)) = (self.rows(), expected.rows()) else { return false };
         expected.iter().any(|row| !actual.contains(row))
             && actual.len() <= expected.len()
@@ -254,37 +254,37 @@ impl Progress {
 
     fn rows(&self) -> Option<&[Row]> {
         match self {
-            Progress::Ended(Reply { answer: Answer::Rows { rows, .. }, .. }) => Some(rows),
-            Progress::Ended(Reply { answer: Answer::Done(_), .. }) => Some(&[]),
+            SessionProgress::Ended(Reply { answer: Answer::Rows { rows, .. }, .. }) => Some(rows),
+            SessionProgress::Ended(Reply { answer: Answer::Done(_), .. }) => Some(&[]),
             _ => None,
         }
     }
 
-    pub fn agrees_with(&self, other: &Progress) -> bool {
+    pub fn agrees_with(&self, other: &SessionProgress) -> bool {
         match (self, other) {
-            (Progress::Ended(left), Progress::Ended(right)) => {
+            (SessionProgress::Ended(left), SessionProgress::Ended(right)) => {
                 left.tag == right.tag && left.answer.difference(&right.answer, &[]).is_none()
             }
-            (Progress::Idle, Progress::Idle) | (Progress::Waits, Progress::Waits) => true,
+            (SessionProgress::Idle, SessionProgress::Idle) | (SessionProgress::Waits, SessionProgress::Waits) => true,
             _ => false,
         }
     }
 
     pub fn outline(&self) -> &str {
         match self {
-            Progress::Idle => "is idle",
-            Progress::Ended(reply) => reply.answer.state().unwrap_or("answers"),
-            Progress::Waits => "waits",
-            Progress::Hangs => "hangs",
+            SessionProgress::Idle => "is idle",
+            SessionProgress::Ended(reply) => reply.answer.state().unwrap_or("answers"),
+            SessionProgress::Waits => "waits",
+            SessionProgress::Hangs => "hangs",
         }
     }
 }
 
-impl fmt::Display for Progress {
+impl fmt::Display for SessionProgress {
     fn fmt(&self, f: &mut fmt::Formatter<'_>) -> fmt::Result {
         match self {
-            Progress::Ended(Reply { answer: Answer::Done(_), tag, .. }) => f.write_str(tag),
-            Progress::Ended(reply) => write!(f, "{}", reply.answer),
+            SessionProgress::Ended(Reply { answer: Answer::Done(_), tag, .. }) => f.write_str(tag),
+            SessionProgress::Ended(reply) => write!(f, "{}", reply.answer),
             _ => f.write_str(self.outline()),
         }
     }

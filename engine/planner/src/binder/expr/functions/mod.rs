@@ -13,7 +13,7 @@ const ANY_COST: u32 = 20;
 
 /// A choice: types to cast the arguments to (`None`: as they are) and the type of the result.
 #[derive(Clone, Debug)]
-pub(in crate::binder) struct Choice {
+pub(in crate::binder) struct OverloadChoice {
     pub(in crate::binder) function: F,
     /// The name of the signature, which need not be the first of its function.
     pub(in crate::binder) name: &'static str,
@@ -26,7 +26,7 @@ pub(in crate::binder) struct Choice {
     pub(super) takes_variadic: bool,
 }
 
-impl Choice {
+impl OverloadChoice {
     /// Whether cluster version 4 lacks the function.
     pub(in crate::binder) fn is_addition(&self) -> bool {
         !knows_function(self.name) || !self.args.iter().flatten().chain([&self.result]).all(knows_type)
@@ -59,8 +59,8 @@ pub(in crate::binder) fn table_function(name: &str) -> Option<&'static str> {
 }
 
 /// The signature that fits the arguments best, with the casts it needs.
-pub(in crate::binder) fn choose(signatures: &[Signature], args: &[Type]) -> Option<Choice> {
-    let mut best: Option<(u32, Choice)> = None;
+pub(in crate::binder) fn choose(signatures: &[Signature], args: &[Type]) -> Option<OverloadChoice> {
+    let mut best: Option<(u32, OverloadChoice)> = None;
     for signature in signatures {
         if let Some((cost, choice)) = fit(signature, args)
             && best.as_ref().is_none_or(|(least, _)| cost < *least)
@@ -73,7 +73,7 @@ pub(in crate::binder) fn choose(signatures: &[Signature], args: &[Type]) -> Opti
 
 /// Like [`choose`], for the functions behind an operator. An operand without a type takes that of the other one, if
 /// there is such an operator.
-pub(in crate::binder) fn choose_operator(signatures: &[Signature], operands: &[Type]) -> Option<Choice> {
+pub(in crate::binder) fn choose_operator(signatures: &[Signature], operands: &[Type]) -> Option<OverloadChoice> {
     if let [Type::Unknown, known] | [known, Type::Unknown] = operands
         && let Some(choice) = choose(signatures, &[known.clone(), known.clone()])
         && choice.args.iter().flatten().all(|ty| ty.same_base(known))
@@ -83,7 +83,7 @@ pub(in crate::binder) fn choose_operator(signatures: &[Signature], operands: &[T
     choose(signatures, operands)
 }
 
-fn fit(signature: &Signature, args: &[Type]) -> Option<(u32, Choice)> {
+fn fit(signature: &Signature, args: &[Type]) -> Option<(u32, OverloadChoice)> {
     let most = if signature.variadic { usize::MAX } else { signature.params.len() };
     if args.len() < signature.required || args.len() > most {
         return None;
@@ -116,7 +116,14 @@ fn fit(signature: &Signature, args: &[Type]) -> Option<(u32, Choice)> {
     let takes_variadic = signature.variadic && signature.params.len() == args.len();
     Some((
         cost,
-        Choice { function: signature.function, name: signature.name, args: casts, result, column, takes_variadic },
+        OverloadChoice {
+            function: signature.function,
+            name: signature.name,
+            args: casts,
+            result,
+            column,
+            takes_variadic,
+        },
     ))
 }
 

@@ -103,12 +103,12 @@ fn declarations_agree_with_pg_proc() {
 
 /// Whether a function that is stable in PostgreSQL has to wait here, which only a volatile one may do in every place.
 fn waits(function: quorate_function::Function) -> bool {
-    use quorate_function::hosted::{CatalogFn as C, SessionFn as S, Tag};
+    use quorate_function::hosted::{CatalogFn as C, HostedTag, SessionFn as S};
     matches!(
         function.tag(),
         Some(
-            Tag::Session(S::TxidCurrent | S::TxidIfAssigned | S::TransactionAge)
-                | Tag::Catalog(C::StatScans | C::StatInserted | C::StatUpdated | C::StatDeleted | C::StatLive)
+            HostedTag::Session(S::TxidCurrent | S::TxidIfAssigned | S::TransactionAge)
+                | HostedTag::Catalog(C::StatScans | C::StatInserted | C::StatUpdated | C::StatDeleted | C::StatLive)
         )
     )
 }

@@ -184,7 +184,7 @@ pub fn own_operator(symbol: &str, ty: &Type) -> u32 {
 
 /// How values of a type are stored in PostgreSQL, as `pg_attribute` says again for each column.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
-pub struct Form {
+pub struct StorageForm {
     /// Bytes; -1 if they vary.
     pub length: i16,
     /// Passed by value.
@@ -197,11 +197,11 @@ pub struct Form {
     pub collation: u32,
 }
 
-static FORMS: LazyLock<BTreeMap<u32, Form>> = LazyLock::new(|| {
+static FORMS: LazyLock<BTreeMap<u32, StorageForm>> = LazyLock::new(|| {
     let names = ["typlen", "typbyval", "typalign", "typstorage", "typcollation"];
     let [length, by_value, alignment, storage, collation] = names.map(|name| column("pg_type", name));
     let letter = |row: &[Value], place: usize| row.get(place).and_then(Value::as_str)?.chars().next();
-    let form = |row: &Vec<Value>| Form {
+    let form = |row: &Vec<Value>| StorageForm {
         length: row.get(length).and_then(Value::as_i64).unwrap_or(-1) as i16,
         by_value: row.get(by_value).is_some_and(Value::is_true),
         alignment: letter(row, alignment).unwrap_or('i'),
@@ -212,18 +212,18 @@ static FORMS: LazyLock<BTreeMap<u32, Form>> = LazyLock::new(|| {
 });
 
 /// The form of a type's values.
-pub fn form(ty: &Type) -> Form {
-    let unknown = Form { length: -1, by_value: false, alignment: 'i', storage: 'x', collation: 0 };
+pub fn form(ty: &Type) -> StorageForm {
+    let unknown = StorageForm { length: -1, by_value: false, alignment: 'i', storage: 'x', collation: 0 };
     if let Some(collation) = ty.collation() {
-        return Form { collation: collation.oid(), ..form(&Type::from(quorate_types::stable::Type::from(ty))) };
+        return StorageForm { collation: collation.oid(), ..form(&Type::from(quorate_types::stable::Type::from(ty))) };
     }
     match ty.base() {
         ty if ty.is_citext() => form(&Type::Text),
         ty if ty.base_type().is_some() && ty.extension().is_some() => unknown,
         ty if let Some(form) = FORMS.get(&ty.oid()) => *form,
-        ty if ty.labels().is_some() => Form { length: 4, by_value: true, storage: 'p', ..unknown },
-        Type::Array(element) => Form { collation: form(element).collation, ..unknown },
-        _ => Form { alignment: 'd', ..unknown },
+        ty if ty.labels().is_some() => StorageForm { length: 4, by_value: true, storage: 'p', ..unknown },
+        Type::Array(element) => StorageForm { collation: form(element).collation, ..unknown },
+        _ => StorageForm { alignment: 'd', ..unknown },
     }
 }
 

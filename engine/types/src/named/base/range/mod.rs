@@ -1,6 +1,6 @@
 //! The six range types and their multiranges.
 //!
-//! A bound is an [`Edge`]: a cut between two values. All operators then reduce to comparing edges.
+//! A bound is an [`RangeEdge`]: a cut between two values. All operators then reduce to comparing edges.
 //!
 //! ```text
 //!  stored range        row: 0 if it is empty, else the lower and the upper edge
@@ -16,7 +16,7 @@ mod text;
 mod wire;
 
 use super::{BaseCast, BaseType};
-use crate::budget::{Budget, ListBuilder};
+use crate::budget::{ListBuilder, ValueBudget};
 use crate::error::{Error, Result, SqlState};
 use crate::{CastKind, Type, Value, datetime, interrupt};
 use std::cmp::Reverse;
@@ -108,34 +108,34 @@ impl Type {
 
 /// The side of its value on which an edge lies.
 #[derive(Clone, Copy, Debug, PartialEq, Eq, PartialOrd, Ord)]
-pub enum Side {
+pub enum EdgeSide {
     /// `[a` and `b)`
     Before,
     /// `(a` and `b]`
     After,
 }
 
-/// A cut between the values of a type. `infinity` is a value, and lies below [`Edge::Highest`].
+/// A cut between the values of a type. `infinity` is a value, and lies below [`RangeEdge::Highest`].
 #[derive(Clone, Copy, Debug, PartialEq, Eq, PartialOrd, Ord)]
-pub enum Edge<'a> {
+pub enum RangeEdge<'a> {
     Lowest,
-    At(&'a Value, Side),
+    At(&'a Value, EdgeSide),
     Highest,
 }
 
-impl<'a> Edge<'a> {
+impl<'a> RangeEdge<'a> {
     /// The value of the bound; `None` if there is no bound.
     pub fn value(self) -> Option<&'a Value> {
-        if let Edge::At(value, _) = self { Some(value) } else { None }
+        if let RangeEdge::At(value, _) = self { Some(value) } else { None }
     }
 
     /// The edge at the head of stored fields, and the other fields.
-    fn read(fields: &'a [Value]) -> Option<(Edge<'a>, &'a [Value])> {
+    fn read(fields: &'a [Value]) -> Option<(RangeEdge<'a>, &'a [Value])> {
         match fields {
-            [Value::Int2(LOWEST), rest @ ..] => Some((Edge::Lowest, rest)),
-            [Value::Int2(HIGHEST), rest @ ..] => Some((Edge::Highest, rest)),
+            [Value::Int2(LOWEST), rest @ ..] => Some((RangeEdge::Lowest, rest)),
+            [Value::Int2(HIGHEST), rest @ ..] => Some((RangeEdge::Highest, rest)),
             [Value::Int2(AT), value, Value::Bool(is_after), rest @ ..] => {
-                Some((Edge::At(value, if *is_after { Side::After } else { Side::Before }), rest))
+                Some((RangeEdge::At(value, if *is_after { EdgeSide::After } else { EdgeSide::Before }), rest))
             }
             _ => None,
         }
@@ -143,16 +143,18 @@ impl<'a> Edge<'a> {
 
     fn write(self, fields: &mut Vec<Value>) {
         match self {
-            Edge::Lowest => fields.push(Value::Int2(LOWEST)),
-            Edge::Highest => fields.push(Value::Int2(HIGHEST)),
-            Edge::At(value, side) => fields.extend([Value::Int2(AT), value.clone(), Value::Bool(side == Side::After)]),
+            RangeEdge::Lowest => fields.push(Value::Int2(LOWEST)),
+            RangeEdge::Highest => fields.push(Value::Int2(HIGHEST)),
+            RangeEdge::At(value, side) => {
+                fields.extend([Value::Int2(AT), value.clone(), Value::Bool(side == EdgeSide::After)])
+            }
         }
     }
 
     /// The next integer or date, if the edge lies after one.
     fn successor(self) -> Result<Option<Value>> {
         let overflow = |name| Error::new(SqlState::NUMERIC_VALUE_OUT_OF_RANGE, format!("{name} out of range"));
-        let Edge::At(value, Side::After) = self else { return Ok(None) };
+        let RangeEdge::At(value, EdgeSide::After) = self else { return Ok(None) };
         Ok(Some(match *value {
             Value::Int4(number) => Value::Int4(number.checked_add(1).ok_or_else(|| overflow("integer"))?),
             Value::Int8(number) => Value::Int8(number.checked_add(1).ok_or_else(|| overflow("bigint"))?),
@@ -167,21 +169,21 @@ impl<'a> Edge<'a> {
 /// A range that is not empty: the lower edge lies below the upper one.
 #[derive(Clone, Copy, Debug, PartialEq, Eq, PartialOrd, Ord)]
 pub struct Range<'a> {
-    pub lower: Edge<'a>,
-    pub upper: Edge<'a>,
+    pub lower: RangeEdge<'a>,
+    pub upper: RangeEdge<'a>,
 }
 
 impl<'a> Range<'a> {
     /// The range between two edges; `None` if no value lies there.
-    pub fn between(lower: Edge<'a>, upper: Edge<'a>) -> Option<Range<'a>> {
+    pub fn between(lower: RangeEdge<'a>, upper: RangeEdge<'a>) -> Option<Range<'a>> {
         (lower < upper).then_some(Range { lower, upper })
     }
 
     /// Reads a stored range; `None` if it is empty.
     pub fn of(value: &'a Value) -> Option<Range<'a>> {
         let Value::Record(fields) = value else { return None };
-        let (lower, rest) = Edge::read(fields)?;
-        Some(Range { lower, upper: Edge::read(rest)?.0 })
+        let (lower, rest) = RangeEdge::read(fields)?;
+        Some(Range { lower, upper: RangeEdge::read(rest)?.0 })
     }
 
     /// The stored range. The edges must be those of stored ranges; [`from_bounds`] takes any.
@@ -193,11 +195,11 @@ impl<'a> Range<'a> {
     }
 
     pub fn includes_lower(self) -> bool {
-        matches!(self.lower, Edge::At(_, Side::Before))
+        matches!(self.lower, RangeEdge::At(_, EdgeSide::Before))
     }
 
     pub fn includes_upper(self) -> bool {
-        matches!(self.upper, Edge::At(_, Side::After))
+        matches!(self.upper, RangeEdge::At(_, EdgeSide::After))
     }
 
     /// Whether the two overlap or are adjacent.
@@ -230,15 +232,15 @@ pub fn from_bounds(lower: (&Value, bool), upper: (&Value, bool)) -> Result<Value
         let message = "range lower bound must be less than or equal to range upper bound";
         return Err(Error::new(SqlState::DATA_EXCEPTION, message));
     }
-    let side = |is_after| if is_after { Side::After } else { Side::Before };
-    let lower = if lower.0.is_null() { Edge::Lowest } else { Edge::At(lower.0, side(!lower.1)) };
-    let upper = if upper.0.is_null() { Edge::Highest } else { Edge::At(upper.0, side(upper.1)) };
+    let side = |is_after| if is_after { EdgeSide::After } else { EdgeSide::Before };
+    let lower = if lower.0.is_null() { RangeEdge::Lowest } else { RangeEdge::At(lower.0, side(!lower.1)) };
+    let upper = if upper.0.is_null() { RangeEdge::Highest } else { RangeEdge::At(upper.0, side(upper.1)) };
     if lower >= upper {
         return Ok(stored(None));
     }
     let (first, end) = (lower.successor()?, upper.successor()?);
-    let lower = first.as_ref().map_or(lower, |value| Edge::At(value, Side::Before));
-    let upper = end.as_ref().map_or(upper, |value| Edge::At(value, Side::Before));
+    let lower = first.as_ref().map_or(lower, |value| RangeEdge::At(value, EdgeSide::Before));
+    let upper = end.as_ref().map_or(upper, |value| RangeEdge::At(value, EdgeSide::Before));
     Ok(stored(Range::between(lower, upper)))
 }
 
@@ -262,7 +264,7 @@ pub fn hull(value: &Value) -> Option<Range<'_>> {
 
 /// The multirange of all values in some ranges.
 pub fn multirange<'a>(ranges: impl IntoIterator<Item = Range<'a>>) -> Result<Value> {
-    let (mut given, mut budget) = (Vec::new(), Budget::default());
+    let (mut given, mut budget) = (Vec::new(), ValueBudget::default());
     for range in ranges {
         interrupt::spend(1)?;
         budget.grow(size_of::<Range<'_>>())?;

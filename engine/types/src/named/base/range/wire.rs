@@ -5,7 +5,7 @@
 //!  multirange   an i32 count; for each range an i32 length and its bytes
 //! ```
 
-use super::{Edge, Range, from_bounds, members, multirange, stored};
+use super::{Range, RangeEdge, from_bounds, members, multirange, stored};
 use crate::binary::{self, malformed};
 use crate::budget::ListBuilder;
 use crate::error::Result;
@@ -33,11 +33,11 @@ pub(super) fn send(value: &Value, element: &Type, out: &mut Vec<u8>) {
     let flags = [
         (range.includes_lower(), INCLUDES_LOWER),
         (range.includes_upper(), INCLUDES_UPPER),
-        (range.lower == Edge::Lowest, NO_LOWER),
-        (range.upper == Edge::Highest, NO_UPPER),
+        (range.lower == RangeEdge::Lowest, NO_LOWER),
+        (range.upper == RangeEdge::Highest, NO_UPPER),
     ];
     out.push(flags.into_iter().filter_map(|(is_set, flag)| is_set.then_some(flag)).sum());
-    for bound in [range.lower, range.upper].into_iter().filter_map(Edge::value) {
+    for bound in [range.lower, range.upper].into_iter().filter_map(RangeEdge::value) {
         binary::encode_sized(bound, element, out);
     }
 }

@@ -1,27 +1,28 @@
-//! Marks in the log, and messages that prove that a log has lost entries.
+//! Log positions in the log, and messages that prove that a log has lost entries.
 
 use super::world::*;
 use crate::engine::MemoryEngine;
-use crate::store::event::{EffectSink, Effects, Event, Notice};
+use crate::store::event::{EffectSink, StoreEffects, StoreEvent, StoreNotice};
 use crate::store::{
-    Chain, Finding, Mark, RaftBody, RaftEntry, RaftMessage, Remembered, StoreSettings, Urgency, has_lost_state,
+    BootHistory, LogPosition, PeerPositions, PositionCheck, RaftBody, RaftEntry, RaftMessage, StoreSettings, Urgency,
+    has_lost_state,
 };
 use crate::{ClusterVersion, Error, NodeId, ReplicaId};
 
-/// The marks that a store has published, each after an append.
+/// The log positions that a store has published, each after an append.
 #[derive(Default)]
 struct Told {
     appends: usize,
-    marks: Vec<Mark>,
+    positions: Vec<LogPosition>,
 }
 
 impl EffectSink for Told {
     fn send(&mut self, _: NodeId, _: Urgency, _: Vec<RaftMessage>) {}
 
-    fn notice(&mut self, notice: Notice) {
-        if let Notice::Marked(mark) = notice {
-            self.marks.push(mark);
-            assert_eq!(self.marks.len(), self.appends);
+    fn notice(&mut self, notice: StoreNotice) {
+        if let StoreNotice::LogDurable(position) = notice {
+            self.positions.push(position);
+            assert_eq!(self.positions.len(), self.appends);
         }
     }
 
@@ -31,28 +32,28 @@ impl EffectSink for Told {
 }
 
 #[test]
-fn a_held_store_only_writes_marks_and_those_of_peers_do_not_count() {
+fn a_held_store_only_writes_positions_and_those_of_peers_do_not_count() {
     let mut world = World::new(1, &[1], settings());
     let (node, mut told) = (world.node(1), Told::default());
-    node.store.begin_life(7).unwrap();
-    node.handle.marks().hold(true);
-    let theirs = Mark { life: 3, id: 9, count: 40 };
-    assert!(node.handle.marks().hear(NodeId(2), theirs));
+    node.store.begin_boot(7).unwrap();
+    node.handle.positions().hold(true);
+    let theirs = LogPosition { boot: 3, id: 9, count: 40 };
+    assert!(node.handle.positions().hear(NodeId(2), theirs));
     for _ in 0..30 {
-        node.store.handle(Event::Tick);
+        node.store.handle(StoreEvent::Tick);
         assert!(node.store.process(&mut told).unwrap().is_empty());
     }
-    let first = Mark { life: 0, id: 7, count: 1 };
-    assert_eq!(told.marks, [first, first]);
+    let first = LogPosition { boot: 0, id: 7, count: 1 };
+    assert_eq!(told.positions, [first, first]);
     assert_eq!(node.handle.view(R).unwrap().term, 0);
-    assert_eq!(Remembered::read(&node.log.crash()).unwrap().of(NodeId(2)), Some(theirs));
+    assert_eq!(PeerPositions::read(&node.log.crash()).unwrap().of(NodeId(2)), Some(theirs));
 
-    node.handle.marks().hold(false);
+    node.handle.positions().hold(false);
     let copy = node.log.crash();
     world.write(R, vec![put("a", "1")]);
-    let later = world.node(1).handle.marks().chain().mark().unwrap();
-    assert_eq!(Chain::read(&world.node(1).log.crash()).unwrap().find(later), Finding::Found);
-    assert_eq!(Chain::read(&copy).unwrap().find(later), Finding::Missing);
+    let later = world.node(1).handle.positions().history().position().unwrap();
+    assert_eq!(BootHistory::read(&world.node(1).log.crash()).unwrap().find(later), PositionCheck::Found);
+    assert_eq!(BootHistory::read(&copy).unwrap().find(later), PositionCheck::Missing);
 }
 
 #[test]
@@ -75,12 +76,12 @@ fn failure_after(version: u16, body: impl FnOnce(u64, u64) -> RaftBody) -> Optio
     let view = node.handle.view(R).unwrap();
     let (to, from, term) = (ReplicaId(follower), ReplicaId(leader), view.term + 1);
     let message = RaftMessage { range: R, to, from, term, body: body(view.applied, view.term) };
-    node.store.handle(Event::Messages { from: NodeId(leader), messages: vec![message] });
-    node.store.process(&mut Effects::default()).err()
+    node.store.handle(StoreEvent::Messages { from: NodeId(leader), messages: vec![message] });
+    node.store.process(&mut StoreEffects::default()).err()
 }
 
 #[test]
-fn a_heartbeat_beyond_the_log_stops_a_store_whose_cluster_has_no_marks() {
+fn a_heartbeat_beyond_the_log_stops_a_store_whose_cluster_has_no_positions() {
     let beat = |beyond| move |last, _| RaftBody::Heartbeat { commit: last + beyond, round: None, grant: 0 };
     assert!(matches!(failure_after(3, beat(1)), Some(Error::Forgotten(_))));
     assert!(failure_after(3, beat(0)).is_none());

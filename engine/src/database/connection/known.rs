@@ -1,10 +1,10 @@
-//! The statements that a line has prepared: by text, and by the [`Statement`] that a caller holds.
+//! The statements that a connection has prepared: by text, and by the [`Statement`] that a caller holds.
 //!
-//! A [`Statement`] may run on any line, whose search path may give its text another meaning. So it only leads to the line's own entry
+//! A [`Statement`] may run on any connection, whose search path may give its text another meaning. So it only leads to the connection's own entry
 //! for that text, without the text being hashed.
 
-use crate::database::named::Numbered;
-use crate::database::statement::{Source, Statement};
+use crate::database::named::NumberedSql;
+use crate::database::statement::{Statement, StatementSource};
 use crate::session::{Prepared, Session};
 use crate::sql::types::{Type, Value};
 use ahash::RandomState;
@@ -13,13 +13,13 @@ use quorate_planner::catalog::SearchPath;
 use std::num::NonZeroUsize;
 use std::sync::Arc;
 
-/// Maximum number of texts that a line keeps prepared.
+/// Maximum number of texts that a connection keeps prepared.
 const KEEP_STATEMENTS: NonZeroUsize = NonZeroUsize::MIN.saturating_add(255);
 /// Statements whose numbers differ by this share a slot.
-const SLOTS: usize = 64;
+const CACHE_SLOTS: usize = 64;
 
-/// A statement that the line has prepared.
-pub(super) struct Known {
+/// A statement that the connection has prepared.
+pub(super) struct CachedStatement {
     pub(super) prepared: Arc<Prepared>,
     /// The types of the values that it was prepared for, if its text leaves them open.
     pub(super) hints: Vec<Option<Type>>,
@@ -27,7 +27,7 @@ pub(super) struct Known {
     pub(super) path: Arc<SearchPath>,
 }
 
-impl Known {
+impl CachedStatement {
     fn serves(&self, values: &[Value], session: &Session) -> bool {
         self.hints.iter().zip(values).all(|(hint, value)| value.is_null() || *hint == type_hint(value))
             && self.path == session.path
@@ -39,27 +39,32 @@ pub(super) fn type_hint(value: &Value) -> Option<Type> {
     (!value.is_null()).then(|| value.natural_type())
 }
 
-pub(super) struct Statements {
-    by_text: LruCache<Arc<str>, Arc<Known>, RandomState>,
+pub(super) struct StatementCache {
+    by_text: LruCache<Arc<str>, Arc<CachedStatement>, RandomState>,
     /// The entries of recent [`Statement`]s, each with the text of that, whose address identifies it.
-    slots: [Option<(Arc<str>, Arc<Known>)>; SLOTS],
+    slots: [Option<(Arc<str>, Arc<CachedStatement>)>; CACHE_SLOTS],
     /// Texts with named parameters.
-    numbered: LruCache<String, Arc<Numbered>, RandomState>,
+    numbered: LruCache<String, Arc<NumberedSql>, RandomState>,
 }
 
-impl Default for Statements {
-    fn default() -> Statements {
-        Statements {
+impl Default for StatementCache {
+    fn default() -> StatementCache {
+        StatementCache {
             by_text: LruCache::with_hasher(KEEP_STATEMENTS, RandomState::with_seeds(1, 2, 3, 4)),
-            slots: [const { None }; SLOTS],
+            slots: [const { None }; CACHE_SLOTS],
             numbered: LruCache::with_hasher(KEEP_STATEMENTS, RandomState::with_seeds(1, 2, 3, 4)),
         }
     }
 }
 
-impl Statements {
+impl StatementCache {
     /// The entry for a statement, if the session would prepare it in the same way for these values.
-    pub(super) fn get(&mut self, source: Source<'_>, values: &[Value], session: &Session) -> Option<Arc<Known>> {
+    pub(super) fn get(
+        &mut self,
+        source: StatementSource<'_>,
+        values: &[Value],
+        session: &Session,
+    ) -> Option<Arc<CachedStatement>> {
         if let Some(statement) = source.statement
             && let Some((text, known)) = &self.slots[slot_of(statement)]
             && Arc::ptr_eq(text, &statement.sql)
@@ -74,16 +79,16 @@ impl Statements {
         Some(known.clone())
     }
 
-    pub(super) fn put(&mut self, known: Arc<Known>) {
+    pub(super) fn put(&mut self, known: Arc<CachedStatement>) {
         self.by_text.put(known.prepared.sql.clone(), known);
     }
 
     /// The text with numbers in place of its names.
-    pub(super) fn numbered(&mut self, sql: &str) -> Arc<Numbered> {
-        self.numbered.get_or_insert_ref(sql, || Arc::new(Numbered::of(sql))).clone()
+    pub(super) fn numbered(&mut self, sql: &str) -> Arc<NumberedSql> {
+        self.numbered.get_or_insert_ref(sql, || Arc::new(NumberedSql::of(sql))).clone()
     }
 }
 
 fn slot_of(statement: &Statement) -> usize {
-    statement.prepared.number % SLOTS
+    statement.prepared.number % CACHE_SLOTS
 }

@@ -1,29 +1,29 @@
-//! A line: a session with the statements that it has prepared.
+//! A connection: a session with the statements that it has prepared.
 //!
 //! ```text
 //!  lock ─► busy = true ─► statement ─► busy = false ─► unlock        a future dropped in between leaves busy = true
 //! ```
-//! Invariant: while `busy` is set and the lock is free, a call was cancelled halfway, and the line runs nothing more.
+//! Invariant: while `busy` is set and the lock is free, a call was cancelled halfway, and the connection runs nothing more.
 //! Invariant: the caller's conversions of parameters and rows run outside of the lock, so they may make calls of their own.
 
 mod copy;
 mod known;
 
-use super::named::Numbered;
-use super::nested::Watch;
-use super::outcome::Outcome;
+use super::named::NumberedSql;
+use super::nested::NestedCallDetector;
+use super::outcome::StatementOutcome;
 use super::params::{self, Arguments, Params};
 use super::row::TextContext;
-use super::statement::Source;
+use super::statement::StatementSource;
 use crate::error::{Error, ErrorKind, Result, SqlState};
 use crate::session::{
     CancelHandle, ColumnDesc, CommandTag, CopyFormat, CopyRows, ExecuteMode, Execution, Gateway, Notice, Prepared,
-    ResultSink, Session, Started, TransactionStatus, failed_transaction,
+    ResultSink, Session, StartedStatement, TransactionStatus, failed_transaction,
 };
 use crate::sql::types::{Type, TypeContext, Value};
 use async_trait::async_trait;
 use futures::future::{Either, ready};
-use known::{Known, Statements, type_hint};
+use known::{CachedStatement, StatementCache, type_hint};
 use std::pin::Pin;
 use std::sync::Arc;
 use tokio::sync::{Mutex, MutexGuard};
@@ -32,33 +32,33 @@ use tokio::sync::{Mutex, MutexGuard};
 const KEEP_NOTICES: usize = 10_000;
 
 /// A session that calls take turns on.
-pub(super) struct Line {
+pub(super) struct Connection {
     /// Held while a statement runs or a batch of rows is fetched.
-    inner: Mutex<Inner>,
+    inner: Mutex<ConnectionState>,
     /// Executions whose rows were dropped; closed by the next call. Held for moments only.
     abandoned: parking_lot::Mutex<Vec<Execution>>,
     /// The emptied buffers of an earlier call. Held for moments only.
-    spare: parking_lot::Mutex<Option<Box<Buffers>>>,
+    spare: parking_lot::Mutex<Option<Box<CallBuffers>>>,
     cancel: CancelHandle,
-    pub(super) watch: Watch,
+    pub(super) watch: NestedCallDetector,
 }
 
 /// The parameters and the result of one call.
 #[derive(Default)]
-pub(super) struct Buffers {
+pub(super) struct CallBuffers {
     pub(super) arguments: Arguments,
-    pub(super) outcome: Outcome,
+    pub(super) outcome: StatementOutcome,
 }
 
-pub(super) struct Inner {
+pub(super) struct ConnectionState {
     session: Session,
-    statements: Statements,
+    statements: StatementCache,
     /// The statement that runs, or ran last.
-    current: Option<Arc<Known>>,
+    current: Option<Arc<CachedStatement>>,
     /// The notices that batches have taken from the session.
     notices: Vec<Notice>,
     busy: bool,
-    /// Whether the session has state that outlives its transaction, which the next user of a pooled line must not see.
+    /// Whether the session has state that outlives its transaction, which the next user of a pooled connection must not see.
     touched: bool,
     /// The reason why the transaction block cannot commit, or was rolled back; `None` while it can commit.
     failure: Option<Box<Failure>>,
@@ -88,14 +88,14 @@ impl Failure {
     }
 }
 
-impl Line {
-    pub(super) fn new(session: Session, gateway: Arc<Gateway>) -> Line {
-        Line {
-            watch: Watch::new(gateway, session.process_id(), session.cancel_handle()),
+impl Connection {
+    pub(super) fn new(session: Session, gateway: Arc<Gateway>) -> Connection {
+        Connection {
+            watch: NestedCallDetector::new(gateway, session.process_id(), session.cancel_handle()),
             cancel: session.cancel_handle(),
-            inner: Mutex::new(Inner {
+            inner: Mutex::new(ConnectionState {
                 session,
-                statements: Statements::default(),
+                statements: StatementCache::default(),
                 current: None,
                 notices: Vec::new(),
                 busy: false,
@@ -108,7 +108,7 @@ impl Line {
     }
 
     /// Buffers for a call with these parameters.
-    pub(super) fn buffers(&self, params: impl Params) -> Box<Buffers> {
+    pub(super) fn buffers(&self, params: impl Params) -> Box<CallBuffers> {
         let mut buffers = self.spare.lock().take().unwrap_or_default();
         buffers.arguments.names = params.param_names();
         params.append_values(&mut buffers.arguments.values);
@@ -116,14 +116,14 @@ impl Line {
     }
 
     /// Empties the buffers of a call, and keeps them for the next.
-    pub(super) fn keep(&self, mut buffers: Box<Buffers>) {
+    pub(super) fn keep(&self, mut buffers: Box<CallBuffers>) {
         buffers.arguments.clear();
         buffers.outcome.clear();
         *self.spare.lock() = Some(buffers);
     }
 
-    /// Waits for the line.
-    pub(super) async fn lock(&self) -> Result<MutexGuard<'_, Inner>> {
+    /// Waits for the connection.
+    pub(super) async fn lock(&self) -> Result<MutexGuard<'_, ConnectionState>> {
         // A loop of calls that never wait must let the runtime's other tasks run.
         tokio::task::coop::consume_budget().await;
         match self.lock_now() {
@@ -132,12 +132,12 @@ impl Line {
         }
     }
 
-    fn lock_now(&self) -> Option<MutexGuard<'_, Inner>> {
+    fn lock_now(&self) -> Option<MutexGuard<'_, ConnectionState>> {
         self.inner.try_lock().ok().filter(|inner| !inner.busy && self.abandoned.lock().is_empty())
     }
 
     #[crate::boxed]
-    async fn lock_waiting<'a>(&'a self) -> Result<MutexGuard<'a, Inner>> {
+    async fn lock_waiting<'a>(&'a self) -> Result<MutexGuard<'a, ConnectionState>> {
         let mut inner = self.inner.lock().await;
         if inner.busy {
             let message = "an earlier call on this session was cancelled while it ran";
@@ -166,7 +166,7 @@ impl Line {
         self.cancel.clone()
     }
 
-    /// Drops the notices of the last call, and returns whether the line is clean enough to reuse.
+    /// Drops the notices of the last call, and returns whether the connection is clean enough to reuse.
     pub(super) fn recycle(&mut self) -> bool {
         let inner = self.inner.get_mut();
         (inner.notices, inner.session.notices) = (Vec::new(), Vec::new());
@@ -174,8 +174,8 @@ impl Line {
     }
 }
 
-impl Inner {
-    pub(super) fn inbox(&self) -> Arc<quorate_exec::notify::Inbox> {
+impl ConnectionState {
+    pub(super) fn inbox(&self) -> Arc<quorate_exec::notify::NotificationInbox> {
         self.session.inbox().clone()
     }
 
@@ -192,7 +192,7 @@ impl Inner {
         self.session.has_kept_block()
     }
 
-    /// See [`Line::decisive_failure`].
+    /// See [`Connection::decisive_failure`].
     pub(super) fn decisive_failure(&self) -> Option<Error> {
         self.failure.as_ref().and_then(|failure| failure.decisive())
     }
@@ -238,7 +238,7 @@ impl Inner {
 
     /// The statement of a text, parsed now or earlier, without the help of values.
     pub(super) async fn prepare(&mut self, sql: &str) -> Result<Arc<Prepared>> {
-        let known = match self.statements.get(Source::text(sql), &[], &self.session) {
+        let known = match self.statements.get(StatementSource::text(sql), &[], &self.session) {
             Some(known) => known,
             None => self.prepare_anew(sql, &[]).await?,
         };
@@ -246,7 +246,7 @@ impl Inner {
     }
 
     #[crate::boxed]
-    async fn prepare_anew(&mut self, sql: &str, values: &[Value]) -> Result<Arc<Known>> {
+    async fn prepare_anew(&mut self, sql: &str, values: &[Value]) -> Result<Arc<CachedStatement>> {
         self.busy = true;
         let known = self.analyse(sql, values).await;
         let known = Arc::new(self.settle(known)?);
@@ -255,20 +255,20 @@ impl Inner {
     }
 
     /// The values help where the text alone leaves types open.
-    async fn analyse(&mut self, sql: &str, values: &[Value]) -> Result<Known> {
+    async fn analyse(&mut self, sql: &str, values: &[Value]) -> Result<CachedStatement> {
         if let Some(prepared) = self.session.prepare_untyped(sql).await? {
-            return Ok(Known { prepared, hints: Vec::new(), path: self.session.path.clone() });
+            return Ok(CachedStatement { prepared, hints: Vec::new(), path: self.session.path.clone() });
         }
         let hints: Vec<_> = values.iter().map(type_hint).collect();
         let prepared = self.session.prepare(sql, &hints).await?;
-        Ok(Known { prepared, hints, path: self.session.path.clone() })
+        Ok(CachedStatement { prepared, hints, path: self.session.path.clone() })
     }
 
     /// Starts a statement.
     pub(super) async fn start(
         &mut self,
-        watch: &Watch,
-        source: Source<'_>,
+        watch: &NestedCallDetector,
+        source: StatementSource<'_>,
         arguments: &mut Arguments,
     ) -> Result<Execution> {
         let started = match self.start_now(source, arguments) {
@@ -285,12 +285,12 @@ impl Inner {
         Ok(execution)
     }
 
-    fn start_now<'s>(&'s mut self, source: Source<'s>, arguments: &'s mut Arguments) -> Started<'s> {
+    fn start_now<'s>(&'s mut self, source: StatementSource<'s>, arguments: &'s mut Arguments) -> StartedStatement<'s> {
         let numbered = match self.number_arguments(source.sql, arguments) {
             Ok(numbered) => numbered,
             Err(error) => return Either::Left(ready(Err(error))),
         };
-        let wanted = numbered.as_ref().map_or(source, |numbered| Source::text(&numbered.sql));
+        let wanted = numbered.as_ref().map_or(source, |numbered| StatementSource::text(&numbered.sql));
         let values = &mut arguments.values;
         match self.statements.get(wanted, values, &self.session) {
             Some(known) => self.start_known(known, values),
@@ -303,14 +303,14 @@ impl Inner {
     }
 
     /// Puts named arguments in the order of their numbers, and returns the text with those.
-    fn number_arguments(&mut self, sql: &str, arguments: &mut Arguments) -> Result<Option<Arc<Numbered>>> {
+    fn number_arguments(&mut self, sql: &str, arguments: &mut Arguments) -> Result<Option<Arc<NumberedSql>>> {
         let Some(names) = arguments.names.take() else { return Ok(None) };
         let numbered = self.statements.numbered(sql);
         arguments.values = numbered.arrange(&names, std::mem::take(&mut arguments.values))?;
         Ok(Some(numbered))
     }
 
-    fn start_known<'s>(&'s mut self, known: Arc<Known>, values: &'s mut [Value]) -> Started<'s> {
+    fn start_known<'s>(&'s mut self, known: Arc<CachedStatement>, values: &'s mut [Value]) -> StartedStatement<'s> {
         let prepared = &self.current.insert(known).prepared;
         if let Err(error) =
             params::fit(values, &prepared.param_types, &prepared.parameters, || self.session.type_context())
@@ -341,7 +341,12 @@ impl Inner {
     }
 
     /// Runs a statement to its end, and leaves its result in `buffers`.
-    pub(super) async fn run(&mut self, watch: &Watch, source: Source<'_>, buffers: &mut Buffers) -> Result<()> {
+    pub(super) async fn run(
+        &mut self,
+        watch: &NestedCallDetector,
+        source: StatementSource<'_>,
+        buffers: &mut CallBuffers,
+    ) -> Result<()> {
         self.session.recycle_rows(std::mem::take(&mut buffers.outcome.rows));
         let mut execution = self.start(watch, source, &mut buffers.arguments).await?;
         if execution.is_over() {
@@ -360,7 +365,7 @@ impl Inner {
     }
 
     /// Takes the result of an execution that is over.
-    fn take_outcome(&self, execution: &mut Execution, outcome: &mut Outcome) -> Result<()> {
+    fn take_outcome(&self, execution: &mut Execution, outcome: &mut StatementOutcome) -> Result<()> {
         self.describe_outcome(execution, outcome);
         outcome.undecoded = execution.take_undecoded();
         if execution.columns().is_some() && outcome.undecoded.is_none() {
@@ -370,7 +375,7 @@ impl Inner {
     }
 
     #[crate::boxed]
-    async fn fetch_all(&mut self, mut execution: Execution, outcome: &mut Outcome) -> Result<()> {
+    async fn fetch_all(&mut self, mut execution: Execution, outcome: &mut StatementOutcome) -> Result<()> {
         outcome.columns = execution.columns().cloned();
         loop {
             let fetch = self.fetch(&mut execution, 0).await?;
@@ -382,7 +387,7 @@ impl Inner {
         }
     }
 
-    fn describe_outcome(&self, execution: &Execution, outcome: &mut Outcome) {
+    fn describe_outcome(&self, execution: &Execution, outcome: &mut StatementOutcome) {
         outcome.columns = execution.columns().cloned();
         outcome.context = self.text_context(execution);
         outcome.affected = execution.tag().affected();

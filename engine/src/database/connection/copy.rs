@@ -1,11 +1,11 @@
-//! COPY between a line and the caller's reader or writer, a piece at a time.
+//! COPY between a connection and the caller's reader or writer, a piece at a time.
 //!
 //! The futures of the session are boxed: their types nest deeper than the compiler follows in a calling crate.
 //!
-//! Invariant: the line is busy from the statement to the end of the data, so a call that is dropped commits no part of them.
+//! Invariant: the connection is busy from the statement to the end of the data, so a call that is dropped commits no part of them.
 
-use super::{Discard, Inner};
-use crate::database::call::Call;
+use super::{ConnectionState, Discard};
+use crate::database::call::ConnectionCall;
 use crate::error::{Error, ErrorKind, Result, SqlState};
 use crate::session::{CopyIn, ExecuteMode, Execution};
 use futures::FutureExt as _;
@@ -14,13 +14,13 @@ use std::pin::pin;
 use tokio::io::{AsyncRead, AsyncReadExt as _, AsyncWrite, AsyncWriteExt as _};
 
 /// Bytes that are read at a time.
-const PIECE: usize = 64 << 10;
+const CHUNK_BYTES: usize = 64 << 10;
 
-impl Call {
+impl ConnectionCall {
     pub(in crate::database) async fn copy_in(self, sql: &str, data: impl AsyncRead) -> Result<u64> {
         let mut inner = self.lock(sql).await?;
         let execution = inner.start_copy(sql, false).await?;
-        let copied = self.line.watch.run(Box::pin(inner.copy_in(execution, data)).as_mut()).await;
+        let copied = self.connection.watch.run(Box::pin(inner.copy_in(execution, data)).as_mut()).await;
         let copied = inner.settle(copied);
         drop(inner);
         self.end();
@@ -29,8 +29,8 @@ impl Call {
 
     pub(in crate::database) async fn copy_out(self, sql: &str, out: impl AsyncWrite) -> Result<u64> {
         let mut inner = self.lock(sql).await?;
-        let mut execution = self.line.watch.run(pin!(inner.start_copy(sql, true))).await?;
-        let copied = self.line.watch.run(Box::pin(inner.copy_out(&mut execution, out)).as_mut()).await;
+        let mut execution = self.connection.watch.run(pin!(inner.start_copy(sql, true))).await?;
+        let copied = self.connection.watch.run(Box::pin(inner.copy_out(&mut execution, out)).as_mut()).await;
         let copied = inner.settle(copied);
         let closed = inner.close(execution).await;
         drop(inner);
@@ -39,7 +39,7 @@ impl Call {
     }
 }
 
-impl Inner {
+impl ConnectionState {
     /// Starts a COPY in the given direction. Any other statement is refused before it runs.
     async fn start_copy(&mut self, sql: &str, to: bool) -> Result<Execution> {
         let is_wanted = |kind: &StatementKind| matches!(kind, StatementKind::Copy(copy) if copy.to == to);
@@ -67,7 +67,7 @@ impl Inner {
     }
 
     async fn feed(&mut self, copy: &mut CopyIn, data: impl AsyncRead) -> Result<()> {
-        let (mut data, mut piece) = (pin!(data), vec![0; PIECE]);
+        let (mut data, mut piece) = (pin!(data), vec![0; CHUNK_BYTES]);
         loop {
             match data.read(&mut piece).await {
                 Ok(0) => return Ok(()),

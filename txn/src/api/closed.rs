@@ -1,4 +1,4 @@
-//! The promise of a whole range, under which its other replicas are read.
+//! The closed timestamp of a range, under which its other replicas are read.
 
 use super::Read;
 use crate::TxnId;
@@ -6,9 +6,9 @@ use bincode::{Decode, Encode};
 use quorate_storage::Span;
 use quorate_storage::mutation::planted;
 
-/// A leader's promise that nothing more commits in its range at or below an ID.
+/// A leader's guarantee that nothing more commits in its range at or below an ID.
 #[derive(Clone, Debug, PartialEq, Eq, Encode, Decode)]
-pub struct RangePromise {
+pub struct ClosedTimestamp {
     pub at: TxnId,
     pub generation: u64,
     /// The index and the term of the entry that a replica must have applied.
@@ -17,10 +17,10 @@ pub struct RangePromise {
     pub busy: Vec<(Span, TxnId)>,
 }
 
-impl RangePromise {
+impl ClosedTimestamp {
     /// Whether it holds at `at`, as it does at every ID up to its own.
     pub(crate) fn reaches(&self, at: TxnId) -> bool {
-        at <= self.at || planted("copy-unpromised")
+        at <= self.at || planted("copy-unclosed")
     }
 
     /// Whether a follower may answer at `at`. `is_asked` tells whether the answer depends on a key of a span.

@@ -1,99 +1,100 @@
-//! Images between stores: when one is requested, whether it is accepted, and what happens once it is installed.
+//! Raft snapshots between stores: when one is requested, whether it is accepted, and what happens once it is installed.
 //!
 //! ```text
-//!   leader                                     follower
+//!   leader                                follower
 //!   raft-rs wants a snapshot for p4
-//!   Notice::ImageWanted, log pinned ──node──►  first chunk: Event::ImageOffered, go on only if it is of use
-//!                                               chunks gathered and checked
-//!                                              Event::ImageArrived: checks, step into raft-rs
-//!                                              Ready with snapshot is held; applier replaces the data, persists
-//!                                              log reset with the vote, fsync; Ready goes on
-//!   ◄────────────── AppendReply{index} ──────  acknowledged like any append
-//!   Event::ImageSent; the pin ends when the log can help the follower again
+//!   SnapshotWanted, log pinned ──node──►  first chunk: SnapshotOffered, go on only if it is of use
+//!                                         chunks gathered and checked
+//!                                         SnapshotArrived: checks, step into raft-rs
+//!                                         Ready with snapshot is held; applier replaces the data, persists
+//!                                         log reset with the vote, fsync; Ready goes on
+//!   ◄───────── AppendReply{index} ──────  acknowledged like any append
+//!   SnapshotSent; the pin ends when the log can help the follower again
 //! ```
 //! raft-rs on the leader never sees a snapshot leave: it probes the follower until the acknowledgement arrives.
 
 use super::Store;
-use super::event::{ImageRequest, Notice, answer};
-use super::peer::{Incoming, Peer, Pin, raft_last};
+use super::event::{SnapshotRequest, StoreNotice, answer};
+use super::peer::{IncomingSnapshot, OutgoingSnapshot, Peer, raft_last};
 use super::process::post;
 use super::validate::MAX_NUMBER;
 use crate::log::{GroupAppend, LogBatch};
 use crate::mutation::planted;
-use crate::range::image::{Image, ImageHeader, is_floor};
-use crate::range::local::Position;
+use crate::range::local::RaftPosition;
+use crate::range::snapshot::{RaftSnapshot, SnapshotHeader, is_floor};
 use crate::{Error, NodeId, RangeDescriptor, RangeId, ReplicaId, invariant};
 use raft::eraftpb::{Message, MessageType, Snapshot, SnapshotMetadata};
 use std::collections::BTreeSet;
 use tokio::sync::oneshot::Sender;
 
 impl Store {
-    /// Asks the node for images that raft-rs wants to send, once each.
-    pub(super) fn request_images(&mut self, range: RangeId) {
+    /// Asks the node for snapshots that raft-rs wants to send, once each.
+    pub(super) fn request_snapshots(&mut self, range: RangeId) {
         let now = self.ticks;
         let Some(peer) = self.peers.get_mut(&range) else { return };
         let wanted = peer.node.mut_store().take_wanted();
         let Some(lead) = peer.lead else { return };
         for to in wanted {
-            let under_way = peer.images.get(&to).is_some_and(|pin| pin.until.is_none_or(|until| now < until));
+            let under_way = peer.snapshots.get(&to).is_some_and(|pin| pin.until.is_none_or(|until| now < until));
             let Some(node) = peer.addresses.get(&to).copied().filter(|_| !under_way) else {
                 continue;
             };
-            peer.images.insert(to, Pin { index: peer.node.raft.raft_log.applied, until: None });
-            let request = ImageRequest { range, node, to, from: peer.replica, term: lead.term };
-            self.notices.push(Notice::ImageWanted(request));
+            peer.snapshots.insert(to, OutgoingSnapshot { index: peer.node.raft.raft_log.applied, until: None });
+            let request = SnapshotRequest { range, node, to, from: peer.replica, term: lead.term };
+            self.notices.push(StoreNotice::SnapshotWanted(request));
         }
     }
 
-    pub(super) fn on_image_sent(&mut self, range: RangeId, to: ReplicaId, ok: bool) {
+    pub(super) fn on_snapshot_sent(&mut self, range: RangeId, to: ReplicaId, ok: bool) {
         let until = self.ticks + 2 * self.settings.election_ticks as u64;
         let Some(peer) = self.touch(range) else { return };
         if !ok {
-            peer.images.remove(&to);
-        } else if let Some(pin) = peer.images.get_mut(&to) {
+            peer.snapshots.remove(&to);
+        } else if let Some(pin) = peer.snapshots.get_mut(&to) {
             pin.until = Some(until);
         }
     }
 
-    /// Whether an image would be taken; asked before the rest of it is received.
-    pub(super) fn on_image_offered(&mut self, header: &ImageHeader, reply: Sender<bool>) {
+    /// Whether a snapshot would be taken; asked before the rest of it is received.
+    pub(super) fn on_snapshot_offered(&mut self, header: &SnapshotHeader, reply: Sender<bool>) {
         let wanted = self.wants(header);
         answer(reply, wanted);
     }
 
-    pub(super) fn on_image(&mut self, image: Box<Image>, reply: Sender<bool>) {
-        let taken = self.wants(&image.header)
-            && self.touch(image.header.descriptor.id).is_some_and(|peer| step_image(peer, image));
+    pub(super) fn on_snapshot(&mut self, snapshot: Box<RaftSnapshot>, reply: Sender<bool>) {
+        let taken = self.wants(&snapshot.header)
+            && self.touch(snapshot.header.descriptor.id).is_some_and(|peer| step_snapshot(peer, snapshot));
         answer(reply, taken);
     }
 
-    /// Whether an image is useful. A replica that already has its content lets raft-rs say so to the leader, which
+    /// Whether a snapshot is useful. A replica that already has its content lets raft-rs say so to the leader, which
     /// otherwise would never learn where to resume the log. The replica may have been empty when the leader asked, and
     /// have got its data by a split since.
-    fn wants(&mut self, header: &ImageHeader) -> bool {
-        let checked = self.check_image(header).and_then(|offer| self.make_room_for(&header.descriptor).map(|()| offer));
+    fn wants(&mut self, header: &SnapshotHeader) -> bool {
+        let checked =
+            self.check_snapshot(header).and_then(|offer| self.make_room_for(&header.descriptor).map(|()| offer));
         match checked {
             Ok(Offer::New) => true,
             Ok(Offer::Known) => {
-                if let Some(peer) = self.touch(header.descriptor.id).filter(|_| !planted("known-image-unanswered")) {
-                    step_snapshot(peer, header);
+                if let Some(peer) = self.touch(header.descriptor.id).filter(|_| !planted("known-snapshot-unanswered")) {
+                    step_header(peer, header);
                 }
                 false
             }
             Err(reason) => {
-                tracing::debug!(range = %header.descriptor.id, reason, "image refused");
+                tracing::debug!(range = %header.descriptor.id, reason, "snapshot refused");
                 false
             }
         }
     }
 
-    fn check_image(&self, header: &ImageHeader) -> Result<Offer, &'static str> {
+    fn check_snapshot(&self, header: &SnapshotHeader) -> Result<Offer, &'static str> {
         let descriptor = &header.descriptor;
         let Some(peer) = self.peers.get(&descriptor.id) else {
             return Err("no replica of the range here");
         };
         if header.to != peer.replica || peer.incoming.is_some() {
-            return Err("for another replica, or beside another image");
+            return Err("for another replica, or beside another snapshot");
         }
         if self.may_replay_split(peer) {
             return Err("a split may have to be applied again first");
@@ -111,7 +112,7 @@ impl Store {
         }
         if header.index > peer.node.raft.raft_log.committed {
             if header.index < peer.interrupted.index {
-                return Err("older than an interrupted image");
+                return Err("older than an interrupted snapshot");
             }
             return Ok(Offer::New);
         }
@@ -119,7 +120,7 @@ impl Store {
         if ours.is_none_or(|term| term == header.entry_term) { Ok(Offer::Known) } else { Err("contradicts the log") }
     }
 
-    /// Checks that no other replica has keys of an image. Those of absorbed ranges are destroyed, so that the next image fits.
+    /// Checks that no other replica has keys of a snapshot. Those of absorbed ranges are destroyed, so that the next snapshot fits.
     fn make_room_for(&mut self, descriptor: &RangeDescriptor) -> Result<(), &'static str> {
         self.destroy_superseded(descriptor);
         // The applier may yet have to split this range off a replica that it will delete then.
@@ -135,30 +136,30 @@ impl Store {
         Ok(())
     }
 
-    /// Finishes an installed image: drops the log that it replaces, then resumes the held `Ready`.
+    /// Finishes an installed snapshot: drops the log that it replaces, then resumes the held `Ready`.
     pub(super) fn on_installed(&mut self, range: RangeId, serial: u64) -> Result<(), Error> {
         let Some(peer) = self.peers.get_mut(&range).filter(|peer| peer.serial == serial) else {
             return Ok(());
         };
-        let Some(Incoming::Installing(mut ready, descriptor, position)) = peer.incoming.take() else {
+        let Some(IncomingSnapshot::Installing(mut ready, descriptor, position)) = peer.incoming.take() else {
             return Ok(());
         };
-        invariant!(raft_last(&peer.node) == position.index, "{range} has taken entries while it installed an image");
-        // The view is published after the engine has persisted the image.
+        invariant!(raft_last(&peer.node) == position.index, "{range} has taken entries while it installed a snapshot");
+        // The view is published after the engine has persisted the snapshot.
         invariant!(
             self.views.get(range).is_some_and(|view| view.applied == position.index),
-            "{range} drops its log before its image is durable"
+            "{range} drops its log before its snapshot is durable"
         );
         let hard_state = Some(peer.node.raft.hard_state());
         let group = GroupAppend { reset: true, hard_state, ..GroupAppend::new(range) };
         let mut batch = LogBatch { groups: vec![group], ..LogBatch::default() };
-        self.views.marks.count(&mut batch, false, self.ticks);
+        self.views.positions.count(&mut batch, false, self.ticks);
         self.log.append(batch, true)?;
         self.reset = true;
         self.claims.remove(&range);
         peer.node.mut_store().installed(position);
         peer.set_descriptor(descriptor);
-        peer.interrupted = Position::default();
+        peer.interrupted = RaftPosition::default();
         // The applier has published the replica as a new one.
         peer.published = Peer::UNPUBLISHED;
         let messages = ready.take_persisted_messages();
@@ -172,25 +173,25 @@ impl Store {
     }
 }
 
-/// For how many election timeouts the log is kept for a follower that accepted an image and is silent: it may still be
+/// For how many election timeouts the log is kept for a follower that accepted a snapshot and is silent: it may still be
 /// installing.
-const LONGEST_INSTALL: u64 = 300;
+const MAX_INSTALL: u64 = 300;
 
 impl Peer {
     /// Ends the pins of followers that are no further behind than the log is kept for (`budget` entries), or that were given up.
     pub(super) fn end_pins(&mut self, now: u64, budget: u64) {
         let last = raft_last(&self.node);
-        let (progress, patience) = (self.node.raft.prs(), LONGEST_INSTALL * self.election_ticks);
-        self.images.retain(|to, pin| {
+        let (progress, timeout) = (self.node.raft.prs(), MAX_INSTALL * self.election_ticks);
+        self.snapshots.retain(|to, pin| {
             let Some(until) = pin.until else { return true };
             let enough = pin.index.max(last.saturating_sub(budget));
             let behind = progress.get(to.0).is_some_and(|progress| progress.matched < enough);
-            now < until || (behind && now < until + patience)
+            now < until || (behind && now < until + timeout)
         });
     }
 }
 
-/// The value of an image to its receiver.
+/// The value of a snapshot to its receiver.
 enum Offer {
     /// It holds more than the replica knows to be raft-committed.
     New,
@@ -198,7 +199,7 @@ enum Offer {
     Known,
 }
 
-fn check_members(descriptor: &RangeDescriptor, node: NodeId, header: &ImageHeader) -> Result<(), &'static str> {
+fn check_members(descriptor: &RangeDescriptor, node: NodeId, header: &SnapshotHeader) -> Result<(), &'static str> {
     let ids: BTreeSet<ReplicaId> = descriptor.replicas.iter().map(|member| member.replica).collect();
     let valid = ids.iter().all(|id| (1..MAX_NUMBER).contains(&id.0) && *id < descriptor.next_replica);
     if ids.len() != descriptor.replicas.len() || !valid || descriptor.conf_state().voters.is_empty() {
@@ -214,18 +215,18 @@ fn check_members(descriptor: &RangeDescriptor, node: NodeId, header: &ImageHeade
     Ok(())
 }
 
-/// Steps the image into raft-rs as a snapshot. Returns whether raft-rs accepts it.
-fn step_image(peer: &mut Peer, image: Box<Image>) -> bool {
-    step_snapshot(peer, &image.header);
+/// Steps the snapshot into raft-rs. Returns whether raft-rs accepts it.
+fn step_snapshot(peer: &mut Peer, snapshot: Box<RaftSnapshot>) -> bool {
+    step_header(peer, &snapshot.header);
     let pending = peer.node.snap().map(|snapshot| snapshot.get_metadata().index);
-    let taken = pending == Some(image.header.index);
+    let taken = pending == Some(snapshot.header.index);
     if taken {
-        peer.incoming = Some(Incoming::Stepped(image));
+        peer.incoming = Some(IncomingSnapshot::Stepped(snapshot));
     }
     taken
 }
 
-fn step_snapshot(peer: &mut Peer, header: &ImageHeader) {
+fn step_header(peer: &mut Peer, header: &SnapshotHeader) {
     let mut metadata = SnapshotMetadata { index: header.index, term: header.entry_term, ..Default::default() };
     metadata.set_conf_state(header.descriptor.conf_state());
     let mut snapshot = Snapshot::default();
@@ -238,7 +239,7 @@ fn step_snapshot(peer: &mut Peer, header: &ImageHeader) {
         peer.addresses.extend(header.descriptor.replicas.iter().map(|member| (member.replica, member.node)));
     }
     if let Err(error) = peer.node.step(message) {
-        tracing::debug!(range = %peer.range, %error, "image refused");
+        tracing::debug!(range = %peer.range, %error, "snapshot refused");
     }
     peer.observe();
 }

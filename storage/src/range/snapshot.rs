@@ -8,11 +8,11 @@
 //! ```
 //! The sender reads one engine view, so that data, applied index and descriptor belong together. The receiver checks
 //! every chunk (checksum, order, keyspace and span of each key, total) and gathers them, on disk if it has one; only a complete
-//! image reaches the store.
+//! snapshot reaches the store.
 //!
-//! Invariant: an image holds nothing outside the span of its descriptor.
+//! Invariant: a snapshot holds nothing outside the span of its descriptor.
 
-use super::local::{self, Position};
+use super::local::{self, RaftPosition};
 use super::{MAX_COMMAND_BYTES, RangeDescriptor, ReplicaDescriptor};
 use crate::engine::EngineView;
 use crate::scratch::Spool;
@@ -25,12 +25,12 @@ const CHUNK_BYTES: usize = 256 << 10;
 /// Largest chunk accepted: one pair may be larger than a usual chunk, up to what a proposal carries.
 pub const MAX_CHUNK_BYTES: usize = MAX_COMMAND_BYTES + (1 << 20);
 
-/// The range, position and recipient of an image.
+/// The range, position and recipient of a snapshot.
 #[derive(Clone, Debug, PartialEq, Eq, Encode, Decode)]
-pub struct ImageHeader {
-    /// The range as of the image.
+pub struct SnapshotHeader {
+    /// The range as of the snapshot.
     pub descriptor: RangeDescriptor,
-    /// Index of the newest entry that the image contains.
+    /// Index of the newest entry that the snapshot contains.
     pub index: u64,
     /// The term of that entry.
     pub entry_term: u64,
@@ -38,16 +38,16 @@ pub struct ImageHeader {
     pub from: ReplicaId,
     /// The replica that it is for.
     pub to: ReplicaId,
-    /// The leader's term when the image was requested.
+    /// The leader's term when the snapshot was requested.
     pub term: u64,
     /// The range's floors, as suffix and value.
     pub floors: Vec<(Vec<u8>, Vec<u8>)>,
 }
 
-impl ImageHeader {
-    /// Position of the newest entry that the image contains.
-    pub fn position(&self) -> Position {
-        Position { index: self.index, term: self.entry_term }
+impl SnapshotHeader {
+    /// Position of the newest entry that the snapshot contains.
+    pub fn position(&self) -> RaftPosition {
+        RaftPosition { index: self.index, term: self.entry_term }
     }
 }
 
@@ -55,61 +55,61 @@ type KeyValues = Vec<(Vec<u8>, Vec<u8>)>;
 
 #[derive(Encode, Decode)]
 enum Part {
-    Header(ImageHeader),
+    Header(SnapshotHeader),
     Pairs { keyspace: Keyspace, pairs: KeyValues },
     End { pairs: u64 },
 }
 
-/// A complete, checked image.
+/// A complete, checked snapshot.
 #[derive(Debug)]
-pub struct Image {
-    /// The range and position that the image shows.
-    pub header: ImageHeader,
-    /// The image's size in bytes, as received.
+pub struct RaftSnapshot {
+    /// The range and position that the snapshot shows.
+    pub header: SnapshotHeader,
+    /// The snapshot's size in bytes, as received.
     pub bytes: usize,
     /// The chunks with the data.
     pairs: Spool,
-    /// The permit that limits how many images a node receives at once; released when this one is installed or dropped.
+    /// The permit that limits how many snapshots a node receives at once; released when this one is installed or dropped.
     pub room: Option<OwnedSemaphorePermit>,
 }
 
-impl Image {
+impl RaftSnapshot {
     /// The data as writes, one batch per chunk.
     pub fn batches(&mut self) -> impl Iterator<Item = Result<Vec<Op>, Error>> {
         self.pairs.chunks().map(|chunk| match unseal(&chunk?) {
             Some((_, Part::Pairs { keyspace, pairs })) => {
                 Ok(pairs.into_iter().map(|(key, value)| Op::Put { keyspace, key, value }).collect())
             }
-            _ => Err(Error::Damaged("an image is not what was received".into())),
+            _ => Err(Error::Damaged("a snapshot is not what was received".into())),
         })
     }
 }
 
-/// Why an image, or a piece of it, is not accepted: drop it, the leader sends another.
+/// Why a snapshot, or a piece of it, is not accepted: drop it, the leader sends another.
 #[derive(Debug, thiserror::Error)]
-pub enum ImageError {
+pub enum SnapshotError {
     /// Bytes are not what was sent.
-    #[error("an image chunk is torn or does not decode")]
+    #[error("a snapshot chunk is torn or does not decode")]
     Torn,
     /// A chunk is missing, repeated or after the end.
-    #[error("image chunk {found} came where {expected} belongs")]
+    #[error("snapshot chunk {found} came where {expected} belongs")]
     Order {
         /// Position expected.
         expected: u32,
         /// Position found.
         found: u32,
     },
-    /// A key lies outside the image's span.
-    #[error("an image holds a key outside its range")]
+    /// A key lies outside the snapshot's span.
+    #[error("a snapshot holds a key outside its range")]
     Foreign,
-    /// The image is larger than the receiver takes.
-    #[error("an image is larger than {0} bytes")]
+    /// The snapshot is larger than the receiver takes.
+    #[error("a snapshot is larger than {0} bytes")]
     TooLarge(usize),
-    /// The receiver has no space for the image.
-    #[error("an image has no place here: {0}")]
+    /// The receiver has no space for the snapshot.
+    #[error("a snapshot has no place here: {0}")]
     NoRoom(Error),
     /// The final chunk announces a different number of pairs.
-    #[error("an image ended after {found} of {expected} pairs")]
+    #[error("a snapshot ended after {found} of {expected} pairs")]
     Short {
         /// Pairs announced.
         expected: u64,
@@ -119,9 +119,9 @@ pub enum ImageError {
 }
 
 /// Reads a range out of an engine view, chunk by chunk.
-pub struct ImageReader {
+pub struct SnapshotReader {
     view: Box<dyn EngineView>,
-    header: Option<ImageHeader>,
+    header: Option<SnapshotHeader>,
     span: Span,
     /// Keyspace being read, as position in [`Keyspace::BY_KEY`], and the next key in it.
     keyspace: usize,
@@ -131,8 +131,8 @@ pub struct ImageReader {
     done: bool,
 }
 
-impl ImageReader {
-    /// Begins an image of `range` for the replica `to`, sent by `from` in `term`. `None` if the view does not hold
+impl SnapshotReader {
+    /// Begins a snapshot of `range` for the replica `to`, sent by `from` in `term`. `None` if the view does not hold
     /// the range, or not with that member.
     ///
     /// # Errors
@@ -143,7 +143,7 @@ impl ImageReader {
         from: ReplicaId,
         to: ReplicaId,
         term: u64,
-    ) -> Result<Option<ImageReader>, Error> {
+    ) -> Result<Option<SnapshotReader>, Error> {
         let Some((descriptor, applied)) = local::load_view(view.as_ref(), range)? else {
             return Ok(None);
         };
@@ -154,9 +154,9 @@ impl ImageReader {
         let floors = local::floors(|span| view.scan(Keyspace::Local, span), range)?;
         let span = descriptor.span.clone();
         let (index, entry_term) = (applied.index, applied.term);
-        let header = Some(ImageHeader { descriptor, index, entry_term, from, to, term, floors });
+        let header = Some(SnapshotHeader { descriptor, index, entry_term, from, to, term, floors });
         let next = span.in_keyspace(Keyspace::BY_KEY[0]).start;
-        Ok(Some(ImageReader { view, header, span, keyspace: 0, next, chunk: 0, pairs: 0, done: false }))
+        Ok(Some(SnapshotReader { view, header, span, keyspace: 0, next, chunk: 0, pairs: 0, done: false }))
     }
 
     /// The next chunk to send; `None` after the last one.
@@ -197,7 +197,7 @@ impl ImageReader {
                 break;
             }
         }
-        invariant!(pairs.iter().all(|(key, _)| rest.contains(key)), "an image holds a key outside its range");
+        invariant!(pairs.iter().all(|(key, _)| rest.contains(key)), "a snapshot holds a key outside its range");
         self.next = match pairs.last() {
             Some((key, _)) => Span::point(key).end,
             None => rest.end,
@@ -218,39 +218,39 @@ impl ImageReader {
     }
 }
 
-/// Checks and gathers the chunks of one image.
+/// Checks and gathers the chunks of one snapshot.
 #[derive(Debug)]
-pub struct ImageWriter {
+pub struct SnapshotWriter {
     limit: usize,
-    header: Option<ImageHeader>,
+    header: Option<SnapshotHeader>,
     spool: Spool,
     bytes: usize,
     chunk: u32,
     pairs: u64,
 }
 
-impl ImageWriter {
+impl SnapshotWriter {
     /// A writer that gathers at most about `limit` bytes in `spool`, which is empty.
-    pub fn new(limit: usize, spool: Spool) -> ImageWriter {
-        ImageWriter { limit, header: None, spool, bytes: 0, chunk: 0, pairs: 0 }
+    pub fn new(limit: usize, spool: Spool) -> SnapshotWriter {
+        SnapshotWriter { limit, header: None, spool, bytes: 0, chunk: 0, pairs: 0 }
     }
 
-    /// The image's header, once the first chunk was accepted.
-    pub fn header(&self) -> Option<&ImageHeader> {
+    /// The snapshot's header, once the first chunk was accepted.
+    pub fn header(&self) -> Option<&SnapshotHeader> {
         self.header.as_ref()
     }
 
-    /// Takes the next chunk; returns the image after its last one.
+    /// Takes the next chunk; returns the snapshot after its last one.
     ///
     /// # Errors
-    /// The stream is not a valid image; the writer must not be used afterwards.
-    pub fn push(&mut self, chunk: &[u8]) -> Result<Option<Image>, ImageError> {
+    /// The stream is not a valid snapshot; the writer must not be used afterwards.
+    pub fn push(&mut self, chunk: &[u8]) -> Result<Option<RaftSnapshot>, SnapshotError> {
         match self.unseal(chunk)? {
             Part::Header(header) if self.chunk == 1 => self.header = Some(header),
             Part::Pairs { keyspace, pairs } => self.gather(keyspace, &pairs, chunk)?,
             Part::End { pairs } if pairs == self.pairs => {
-                let header = self.header.take().ok_or(ImageError::Torn)?;
-                return Ok(Some(Image {
+                let header = self.header.take().ok_or(SnapshotError::Torn)?;
+                return Ok(Some(RaftSnapshot {
                     header,
                     bytes: self.bytes,
                     pairs: std::mem::take(&mut self.spool),
@@ -258,37 +258,37 @@ impl ImageWriter {
                 }));
             }
             Part::End { pairs } => {
-                return Err(ImageError::Short { expected: pairs, found: self.pairs });
+                return Err(SnapshotError::Short { expected: pairs, found: self.pairs });
             }
-            Part::Header(_) => return Err(ImageError::Torn),
+            Part::Header(_) => return Err(SnapshotError::Torn),
         }
         Ok(None)
     }
 
-    fn unseal(&mut self, chunk: &[u8]) -> Result<Part, ImageError> {
+    fn unseal(&mut self, chunk: &[u8]) -> Result<Part, SnapshotError> {
         if chunk.len() > MAX_CHUNK_BYTES {
-            return Err(ImageError::TooLarge(MAX_CHUNK_BYTES));
+            return Err(SnapshotError::TooLarge(MAX_CHUNK_BYTES));
         }
-        let (found, part) = unseal(chunk).ok_or(ImageError::Torn)?;
+        let (found, part) = unseal(chunk).ok_or(SnapshotError::Torn)?;
         if found != self.chunk {
-            return Err(ImageError::Order { expected: self.chunk, found });
+            return Err(SnapshotError::Order { expected: self.chunk, found });
         }
         self.bytes += chunk.len();
         if self.bytes > self.limit {
-            return Err(ImageError::TooLarge(self.limit));
+            return Err(SnapshotError::TooLarge(self.limit));
         }
         self.chunk += 1;
         Ok(part)
     }
 
-    fn gather(&mut self, keyspace: Keyspace, pairs: &KeyValues, chunk: &[u8]) -> Result<(), ImageError> {
-        let header = self.header.as_ref().ok_or(ImageError::Torn)?;
+    fn gather(&mut self, keyspace: Keyspace, pairs: &KeyValues, chunk: &[u8]) -> Result<(), SnapshotError> {
+        let header = self.header.as_ref().ok_or(SnapshotError::Torn)?;
         let span = header.descriptor.span.in_keyspace(keyspace);
         if keyspace == Keyspace::Local || pairs.iter().any(|(key, _)| !span.contains(key)) {
-            return Err(ImageError::Foreign);
+            return Err(SnapshotError::Foreign);
         }
         self.pairs += pairs.len() as u64;
-        self.spool.write(chunk).map_err(ImageError::NoRoom)
+        self.spool.write(chunk).map_err(SnapshotError::NoRoom)
     }
 }
 
@@ -302,7 +302,7 @@ fn unseal(chunk: &[u8]) -> Option<(u32, Part)> {
     Some((u32::from_le_bytes(*position), codec::decode(body).ok()?))
 }
 
-/// Whether `suffix` may travel in an image's floors.
+/// Whether `suffix` may travel in a snapshot's floors.
 pub(crate) fn is_floor(suffix: &[u8]) -> bool {
     suffix.starts_with(local::FLOOR)
 }
@@ -315,7 +315,7 @@ mod tests {
     proptest! {
         #[test]
         fn any_sealed_body_is_taken_or_refused(bodies in prop::collection::vec((0u8..4, any::<Vec<u8>>()), 1..4)) {
-            let mut writer = ImageWriter::new(1 << 20, Spool::default());
+            let mut writer = SnapshotWriter::new(1 << 20, Spool::default());
             for (position, (kind, body)) in bodies.into_iter().enumerate() {
                 let mut sealed = (position as u32).to_le_bytes().to_vec();
                 sealed.extend([kind, 0, 0, 0]);

@@ -1,10 +1,10 @@
-//! A node that crashes and is put back from a snapshot, and a peer that remembers its marks: the product's `Chain` and
-//! `Remembered`.
+//! A node that crashes and is put back from a snapshot, and a peer that remembers its log positions: the product's `BootHistory` and
+//! `PeerPositions`.
 //!
 //! A history is the set of batches that a log holds, one bit each. The node appends twice and starts twice more; the
-//! peer is up, but crashes back to the marks that it has saved. Every mark that was told may arrive at any later time.
+//! peer is up, but crashes back to the log positions that it has saved. Every position that was told may arrive at any later time.
 
-use quorate_storage::store::{Chain, Finding, Mark, Remembered};
+use quorate_storage::store::{BootHistory, LogPosition, PeerPositions, PositionCheck};
 use quorate_storage::{NodeId, mutation};
 use stateright::{Model, Property};
 
@@ -15,30 +15,30 @@ const STARTS: u8 = 2;
 /// A rule that is left out.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
 pub enum Mutant {
-    /// Marks are compared by their counts alone.
+    /// Log positions are compared by their counts alone.
     CounterOnly,
     /// The node votes before the peer has answered its greeting.
-    VoteBeforeMark,
-    /// A mark is told before its batch is durable.
+    VoteBeforePosition,
+    /// A position is told before its batch is durable.
     ToldBeforeSync,
-    /// The peer follows a new life although a late envelope has raised the mark that it had asked for.
-    LateMarkIgnored,
+    /// The peer follows a new boot although a late envelope has raised the position that it had asked for.
+    LatePositionIgnored,
 }
 
 /// The model, perhaps without a rule.
 #[derive(Clone, Debug)]
-pub struct Marks(pub Option<Mutant>);
+pub struct LogPositionModel(pub Option<Mutant>);
 
 #[derive(Clone, Debug, Default, PartialEq, Eq, Hash)]
 struct Log {
-    chain: Chain,
+    boots: BootHistory,
     history: u8,
 }
 
 #[derive(Clone, Debug, Default, PartialEq, Eq, Hash)]
 struct Peer {
-    marks: Remembered,
-    /// The batches that the marks which the peer has accepted stand for.
+    positions: PeerPositions,
+    /// The batches that the log positions which the peer has accepted stand for.
     history: u8,
 }
 
@@ -57,8 +57,8 @@ enum Phase {
 enum Greeting {
     #[default]
     Idle,
-    Asked(Option<Mark>),
-    Found(Option<Mark>, (Mark, u8)),
+    Asked(Option<LogPosition>),
+    Found(Option<LogPosition>, (LogPosition, u8)),
 }
 
 #[derive(Clone, Debug, Default, PartialEq, Eq, Hash)]
@@ -69,7 +69,7 @@ pub struct State {
     phase: Phase,
     appends: u8,
     starts: u8,
-    told: Vec<(Mark, u8)>,
+    told: Vec<(LogPosition, u8)>,
     peer: Peer,
     saved: Peer,
     greeting: Greeting,
@@ -98,32 +98,32 @@ pub enum Action {
 
 impl State {
     fn count(&mut self) {
-        self.log.chain.count(false);
+        self.log.boots.count(false);
         self.log.history |= 1 << (self.appends + self.starts);
     }
 
     fn start(&mut self) {
         self.starts += 1;
         (self.log, self.phase) = (self.durable.clone(), Phase::Starting);
-        self.log.chain.begin(self.starts.into());
+        self.log.boots.begin(self.starts.into());
         self.count();
     }
 
     fn tell(&mut self) {
-        let told = self.log.chain.mark().map(|mark| (mark, self.log.history));
+        let told = self.log.boots.position().map(|position| (position, self.log.history));
         self.told.extend(told.filter(|told| !self.told.contains(told)));
     }
 
-    /// Stops the node unless its chain has the mark.
-    fn finds(&mut self, mark: Option<Mark>) -> bool {
-        if mark.is_some_and(|mark| self.log.chain.find(mark) != Finding::Found) {
+    /// Stops the node unless its boot history has the position.
+    fn finds(&mut self, position: Option<LogPosition>) -> bool {
+        if position.is_some_and(|position| self.log.boots.find(position) != PositionCheck::Found) {
             self.phase = Phase::Stopped;
         }
         self.phase != Phase::Stopped
     }
 
-    fn hear(&mut self, (mark, history): (Mark, u8)) {
-        if self.peer.marks.hear(NODE, mark) {
+    fn hear(&mut self, (position, history): (LogPosition, u8)) {
+        if self.peer.positions.hear(NODE, position) {
             let both = self.peer.history | history;
             self.has_mixed |= both != history && both != self.peer.history;
             self.peer.history = both;
@@ -131,13 +131,13 @@ impl State {
     }
 }
 
-impl Model for Marks {
+impl Model for LogPositionModel {
     type State = State;
     type Action = Action;
 
     fn init_states(&self) -> Vec<State> {
         let mut state = State::default();
-        state.log.chain.begin(0);
+        state.log.boots.begin(0);
         state.count();
         state.tell();
         state.hear(state.told[0]);
@@ -154,7 +154,7 @@ impl Model for Marks {
     fn next_state(&self, before: &State, action: Action) -> Option<State> {
         mutation::plant(match self.0 {
             Some(Mutant::CounterOnly) => "counter-only",
-            Some(Mutant::LateMarkIgnored) => "late-mark-ignored",
+            Some(Mutant::LatePositionIgnored) => "late-mark-ignored",
             _ => "",
         });
         let (mut state, phase, is_synced) = (before.clone(), before.phase, before.log == before.durable);
@@ -170,7 +170,7 @@ impl Model for Marks {
                 state.durable = state.log.clone();
                 state.tell();
                 if phase == Phase::Starting {
-                    state.phase = if self.0 == Some(Mutant::VoteBeforeMark) { Phase::Running } else { Phase::Held };
+                    state.phase = if self.0 == Some(Mutant::VoteBeforePosition) { Phase::Running } else { Phase::Held };
                 }
             }
             (Action::Crash, _) if state.starts < STARTS => state.start(),
@@ -180,19 +180,19 @@ impl Model for Marks {
                 state.start();
             }
             (Action::Greet, _) if phase == Phase::Held => {
-                state.phase = if state.finds(before.peer.marks.of(NODE)) { Phase::Running } else { Phase::Stopped };
+                state.phase = if state.finds(before.peer.positions.of(NODE)) { Phase::Running } else { Phase::Stopped };
             }
             (Action::Vote, _) if phase == Phase::Running => {
                 state.has_voted_in_debt |= state.owed? & !state.log.history != 0
             }
             (Action::Deliver(at), _) => state.hear(before.told[at]),
-            (Action::Ask, Greeting::Idle) => state.greeting = Greeting::Asked(state.peer.marks.of(NODE)),
+            (Action::Ask, Greeting::Idle) => state.greeting = Greeting::Asked(state.peer.positions.of(NODE)),
             (Action::Answer, Greeting::Asked(asked)) if phase != Phase::Starting => {
-                let own = (state.durable.chain.mark()?, state.durable.history);
+                let own = (state.durable.boots.position()?, state.durable.history);
                 state.greeting = if state.finds(asked) { Greeting::Found(asked, own) } else { Greeting::Idle };
             }
             (Action::Follow, Greeting::Found(asked, own)) => {
-                state.peer.marks.follow(NODE, asked, own.0);
+                state.peer.positions.follow(NODE, asked, own.0);
                 state.hear(own);
                 state.greeting = Greeting::Idle;
             }

@@ -1,45 +1,45 @@
-//! Transfers images of ranges between nodes: read from an engine view, sent over a bulk stream, gathered and given to
+//! Transfers snapshots of ranges between nodes: read from an engine view, sent over a bulk stream, gathered and given to
 //! the store.
 //!
 //! Reading and gathering touch the disk, so they run on the blocking pool; the receiver's flow control paces them chunk
-//! by chunk. A node receives only a few images at a time. Others are refused at once and sent again later: an unread
+//! by chunk. A node receives only a few snapshots at a time. Others are refused at once and sent again later: an unread
 //! stream would use up the connection's flow-control window for all other traffic.
 
 use bytes::Bytes;
 use quorate_net::runtime::Runtime;
 use quorate_net::{ChunkSource, ChunkStream, NetError, PeerId, Transport};
-use quorate_storage::range::image::{Image, ImageError, ImageReader, ImageWriter};
-use quorate_storage::scratch::{Scratch, Spool};
-use quorate_storage::store::{Event, ImageRequest};
+use quorate_storage::range::snapshot::{RaftSnapshot, SnapshotError, SnapshotReader, SnapshotWriter};
+use quorate_storage::scratch::{ScratchDirectory, Spool};
+use quorate_storage::store::{SnapshotRequest, StoreEvent};
 use quorate_storage::{Engine, StoreHandle};
 use std::sync::Arc;
 use std::time::Duration;
 use tokio::sync::{OwnedSemaphorePermit, Semaphore};
 
-/// Kind of a bulk transfer that carries an image.
-pub(crate) const IMAGE: u16 = 0x0101;
-/// Maximum number of images that a node receives at a time.
-pub(super) const MOST_IMAGES: usize = 2;
-/// Maximum bytes of one image on a node without a disk.
-const MOST_IN_MEMORY: usize = 2 << 30;
-/// The pause before an image is retried for which the receiver had no space. It may never fit.
+/// Kind of a bulk transfer that carries a snapshot.
+pub(crate) const RAFT_SNAPSHOT: u16 = 0x0101;
+/// Maximum number of snapshots that a node receives at a time.
+pub(super) const MAX_SNAPSHOTS: usize = 2;
+/// Maximum bytes of one snapshot on a node without a disk.
+const MAX_IN_MEMORY: usize = 2 << 30;
+/// The pause before a snapshot is retried for which the receiver had no space. It may never fit.
 const NO_ROOM_PAUSE: Duration = Duration::from_secs(30);
-/// The pause before an image is retried for which the receiver was too busy.
+/// The pause before a snapshot is retried for which the receiver was too busy.
 const BUSY_PAUSE: Duration = Duration::from_millis(50);
 /// After a chunk the sender rests this many times as long as reading it took, so that a copy leaves both nodes to their clients.
 const REST_FACTOR: u32 = 8;
-/// The receiver's answer when the store accepted the image.
+/// The receiver's answer when the store accepted the snapshot.
 const TAKEN: &[u8] = b"taken";
-/// The receiver's answer when the store did not want the image.
+/// The receiver's answer when the store did not want the snapshot.
 const REFUSED: &[u8] = b"refused";
-/// The receiver's answer when there is no space for the image, at least for now.
+/// The receiver's answer when there is no space for the snapshot, at least for now.
 const NO_ROOM: &[u8] = b"no room";
-/// The receiver's answer when it is busy with other images.
+/// The receiver's answer when it is busy with other snapshots.
 const BUSY: &[u8] = b"busy";
 
-/// Sends the wanted image and tells the store how it went. Images for the same node share `turns`.
+/// Sends the wanted snapshot and tells the store how it went. Snapshots for the same node share `turns`.
 pub(crate) async fn send(
-    request: ImageRequest,
+    request: SnapshotRequest,
     engine: Arc<dyn Engine>,
     store: StoreHandle,
     transport: Arc<dyn Transport>,
@@ -50,15 +50,15 @@ pub(crate) async fn send(
     let ok = match send_chunks(&request, engine, transport.as_ref(), &runtime, turn).await {
         Ok(taken) => taken,
         Err(error) => {
-            tracing::warn!(range = %request.range, node = %request.node, %error, "an image was not delivered");
+            tracing::warn!(range = %request.range, node = %request.node, %error, "a snapshot was not delivered");
             false
         }
     };
-    store.send(Event::ImageSent { range: request.range, to: request.to, ok });
+    store.send(StoreEvent::SnapshotSent { range: request.range, to: request.to, ok });
 }
 
 async fn send_chunks(
-    request: &ImageRequest,
+    request: &SnapshotRequest,
     engine: Arc<dyn Engine>,
     transport: &dyn Transport,
     runtime: &Runtime,
@@ -67,7 +67,7 @@ async fn send_chunks(
     let opened = {
         let request = request.clone();
         blocking(runtime, move || {
-            ImageReader::open(engine.view(), request.range, request.from, request.to, request.term)
+            SnapshotReader::open(engine.view(), request.range, request.from, request.to, request.term)
         })
         .await?
     };
@@ -75,14 +75,14 @@ async fn send_chunks(
         return Ok(false);
     };
     let mut chunks = ReaderChunks { reader: Some(reader), runtime: runtime.clone() };
-    let answer = transport.send_bulk(PeerId(request.node.0), IMAGE, Bytes::new(), &mut chunks).await?;
+    let answer = transport.send_bulk(PeerId(request.node.0), RAFT_SNAPSHOT, Bytes::new(), &mut chunks).await?;
     // Drop the reader before pausing: it holds a view of the engine.
     drop(chunks);
     if answer == BUSY {
         runtime.sleep(BUSY_PAUSE).await;
     } else if answer == NO_ROOM {
-        tracing::warn!(range = %request.range, node = %request.node, "the receiver has no room for an image");
-        // Give up the turn during the pause, since smaller images may fit.
+        tracing::warn!(range = %request.range, node = %request.node, "the receiver has no room for a snapshot");
+        // Give up the turn during the pause, since smaller snapshots may fit.
         drop(turn);
         runtime.sleep(NO_ROOM_PAUSE).await;
     }
@@ -90,7 +90,7 @@ async fn send_chunks(
 }
 
 struct ReaderChunks {
-    reader: Option<ImageReader>,
+    reader: Option<SnapshotReader>,
     runtime: Runtime,
 }
 
@@ -120,40 +120,44 @@ async fn blocking<T: Send + 'static>(
     runtime: &Runtime,
     work: impl FnOnce() -> T + Send + 'static,
 ) -> Result<T, NetError> {
-    runtime.blocking(work).await.ok_or_else(|| NetError::Cancelled("reading an image panicked".into()))
+    runtime.blocking(work).await.ok_or_else(|| NetError::Cancelled("reading a snapshot panicked".into()))
 }
 
-/// Receives images, a few at a time.
-pub(crate) struct Receiver {
+/// Receives snapshots, a few at a time.
+pub(crate) struct SnapshotReceiver {
     store: StoreHandle,
-    /// The disk space in which images are gathered; without it they are gathered in memory.
-    scratch: Option<Arc<Scratch>>,
+    /// The disk space in which snapshots are gathered; without it they are gathered in memory.
+    scratch: Option<Arc<ScratchDirectory>>,
     runtime: Runtime,
-    /// One permit for each image until it is in the engine.
+    /// One permit for each snapshot until it is in the engine.
     places: Arc<Semaphore>,
 }
 
-impl Receiver {
-    pub(crate) fn new(store: StoreHandle, scratch: Option<Arc<Scratch>>, runtime: Runtime) -> Receiver {
-        Receiver { store, scratch, runtime, places: Arc::new(Semaphore::new(MOST_IMAGES)) }
+impl SnapshotReceiver {
+    pub(crate) fn new(
+        store: StoreHandle,
+        scratch: Option<Arc<ScratchDirectory>>,
+        runtime: Runtime,
+    ) -> SnapshotReceiver {
+        SnapshotReceiver { store, scratch, runtime, places: Arc::new(Semaphore::new(MAX_SNAPSHOTS)) }
     }
 
-    /// Gathers an image from a peer and gives it to the store. Returns the answer for the sender.
+    /// Gathers a snapshot from a peer and gives it to the store. Returns the answer for the sender.
     pub(crate) async fn receive(&self, from: PeerId, chunks: &mut dyn ChunkStream) -> Bytes {
         match self.gather(chunks).await {
-            Ok(Gathered::Whole(image)) => {
-                let taken = self.store.install_image(*image).await;
+            Ok(Gathered::Whole(snapshot)) => {
+                let taken = self.store.install_snapshot(*snapshot).await;
                 Bytes::from_static(if taken { TAKEN } else { REFUSED })
             }
             Ok(Gathered::Unwanted) => Bytes::from_static(REFUSED),
             Ok(Gathered::Busy) => Bytes::from_static(BUSY),
             Ok(Gathered::NoRoom(error)) => {
-                tracing::warn!(%from, %error, "an image was not taken");
+                tracing::warn!(%from, %error, "a snapshot was not taken");
                 Bytes::from_static(NO_ROOM)
             }
             Ok(Gathered::Incomplete) => Bytes::from_static(b"incomplete"),
             Err(error) => {
-                tracing::warn!(%from, %error, "an image was dropped");
+                tracing::warn!(%from, %error, "a snapshot was dropped");
                 Bytes::from_static(b"damaged")
             }
         }
@@ -162,11 +166,11 @@ impl Receiver {
     async fn gather(&self, chunks: &mut dyn ChunkStream) -> Result<Gathered, String> {
         let Ok(place) = self.places.clone().try_acquire_owned() else { return Ok(Gathered::Busy) };
         let (limit, spool) = match &self.scratch {
-            None => (MOST_IN_MEMORY, Ok(Spool::default())),
+            None => (MAX_IN_MEMORY, Ok(Spool::default())),
             Some(scratch) => (usize::MAX, scratch.spool()),
         };
         let mut writer = match spool {
-            Ok(spool) => ImageWriter::new(limit, spool),
+            Ok(spool) => SnapshotWriter::new(limit, spool),
             Err(error) => return Ok(Gathered::NoRoom(error.to_string())),
         };
         while let Some(chunk) = chunks.next().await.map_err(|error| error.to_string())? {
@@ -180,17 +184,17 @@ impl Receiver {
             .map_err(|error| error.to_string())?;
             match pushed {
                 Ok(None) => {}
-                Ok(Some(mut image)) => {
-                    image.room = Some(place);
-                    return Ok(Gathered::Whole(Box::new(image)));
+                Ok(Some(mut snapshot)) => {
+                    snapshot.room = Some(place);
+                    return Ok(Gathered::Whole(Box::new(snapshot)));
                 }
-                Err(error @ (ImageError::TooLarge(_) | ImageError::NoRoom(_))) => {
+                Err(error @ (SnapshotError::TooLarge(_) | SnapshotError::NoRoom(_))) => {
                     return Ok(Gathered::NoRoom(error.to_string()));
                 }
                 Err(error) => return Err(error.to_string()),
             }
             if let Some(header) = writer.header().filter(|_| begins)
-                && !self.store.offer_image(header.clone()).await
+                && !self.store.offer_snapshot(header.clone()).await
             {
                 return Ok(Gathered::Unwanted);
             }
@@ -200,11 +204,11 @@ impl Receiver {
 }
 
 enum Gathered {
-    Whole(Box<Image>),
+    Whole(Box<RaftSnapshot>),
     /// The store does not want what the header announces; the rest was not received.
     Unwanted,
     Busy,
-    /// There is no space for the image, for this reason.
+    /// There is no space for the snapshot, for this reason.
     NoRoom(String),
     Incomplete,
 }
@@ -222,7 +226,7 @@ mod tests {
     use quorate_storage::{NodeId, RangeDescriptor, RangeId, ReplicaDescriptor, ReplicaId, ReplicaRole, Span};
 
     #[tokio::test]
-    async fn an_image_that_the_store_has_taken_keeps_its_place() {
+    async fn a_snapshot_that_the_store_has_taken_keeps_its_place() {
         let (engine, log) = (Arc::new(MemoryEngine::new()), Arc::new(MemoryLog::new()));
         let mut opened = Store::open(NodeId(1), engine.clone(), log, StoreSettings::default()).unwrap();
         let member = |id| ReplicaDescriptor { node: NodeId(id), replica: ReplicaId(id), role: ReplicaRole::Voter };
@@ -235,38 +239,38 @@ mod tests {
             next_replica: ReplicaId(3),
         };
         opened.store.bootstrap(&[descriptor]).unwrap();
-        let reader = ImageReader::open(engine.view(), RangeId(4), ReplicaId(1), ReplicaId(2), 1);
+        let reader = SnapshotReader::open(engine.view(), RangeId(4), ReplicaId(1), ReplicaId(2), 1);
         let mut reader = reader.unwrap().unwrap();
         let mut chunks: ChunkList = std::iter::from_fn(|| reader.next_chunk().unwrap()).map(Bytes::from).collect();
 
         let directory = tempfile::tempdir().unwrap();
-        let scratch = Scratch::open(directory.path().join("scratch")).unwrap();
-        let receiver = Receiver::new(opened.handle, Some(Arc::new(scratch)), Runtime::seeded(1));
+        let scratch = ScratchDirectory::open(directory.path().join("scratch")).unwrap();
+        let receiver = SnapshotReceiver::new(opened.handle, Some(Arc::new(scratch)), Runtime::seeded(1));
         let mut inbox = opened.inbox;
         let mut torn = ChunkList::from_iter([Bytes::from(vec![0; 100])]);
         assert_eq!(receiver.receive(PeerId(2), &mut torn).await, b"damaged"[..]);
-        assert_eq!(receiver.places.available_permits(), MOST_IMAGES);
+        assert_eq!(receiver.places.available_permits(), MAX_SNAPSHOTS);
         let taking = async {
             loop {
                 inbox.ready().await;
                 for event in inbox.drain() {
                     match event {
-                        Event::ImageOffered { reply, .. } => reply.send(true).unwrap(),
-                        Event::ImageArrived { image, reply } => {
+                        StoreEvent::SnapshotOffered { reply, .. } => reply.send(true).unwrap(),
+                        StoreEvent::SnapshotArrived { snapshot, reply } => {
                             reply.send(true).unwrap();
-                            return image;
+                            return snapshot;
                         }
                         other => panic!("{other:?}"),
                     }
                 }
             }
         };
-        let (answer, image) = futures::join!(receiver.receive(PeerId(2), &mut chunks), taking);
+        let (answer, snapshot) = futures::join!(receiver.receive(PeerId(2), &mut chunks), taking);
         assert_eq!(answer, TAKEN);
-        assert_eq!(receiver.places.available_permits(), MOST_IMAGES - 1);
-        let taken = receiver.places.clone().try_acquire_many_owned(MOST_IMAGES as u32 - 1);
+        assert_eq!(receiver.places.available_permits(), MAX_SNAPSHOTS - 1);
+        let taken = receiver.places.clone().try_acquire_many_owned(MAX_SNAPSHOTS as u32 - 1);
         assert_eq!(receiver.receive(PeerId(2), &mut ChunkList::default()).await, BUSY);
-        drop((image, taken));
-        assert_eq!(receiver.places.available_permits(), MOST_IMAGES);
+        drop((snapshot, taken));
+        assert_eq!(receiver.places.available_permits(), MAX_SNAPSHOTS);
     }
 }

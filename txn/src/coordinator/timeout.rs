@@ -2,7 +2,7 @@
 //!
 //! On a slow machine the same commit would miss a fixed time-out at every try. So a gateway remembers a miss, and
 //! commits of about that size get twice as long, until one of them gets its votes within the shortest time-out. Such a
-//! *patient* attempt takes three phases, and its gateway announces that it is still running, as for a wide attempt, so
+//! *slow* attempt takes three phases, and its gateway announces that it is still running, as for a wide attempt, so
 //! that the participants do not begin recovery meanwhile.
 
 use crate::timing::{VOTE_TIMEOUT, WIDE_VOTE_TIMEOUT};
@@ -10,28 +10,28 @@ use parking_lot::Mutex;
 use std::time::Duration;
 
 /// The time-out doubles this often at most.
-const MOST_DOUBLINGS: u32 = 3;
+const MAX_DOUBLINGS: u32 = 3;
 /// The number of keys that the shortest time-out covers. The time-out doubles when the number of keys does.
 const KEYS_IN_TIME: usize = 4096;
 
 /// The time-out for the votes of one attempt.
 #[derive(Clone, Copy, Debug, Default, PartialEq, Eq)]
-pub struct Patience {
+pub struct VoteTimeout {
     keys: usize,
     doublings: u32,
     /// Whether the coordinator waits on after it, until a range that has lost its leader would have another.
     pub(super) outlasts_election: bool,
 }
 
-impl Patience {
+impl VoteTimeout {
     /// The time-out of an attempt that is not announced.
-    pub(super) fn shortest(keys: usize) -> Patience {
-        Patience { keys, ..Patience::default() }
+    pub(super) fn shortest(keys: usize) -> VoteTimeout {
+        VoteTimeout { keys, ..VoteTimeout::default() }
     }
 
     /// The same time-out, followed by the wait for an election if `outlasts_election`.
-    pub(crate) fn with_election(self, outlasts_election: bool) -> Patience {
-        Patience { outlasts_election, ..self }
+    pub(crate) fn with_election(self, outlasts_election: bool) -> VoteTimeout {
+        VoteTimeout { outlasts_election, ..self }
     }
 
     /// Whether participants would take the coordinator for dead unless the attempt is announced.
@@ -45,30 +45,30 @@ impl Patience {
 
     /// Whether a miss makes the next time-out longer.
     pub(super) fn can_grow(self) -> bool {
-        self.doublings < MOST_DOUBLINGS
+        self.doublings < MAX_DOUBLINGS
     }
 }
 
 /// The time-out that the gateway's last miss calls for. The mutex is held only to copy it.
 #[derive(Debug, Default)]
-pub(super) struct Misses(Mutex<Option<Patience>>);
+pub(super) struct MissedTimeouts(Mutex<Option<VoteTimeout>>);
 
-impl Misses {
-    /// The patience for an attempt that writes so many keys.
-    pub fn patience(&self, keys: usize) -> Patience {
+impl MissedTimeouts {
+    /// The timeout for an attempt that writes so many keys.
+    pub fn timeout(&self, keys: usize) -> VoteTimeout {
         let by_size = (keys / KEYS_IN_TIME).checked_ilog2().unwrap_or(0);
         let learned = self.0.lock().filter(|missed| keys >= missed.keys / 2).map_or(0, |missed| missed.doublings);
-        Patience { doublings: by_size.max(learned).min(MOST_DOUBLINGS), ..Patience::shortest(keys) }
+        VoteTimeout { doublings: by_size.max(learned).min(MAX_DOUBLINGS), ..VoteTimeout::shortest(keys) }
     }
 
-    pub fn missed(&self, patience: Patience) {
-        *self.0.lock() = Some(Patience { doublings: patience.doublings + 1, ..patience });
+    pub fn missed(&self, timeout: VoteTimeout) {
+        *self.0.lock() = Some(VoteTimeout { doublings: timeout.doublings + 1, ..timeout });
     }
 
     /// Records that an attempt got all its votes after `took`.
-    pub fn voted(&self, patience: Patience, took: Duration) {
-        if patience.is_extended() && took < VOTE_TIMEOUT / 2 {
-            self.0.lock().take_if(|missed| patience.keys >= missed.keys / 2);
+    pub fn voted(&self, timeout: VoteTimeout, took: Duration) {
+        if timeout.is_extended() && took < VOTE_TIMEOUT / 2 {
+            self.0.lock().take_if(|missed| timeout.keys >= missed.keys / 2);
         }
     }
 }
@@ -79,17 +79,17 @@ mod tests {
 
     #[test]
     fn a_miss_doubles_the_time_of_similar_commits_until_one_is_prompt() {
-        let misses = Misses::default();
-        let millis = |keys| misses.patience(keys).timeout(false).as_millis();
+        let misses = MissedTimeouts::default();
+        let millis = |keys| misses.timeout(keys).timeout(false).as_millis();
         assert_eq!([10, 8_000, 28_000, 1 << 30].map(millis), [1_200, 1_200, 4_800, 9_600]);
         for expected in [2_400, 4_800, 9_600, 9_600] {
-            misses.missed(misses.patience(1_000));
+            misses.missed(misses.timeout(1_000));
             assert_eq!([10, 900].map(millis), [1_200, expected]);
         }
-        misses.voted(misses.patience(10), Duration::ZERO);
-        misses.voted(misses.patience(1_000), Duration::from_secs(2));
+        misses.voted(misses.timeout(10), Duration::ZERO);
+        misses.voted(misses.timeout(1_000), Duration::from_secs(2));
         assert_eq!(millis(1_000), 9_600);
-        misses.voted(misses.patience(1_000), Duration::ZERO);
+        misses.voted(misses.timeout(1_000), Duration::ZERO);
         assert_eq!(millis(1_000), 1_200);
     }
 }

@@ -4,36 +4,36 @@
 //! machines and on the statements, so it is measured. With fixed times, every slot of a slow cluster would expire, and none of its
 //! transactions would be delayed.
 
-use super::Wait;
+use super::WaitReason;
 use std::time::Duration;
 
 /// The least times for which a slot is kept in a wait for work, and in a request for a lock.
-const LEAST_FOR_WORK: Duration = Duration::from_millis(50);
-const LEAST_FOR_LOCK: Duration = Duration::from_millis(5);
+const MIN_FOR_WORK: Duration = Duration::from_millis(50);
+const MIN_FOR_LOCK: Duration = Duration::from_millis(5);
 /// The longest time in any wait.
-const LONGEST: Duration = Duration::from_millis(250);
+const MAX_WAIT: Duration = Duration::from_millis(250);
 /// The bounds of the time in which a transaction takes slots.
 const FOR_TRANSACTION: (Duration, Duration) = (Duration::from_secs(1), Duration::from_secs(5));
 /// The number of waits that the average roughly covers.
-const WINDOW: u32 = 32;
+const AVERAGE_WINDOW: u32 = 32;
 
 #[derive(Debug, Default)]
-pub(super) struct Patience {
+pub(super) struct AdmissionTimeout {
     /// The moving average of the waits for work.
     usual: Duration,
 }
 
-impl Patience {
+impl AdmissionTimeout {
     /// Notes a wait for work that has ended.
     pub fn note(&mut self, wait: Duration) {
-        self.usual = ((WINDOW - 1) * self.usual + wait.min(LONGEST)) / WINDOW;
+        self.usual = ((AVERAGE_WINDOW - 1) * self.usual + wait.min(MAX_WAIT)) / AVERAGE_WINDOW;
     }
 
-    pub fn in_wait(&self, wait: Wait) -> Duration {
+    pub fn in_wait(&self, wait: WaitReason) -> Duration {
         match wait {
-            Wait::Work => (4 * self.usual).clamp(LEAST_FOR_WORK, LONGEST),
-            Wait::Lock => (2 * self.usual).clamp(LEAST_FOR_LOCK, LONGEST),
-            Wait::Idle => Duration::ZERO,
+            WaitReason::Work => (4 * self.usual).clamp(MIN_FOR_WORK, MAX_WAIT),
+            WaitReason::Lock => (2 * self.usual).clamp(MIN_FOR_LOCK, MAX_WAIT),
+            WaitReason::Idle => Duration::ZERO,
         }
     }
 
