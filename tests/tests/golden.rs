@@ -1,7 +1,7 @@
 //! One test for each script of `tests/sql/`; [`quorate_tests::golden`] describes them.
 //!
 //! ```text
-//!   cargo test --workspace --test golden windows                    the scripts with this in their name
+//!   cargo test --workspace --test golden windows                    the scripts with this in their path
 //!   UPDATE_GOLDEN=1 cargo test --workspace --test golden windows    writes the answers into them
 //!   LARGE_VALUES=1 cargo test --workspace --test golden             stores all strings apart from their rows
 //! ```
@@ -11,7 +11,7 @@ use libtest_mimic::{Arguments, Trial};
 use quorate_sort::IndirectSort;
 use quorate_tests::golden;
 use quorate_tests::postgres::{self, PostgresDirectory};
-use std::path::Path;
+use std::path::{Path, PathBuf};
 use std::process::ExitCode;
 use std::sync::Arc;
 
@@ -20,9 +20,10 @@ fn main() -> std::io::Result<ExitCode> {
     let template = postgres::programs_or_skip().map(|programs| PostgresDirectory::create(&programs, "C.UTF-8"));
     let template = template.transpose().map_err(std::io::Error::other)?.map(Arc::new);
     let mut trials = Vec::new();
-    for entry in std::fs::read_dir(Path::new(env!("CARGO_MANIFEST_DIR")).join("sql"))? {
-        let (path, template) = (entry?.path(), template.clone());
-        let name = path.file_name().unwrap_or_default().display().to_string();
+    let root = Path::new(env!("CARGO_MANIFEST_DIR")).join("sql");
+    for path in scripts(&root)? {
+        let template = template.clone();
+        let name = path.strip_prefix(&root).unwrap_or(&path).display().to_string();
         trials.push(Trial::test(name, move || {
             let runtime = tokio::runtime::Builder::new_current_thread().enable_all().build()?;
             Ok(runtime.block_on(golden::check(&path, template.as_deref(), update))?)
@@ -30,4 +31,15 @@ fn main() -> std::io::Result<ExitCode> {
     }
     trials.indirect_sort_by(|a, b| a.name().cmp(b.name()));
     Ok(libtest_mimic::run(&Arguments::from_args(), trials).exit_code())
+}
+
+/// The scripts in the folders of `root`. A script outside of them is an error, so that none is overlooked.
+fn scripts(root: &Path) -> std::io::Result<Vec<PathBuf>> {
+    let mut found = Vec::new();
+    for folder in std::fs::read_dir(root)? {
+        for script in std::fs::read_dir(folder?.path())? {
+            found.push(script?.path());
+        }
+    }
+    Ok(found)
 }

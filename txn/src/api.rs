@@ -9,13 +9,13 @@
 
 mod blob;
 mod changes;
-mod closed;
+mod closed_timestamp;
 mod locks;
 mod merge;
 mod register;
 pub use blob::Blob;
 pub use changes::{ChangedVersion, ChangesResume, ReadChanges};
-pub use closed::ClosedTimestamp;
+pub use closed_timestamp::ClosedTimestamp;
 pub use locks::{ClaimedLock, HeldLocks, KeepLocks, LockClaim, LockClass, LockExtent, LockTerms, ReservedSpan};
 pub use merge::{MergeOffer, MergeProposal};
 pub use quorate_base::{LockMode, LockWait};

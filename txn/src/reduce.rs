@@ -1,8 +1,8 @@
 //! Scans that the leaseholder reduces to a short answer: a count, sums by group, the pairs that pass a filter.
 //!
 //! ```text
-//!   gateway       span ─► one task per part, a few at a time ─► pieces, in key order        transaction/reduce.rs
-//!   leaseholder   pairs, lent by the engine ─► Reduction ─► the output of one piece        participant/reduce.rs
+//!   gateway       span ─► one task per part, a few at a time ─► pieces, in key order        transaction/reads/reduce.rs
+//!   leaseholder   pairs, lent by the engine ─► Reduction ─► the output of one piece        participant/reads/reduce.rs
 //! ```
 //! Programs and outputs are bytes that only the owner of the values understands: the map asks [`Reducer`]. A reduction has no
 //! errors of its own. It declines, and the gateway reads the rest of the span by a plain scan, which finds the error if there

@@ -79,7 +79,8 @@ pub use backup::restore::{CatalogRestore, IndexKey, RowSource, copy_database};
 pub use broadcast::Broadcast;
 pub use catalog::need_named_locks;
 pub use cells::{SessionNotes, VectorIndexes};
-pub use ddl::{CatalogChange, DdlContext, open_abandoned, password, run_ddl};
+pub use ddl::access::password;
+pub use ddl::{CatalogChange, DdlContext, open_abandoned, run_ddl};
 pub use dml::{DeferredMark, DeferredWork, Inserter, ReplicatedTable, StreamedChange, begin_copy, finish_copy};
 pub use eval::{
     Authority, Context, Env, EvalEffects, Notice, SessionFacts, SessionSequences, Severity, pg_to_wall, wall_to_pg,

@@ -2,7 +2,8 @@
 
 use quorate_types::budget::TextBuilder;
 use quorate_types::error::{Error, Result, SqlState};
-use quorate_types::{Value, bytea, interrupt};
+use quorate_types::io::bytea;
+use quorate_types::{Value, interrupt};
 
 const BASE64: &[u8; 64] = b"ABCDEFGHIJKLMNOPQRSTUVWXYZabcdefghijklmnopqrstuvwxyz0123456789+/";
 /// The bytes of one line of base64.

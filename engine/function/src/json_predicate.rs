@@ -2,7 +2,8 @@
 
 use crate::Call;
 use quorate_types::error::Result;
-use quorate_types::{Json, Value, binary, json_text};
+use quorate_types::io::binary;
+use quorate_types::{Json, Value, json_text};
 
 /// The arguments are the value, the wanted kind in lower case, and whether keys must be unique.
 pub(crate) fn is_json(call: &Call<'_>) -> Result<Value> {

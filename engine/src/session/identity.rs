@@ -14,7 +14,7 @@ use super::Session;
 use crate::error::{Error, SqlState};
 use quorate_exec::settings::SettingRole;
 use quorate_exec::{Authority, Notice};
-use quorate_planner::catalog::acl::{ObjectClass, Rights};
+use quorate_planner::catalog::access::acl::{ObjectClass, Rights};
 use quorate_planner::catalog::{ActingRole, CatalogView, DatabaseId, Ownership, Role, RoleId, SearchPath};
 use std::sync::{Arc, Weak};
 

@@ -44,28 +44,28 @@ pub use lex::long_names::cut_long_names;
 pub use lex::outline::{Outline, PieceKind};
 pub use lex::place::{SourceText, bytes_of};
 pub use lex::shape::shape;
-pub use statement::absent::{AbsentObject, DropAbsent};
 pub use statement::access::{
     AccessStatement, GrantClauses, GrantedItems, GrantedOn, MembershipOptions, RoleOption, RoleSpec, SettingChange,
 };
-pub use statement::aggregate::{AggregateOptions, CreateAggregate};
-pub use statement::collation::CollationStatement;
-pub use statement::definition::{CommentTarget, DdlStatement, ObjectChange, TableAction};
-pub use statement::extension::ExtensionStatement;
-pub use statement::maintenance;
-pub use statement::partition::{BoundSpec, CreatePartitioned, PartitionStatement, PartitionStrategy};
-pub use statement::policy::{PolicyAction, PolicyClauses, PolicyCommand, PolicyStatement};
-pub use statement::publication::{PublicationAction, PublicationStatement, PublishedObject, PublishedTable};
-pub use statement::reindex::ReindexScope;
-pub use statement::routine::{
+pub use statement::ddl::absent::{AbsentObject, DropAbsent};
+pub use statement::ddl::aggregate::{AggregateOptions, CreateAggregate};
+pub use statement::ddl::collation::CollationStatement;
+pub use statement::ddl::definition::{CommentTarget, DdlStatement, ObjectChange, TableAction};
+pub use statement::ddl::extension::ExtensionStatement;
+pub use statement::ddl::partition::{BoundSpec, CreatePartitioned, PartitionStatement, PartitionStrategy};
+pub use statement::ddl::policy::{PolicyAction, PolicyClauses, PolicyCommand, PolicyStatement};
+pub use statement::ddl::publication::{PublicationAction, PublicationStatement, PublishedObject, PublishedTable};
+pub use statement::ddl::reindex::ReindexScope;
+pub use statement::ddl::routine::{
     CreateRoutine, ParameterClause, ParameterMode, RoutineName, RoutineOption, RoutineStatement, TypeClause,
 };
-pub use statement::sequence::SequenceClauses;
-pub use statement::statistics::{CreateStatistics, StatisticsStatement};
-pub use statement::subscription;
-pub use statement::trigger::{CreateTrigger, TriggerEvents, TriggerTiming};
-pub use statement::user_type::{Attribute, AttributeAction, DomainClause, TypeAction, TypeStatement};
-pub use statement::view::{CreateView, RefreshView, ViewOptions};
+pub use statement::ddl::sequence::SequenceClauses;
+pub use statement::ddl::statistics::{CreateStatistics, StatisticsStatement};
+pub use statement::ddl::subscription;
+pub use statement::ddl::trigger::{CreateTrigger, TriggerEvents, TriggerTiming};
+pub use statement::ddl::user_type::{Attribute, AttributeAction, DomainClause, TypeAction, TypeStatement};
+pub use statement::ddl::view::{CreateView, RefreshView, ViewOptions};
+pub use statement::maintenance;
 pub use statement::{
     AsOf, CopyFormat, CopySource, CopyStatement, DiscardTarget, ExplainFormat, ExplainOptions, FetchDirection,
     IsolationLevel, Statement, StatementKind, TableLock, TransactionModes,

@@ -143,8 +143,8 @@ fn truncated(unit: &str, ty: &Type, text: &str, ctx: &TypeContext) -> Result<Str
 fn wire(ty: &Type, text: &str, ctx: &TypeContext) -> Result<String> {
     let value = Value::parse(text, ty, ctx)?;
     let mut bytes = Vec::new();
-    binary::encode(&value, ty, &mut bytes);
-    assert_eq!(shown(&binary::decode(&bytes, ty)?, ty, ctx), shown(&value, ty, ctx));
+    crate::io::binary::encode(&value, ty, &mut bytes);
+    assert_eq!(shown(&crate::io::binary::decode(&bytes, ty)?, ty, ctx), shown(&value, ty, ctx));
     Ok(bytes.iter().map(|byte| format!("{byte:02x}")).collect())
 }
 
@@ -280,7 +280,7 @@ mod hostile {
     proptest! {
         #[test]
         fn bytes_never_panic(ty in any_type(), bytes in prop::collection::vec(any::<u8>(), 0..80)) {
-            if let Ok(value) = binary::decode(&bytes, &ty) {
+            if let Ok(value) = crate::io::binary::decode(&bytes, &ty) {
                 value.to_text(&TypeContext::default());
             }
         }

@@ -166,7 +166,7 @@ fn key() -> impl Strategy<Value = Vec<u8>> {
 }
 
 fn step() -> impl Strategy<Value = Step> {
-    let keyspace = || prop::sample::select(super::disk::KEYSPACES.to_vec());
+    let keyspace = || prop::sample::select(super::format1::KEYSPACES.to_vec());
     let op = prop_oneof![
         3 => (keyspace(), key(), prop::collection::vec(any::<u8>(), 0..40))
             .prop_map(|(keyspace, key, value)| Op::Put { keyspace, key, value }),
@@ -236,14 +236,14 @@ proptest! {
                     model.check(open, keyspace, &span);
                 }
                 Step::Persist => open.persist().unwrap(),
-                Step::Flush => open.flush(&super::disk::KEYSPACES).unwrap(),
+                Step::Flush => open.flush(&super::format1::KEYSPACES).unwrap(),
                 Step::Reopen => on_disk = None,
             }
         }
         let all = Span::new([0], [0xff, 0xff, 0xff, 0xff]);
-        super::disk::KEYSPACES.into_iter().for_each(|keyspace| model.check(&memory, keyspace, &all));
+        super::format1::KEYSPACES.into_iter().for_each(|keyspace| model.check(&memory, keyspace, &all));
         let open = on_disk.get_or_insert_with(|| disk(&path));
-        super::disk::KEYSPACES.into_iter().for_each(|keyspace| model.check(open, keyspace, &all));
+        super::format1::KEYSPACES.into_iter().for_each(|keyspace| model.check(open, keyspace, &all));
     }
 }
 
@@ -284,7 +284,7 @@ fn sample(path: &Path) -> Vec<(Bytes, Bytes)> {
     for i in 0..400u32 {
         engine.write(vec![put(Keyspace::Data, i.to_be_bytes(), vec![i as u8; 100])]).unwrap();
     }
-    engine.flush(&super::disk::KEYSPACES).unwrap();
+    engine.flush(&super::format1::KEYSPACES).unwrap();
     engine.write(vec![put(Keyspace::Data, 9_000u32.to_be_bytes(), "journal")]).unwrap();
     engine.persist().unwrap();
     engine.scan(Keyspace::Data, &Span::new([0], [0xff])).map(Result::unwrap).collect()

@@ -82,7 +82,7 @@ pub struct LocalState {
     pub initial: RaftPosition,
     /// Smallest replica id that may be created here.
     pub tombstone: Option<ReplicaId>,
-    /// A replica that was deleted here though it is a member: see `store/damage.rs`.
+    /// A replica that was deleted here though it is a member: see `store/integrity/damage.rs`.
     pub lost: Option<ReplicaId>,
     /// Data of this span must be deleted before anything else happens.
     pub unfinished: Option<Span>,

@@ -5,7 +5,7 @@
 
 use super::Store;
 use super::event::{Proposal, answer};
-use super::peer::Peer;
+use super::replica::peer::Peer;
 use crate::mutation::planted;
 use crate::range::MAX_COMMAND_BYTES;
 use crate::{Error, ProposalOutcome, codec};

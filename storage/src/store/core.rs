@@ -3,19 +3,19 @@
 //! Events only change memory; [`Store::process`] then makes the changes durable and emits the effects. A group that an
 //! event touched is in `dirty`; a tick visits the groups that are awake.
 
-use super::checkpoint::CheckpointSchedule;
+use super::apply::checkpoint::CheckpointSchedule;
 use super::event::{
     ApplyResult, ApplyResults, ApplyTask, EffectSink, Proposal, RangeChange, RoleChange, StoreEvent, StoreNotice,
 };
-use super::lease::LeaseInfo;
-use super::message::{RaftBody, RaftMessage, from_wire};
-use super::neighbours::HeartbeatPeers;
-use super::outbox::Outbox;
-use super::peer::Peer;
+use super::messages::heartbeats::HeartbeatPeers;
+use super::messages::message::{RaftBody, RaftMessage, from_wire};
+use super::messages::outbox::Outbox;
+use super::messages::validate::{MAX_NUMBER, MessageVerdict, judge};
 use super::process::ReadyPass;
+use super::replica::lease::LeaseInfo;
+use super::replica::peer::Peer;
+use super::replica::sleep::{SleepSignal, SleepState, WakeQueue};
 use super::siblings::SiblingTracker;
-use super::sleep::{SleepSignal, SleepState, WakeQueue};
-use super::validate::{MAX_NUMBER, MessageVerdict, judge};
 use super::{ChangeOutcome, ReplicaViews, StoreSettings};
 use crate::range::local::RaftPosition;
 use crate::{Engine, Error, LogStore, NodeId, ProposalOutcome, RangeDescriptor, RangeId, ReplicaId};
@@ -44,7 +44,7 @@ pub struct Store {
     /// Replicas that the applier will delete once it has applied their earlier entries.
     pub(super) removing: BTreeMap<RangeId, Peer>,
     /// Replicas that are parked before an absorption.
-    pub(super) claims: BTreeMap<RangeId, super::merges::MergeClaim>,
+    pub(super) claims: BTreeMap<RangeId, super::replica::merges::MergeClaim>,
     pub(super) tasks: Vec<ApplyTask>,
     /// Handed out after the entries of the same pass: a split among those may create the replica at less cost.
     pub(super) creations: Vec<ApplyTask>,
@@ -421,7 +421,14 @@ impl Store {
         if let (Some(replica), false) = (replica, self.peers.contains_key(&range)) {
             let serial = self.next_serial();
             let (applied, begin) = (RaftPosition::default(), RaftPosition::default());
-            self.insert_peer(super::peer::PeerStart { range, replica, serial, descriptor: None, applied, begin })?;
+            self.insert_peer(super::replica::peer::PeerStart {
+                range,
+                replica,
+                serial,
+                descriptor: None,
+                applied,
+                begin,
+            })?;
         }
         if self.peers.contains_key(&range) {
             messages.into_iter().for_each(|(from, message)| self.on_message(from, message));

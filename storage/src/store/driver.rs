@@ -6,7 +6,7 @@
 //!                 ▲                     │                      │              one runs the same as tasks
 //!                 └──────Results────────┴──────────────────────┘
 //! ```
-//! An idle raft loop applies small entries itself (`apply_queue.rs`); the tasks show the same order of events when applying takes no time.
+//! An idle raft loop applies small entries itself (`apply/queue.rs`); the tasks show the same order of events when applying takes no time.
 //!
 //! In a simulation an append to the log returns at once, but the effects that depend on its durability are held back
 //! until the simulated disk says that it is done. If the node dies meanwhile, the disk decides how much of the append
@@ -15,10 +15,10 @@
 //! callers learn that no answer will come. An idle receiver sleeps at once, whereas crossbeam's channel first yields a
 //! few times and so takes CPU time from other threads.
 
-use super::apply_queue::ApplyReceiver;
+use super::apply::queue::ApplyReceiver;
 use super::event::{ApplyTask, EffectSink, StoreEffects, StoreEvent, StoreNotice};
-use super::message::RaftMessage;
-use super::outbox::Urgency;
+use super::messages::message::RaftMessage;
+use super::messages::outbox::Urgency;
 use super::{Applier, BackgroundJob, BackgroundWorker, Store, StoreHandle};
 use crate::{Error, NodeId};
 use async_trait::async_trait;
@@ -27,7 +27,7 @@ use std::sync::{Arc, mpsc};
 use std::time::{Duration, Instant};
 use tokio::sync::Notify;
 
-pub use super::apply_queue::apply_queue;
+pub use super::apply::queue::apply_queue;
 pub use super::raft_loop::{RaftLoop, lend_thread};
 
 /// Maximum number of events that are handled before they are processed together.

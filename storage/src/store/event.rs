@@ -1,7 +1,7 @@
 //! Everything that goes into a store and comes out of it, as data.
 
-use super::message::RaftMessage;
-use super::outbox::Urgency;
+use super::messages::message::RaftMessage;
+use super::messages::outbox::Urgency;
 use super::{ReplicaView, Role, SiblingTag};
 use crate::range::local::RaftPosition;
 use crate::range::snapshot::{RaftSnapshot, SnapshotHeader};

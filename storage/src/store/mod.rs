@@ -8,18 +8,15 @@
 //! ```
 //!
 //! ```text
-//!   interface   handle.rs (in)   event.rs (events and effects)   views.rs (published state)   settings.rs
-//!   the loop    open.rs   driver.rs (threads or tasks)   core.rs (events)   process.rs (one pass)   siblings.rs
-//!               atomic.rs (proposals for several ranges, all or none)   apply_queue.rs (to the applier)
-//!               passes.rs (their times)   raft_loop.rs (the threads that take turns at it)
-//!   a replica   peer.rs   replica_log.rs   lease.rs   membership.rs   snapshots.rs   splits.rs   merges.rs
-//!   idleness    sleep.rs (of ranges)   neighbours.rs (heartbeats of nodes)
-//!   messages    message.rs   envelope.rs   validate.rs   outbox.rs (priorities)
-//!   applying    applier.rs   batch.rs   lifecycle.rs (create, install, destroy)   checkpoint.rs (log truncation)
-//!               background.rs (the slow parts of lifecycle)   checksum.rs (views for comparing replicas)
-//!    old copies  boots.rs (the history of a log)   positions.rs (kept in the log, sent to peers)
-//!   damage      damage.rs (replicas whose tables cannot be read)
-//!   offline     salvage/ (after a lost quorum)
+//!   interface    handle.rs (in)   event.rs (events and effects)   views.rs (published state)   settings.rs
+//!   the loop     open.rs   driver.rs (threads or tasks)   core.rs (events)   process.rs (one pass)   passes.rs (their times)
+//!                raft_loop.rs (the threads that take turns at it)
+//!   proposals    siblings.rs (for several ranges, with one fsync)   atomic.rs (for several ranges, all or none)
+//!   replica/     one replica: its log, lease, members, snapshots, splits and merges
+//!   messages/    messages between stores
+//!   apply/       raft-committed entries on their way into the engine
+//!   integrity/   old copies of a log, and damaged tables
+//!   salvage/     offline recovery after a lost quorum
 //! ```
 //!
 //! For example, proposals for r4 and r7 arrive together, and this node leads both. One pass sends one envelope to each follower
@@ -53,50 +50,29 @@
 //! again.
 //! Invariant: after an error of log or engine the store answers nothing but "stopped".
 
-mod applier;
-mod apply_queue;
+mod apply;
 mod atomic;
-mod background;
-mod batch;
-mod boots;
-mod checkpoint;
-mod checksum;
 mod core;
-mod damage;
 pub mod driver;
-pub mod envelope;
 mod event;
 mod handle;
-mod lease;
-mod lifecycle;
-mod membership;
-mod merges;
-mod message;
-mod neighbours;
+mod integrity;
+pub mod messages;
 mod open;
-mod outbox;
 mod passes;
-mod peer;
-mod positions;
 mod process;
 mod raft_loop;
-mod replica_log;
+mod replica;
 pub mod salvage;
 mod settings;
 mod siblings;
-mod sleep;
-mod snapshots;
-mod splits;
-mod validate;
 mod views;
 
 #[cfg(test)]
 mod tests;
 
-pub use applier::Applier;
-pub use background::{BackgroundJob, BackgroundWorker};
-pub use boots::{BootHistory, LogPosition, PeerPositions, PositionCheck};
-pub use checksum::CapturedReplica;
+pub use apply::applier::Applier;
+pub use apply::background::{BackgroundJob, BackgroundWorker};
 pub use core::Store;
 pub use driver::StoreInbox;
 pub use event::{
@@ -104,12 +80,14 @@ pub use event::{
     StoreNotice,
 };
 pub use handle::{ReplicaView, Role, StoreHandle};
-pub use lease::Lease;
-pub use membership::LaggingVoter;
-pub use message::{RaftBody, RaftEntry, RaftMessage};
+pub use integrity::boots::{BootHistory, LogPosition, PeerPositions, PositionCheck};
+pub use integrity::checksum::CapturedReplica;
+pub use integrity::positions::{LogPositions, has_lost_state};
+pub use messages::message::{RaftBody, RaftEntry, RaftMessage};
+pub use messages::outbox::Urgency;
 pub use open::OpenedStore;
-pub use outbox::Urgency;
-pub use positions::{LogPositions, has_lost_state};
+pub use replica::lease::Lease;
+pub use replica::membership::LaggingVoter;
 pub use settings::StoreSettings;
 pub use siblings::SiblingTag;
 pub use views::ReplicaViews;

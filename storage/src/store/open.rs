@@ -15,7 +15,7 @@
 
 use super::driver::StoreInbox;
 use super::event::ApplyResults;
-use super::peer::{Peer, PeerStart};
+use super::replica::peer::{Peer, PeerStart};
 use super::{Applier, ReplicaViews, Store, StoreHandle, StoreSettings};
 use crate::log::{GroupAppend, LogBatch};
 use crate::mutation::planted;

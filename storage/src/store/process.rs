@@ -2,9 +2,9 @@
 
 use super::Store;
 use super::event::{ApplyTask, EffectSink};
-use super::message::to_wire;
-use super::outbox::Outbox;
-use super::peer::{IncomingSnapshot, Peer};
+use super::messages::message::to_wire;
+use super::messages::outbox::Outbox;
+use super::replica::peer::{IncomingSnapshot, Peer};
 use crate::log::{GroupAppend, LogBatch};
 use crate::mutation::planted;
 use crate::{Error, Feature, RangeId, ReplicaId, invariant};

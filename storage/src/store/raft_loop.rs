@@ -9,7 +9,7 @@
 //!
 //! Invariant: each queued event is followed by a turn or a wake-up, at the latest when the poll that has queued it ends.
 
-use super::apply_queue::ApplySender;
+use super::apply::queue::ApplySender;
 use super::driver::{MAX_EVENTS_PER_PASS, StoreInbox, gather, guarded};
 use super::event::EffectSink;
 use super::{ReplicaViews, Store};

@@ -38,8 +38,8 @@ pub struct ReplicaViews {
     /// Wakes tasks that wait for the failure.
     failing: Notify,
     pub(super) positions: Arc<super::LogPositions>,
-    pub(super) captures: super::checksum::PendingChecksums,
-    pub(super) damage: super::damage::DamagedReplicas,
+    pub(super) captures: super::integrity::checksum::PendingChecksums,
+    pub(super) damage: super::integrity::damage::DamagedReplicas,
     pub(super) passes: super::passes::PassTimes,
     /// The store's loop, if callers may take turns at it.
     pub(super) shared_loop: OnceLock<std::sync::Weak<super::raft_loop::SharedLoop>>,

@@ -7,7 +7,7 @@ use std::path::{Path, PathBuf};
 const PERSONS: [&str; 6] = ["nobody", "somebody", "anybody", "everybody", "whoever", "whomever"];
 
 /// Folders with so many files that their head must list them.
-const MAPPED: [&str; 3] = ["engine/src/session", "txn/src/participant", "storage/src/store"];
+const MAPPED: [&str; 4] = ["engine/src/session", "txn/src/participant", "txn/src/transaction", "storage/src/store"];
 
 pub(super) fn check_comments(file: &Path, text: &str, found: &mut Vec<Finding>) {
     let lines: Vec<&str> = text.lines().map(str::trim).collect();

@@ -34,38 +34,19 @@
 //! ```
 //! A workload talks SQL to a [`Target`], simulated or real. Everything that the check needs it keeps itself.
 
-mod advisory;
-mod append;
-mod bank;
 mod batch;
-mod bookings;
 mod changes;
 mod clients;
-mod counter;
-mod deferred;
-mod foreign_key;
-mod index;
-mod large;
-mod long_fork;
+mod constraints;
+mod indexes;
+mod isolation;
+mod locks;
 mod mixed;
-mod mutex;
 mod notify;
-mod numbering;
 mod orders;
-mod orphans;
-mod prepared;
-mod register;
-mod schema;
-mod search;
-mod sequential;
-mod set;
-mod skew;
 mod subscription;
 mod tpcc;
 mod triggers;
-mod unique;
-mod vectors;
-mod wide;
 
 pub use clients::{Client, Clients, Outcome, PROTOCOLS};
 
@@ -140,37 +121,37 @@ pub trait Workload: Send + Sync {
 #[must_use]
 pub fn named(name: &str) -> Arc<dyn Workload> {
     match name {
-        "list-append" => Arc::new(append::AppendWorkload::default()),
-        "register" => Arc::new(register::RegisterWorkload::default()),
-        "set" => Arc::new(set::SetWorkload::default()),
-        "counter" => Arc::new(counter::CounterWorkload::default()),
-        "long-fork" => Arc::new(long_fork::LongFork::default()),
-        "skew" => Arc::new(skew::WriteSkewWorkload::default()),
-        "sequential" => Arc::new(sequential::SequentialWorkload::default()),
-        "foreign-key" => Arc::new(foreign_key::ForeignKey::default()),
-        "unique" => Arc::new(unique::UniqueWorkload::default()),
-        "deferred" => Arc::new(deferred::DeferredWorkload::default()),
-        "index" => Arc::new(index::IndexWorkload::default()),
-        "mutex" => Arc::new(mutex::MutexWorkload::default()),
-        "advisory" => Arc::new(advisory::AdvisoryWorkload::default()),
+        "list-append" => Arc::new(isolation::append::AppendWorkload::default()),
+        "register" => Arc::new(isolation::register::RegisterWorkload::default()),
+        "set" => Arc::new(isolation::set::SetWorkload::default()),
+        "counter" => Arc::new(isolation::counter::CounterWorkload::default()),
+        "long-fork" => Arc::new(isolation::long_fork::LongFork::default()),
+        "skew" => Arc::new(isolation::skew::WriteSkewWorkload::default()),
+        "sequential" => Arc::new(isolation::sequential::SequentialWorkload::default()),
+        "foreign-key" => Arc::new(constraints::foreign_key::ForeignKey::default()),
+        "unique" => Arc::new(constraints::unique::UniqueWorkload::default()),
+        "deferred" => Arc::new(constraints::deferred::DeferredWorkload::default()),
+        "index" => Arc::new(indexes::index::IndexWorkload::default()),
+        "mutex" => Arc::new(locks::mutex::MutexWorkload::default()),
+        "advisory" => Arc::new(locks::advisory::AdvisoryWorkload::default()),
         "backup" => Arc::new(changes::BackupWorkload::default()),
         "changes" => Arc::new(changes::ChangesWorkload::default()),
-        "schema" => Arc::new(schema::SchemaWorkload::default()),
-        "prepared" => Arc::new(prepared::PreparedWorkload::default()),
-        "large" => Arc::new(large::LargeWorkload::default()),
-        "wide" => Arc::new(wide::WideWorkload::default()),
+        "schema" => Arc::new(indexes::schema::SchemaWorkload::default()),
+        "prepared" => Arc::new(locks::prepared::PreparedWorkload::default()),
+        "large" => Arc::new(isolation::large::LargeWorkload::default()),
+        "wide" => Arc::new(isolation::wide::WideWorkload::default()),
         "batch" => Arc::new(batch::BatchWorkload::default()),
         "notify" => Arc::new(notify::NotifyWorkload::default()),
-        "search" => Arc::new(search::SearchWorkload::default()),
+        "search" => Arc::new(indexes::search::SearchWorkload::default()),
         "triggers" => Arc::new(triggers::TriggersWorkload::default()),
-        "bookings" => Arc::new(bookings::BookingsWorkload::default()),
+        "bookings" => Arc::new(constraints::bookings::BookingsWorkload::default()),
         "subscription" => Arc::new(subscription::SubscriptionWorkload::default()),
-        "vectors" => Arc::new(vectors::VectorsWorkload::default()),
-        "numbering" => Arc::new(numbering::NumberingWorkload::default()),
-        "orphans" => Arc::new(orphans::OrphansWorkload::default()),
+        "vectors" => Arc::new(indexes::vectors::VectorsWorkload::default()),
+        "numbering" => Arc::new(locks::numbering::NumberingWorkload::default()),
+        "orphans" => Arc::new(constraints::orphans::OrphansWorkload::default()),
         "orders" => Arc::new(orders::OrdersWorkload::default()),
         "tpcc" => Arc::new(tpcc::TpccWorkload),
-        _ => Arc::new(bank::BankWorkload::default()),
+        _ => Arc::new(isolation::bank::BankWorkload::default()),
     }
 }
 

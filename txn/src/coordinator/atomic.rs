@@ -1,4 +1,4 @@
-//! The gateway's side of a commit over ranges whose only voter is this node; `participant/atomic.rs` has the rules.
+//! The gateway's side of a commit over ranges whose only voter is this node; `participant/commits/atomic.rs` has the rules.
 
 use super::outcome::{AbortReason, Coordinator};
 use super::three_phase::CommitDecision;

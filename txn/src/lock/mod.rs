@@ -21,7 +21,6 @@
 //! that of every two one sees the other.
 //! Invariant: losing all of this invalidates no read: the next leader's floor is above every read timestamp of this one.
 
-mod cache;
 mod former;
 mod intent;
 mod keys;
@@ -31,6 +30,7 @@ mod queue;
 mod recent;
 mod reservation;
 mod taken;
+mod timestamp_cache;
 mod unclaimed;
 mod volatile;
 
@@ -39,7 +39,6 @@ use bincode::{Decode, Encode};
 use quorate_storage::Span;
 use std::ops::Bound;
 
-pub use cache::{ReadTimestamp, TimestampCache};
 pub use former::FormerHolders;
 pub use intent::{HolderId, IntentHolder, IntentTable};
 pub use keys::KeySet;
@@ -49,6 +48,7 @@ pub use queue::LockSpec;
 pub use recent::{RecentWrites, SpanChange};
 pub use reservation::Reservation;
 pub use taken::TakenLocks;
+pub use timestamp_cache::{ReadTimestamp, TimestampCache};
 pub use unclaimed::{KeyUse, LiveGrants, ReclaimEvidence};
 pub use volatile::{GrantId, LockOwner, LockTable, TransferredLocks, WakeReason};
 

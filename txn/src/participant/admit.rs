@@ -1,6 +1,6 @@
 //! Admission: whether a request may proceed now, decided under one hold of the mutex.
 
-use super::registers::superseded_latch;
+use super::commits::registers::superseded_latch;
 use super::state::{ParticipantState, RAISING, WHOLE_RANGE};
 use crate::api::{BaseVersion, LockClass, LockExtent, LockMode, LockTerms, PrepareRequest, Read, TxnMeta, Write};
 use crate::lock::{self, IntentHolder, KeyUse, Latch, LockSpec, OwnAttempts, Reservation, SpanChange};

@@ -12,20 +12,14 @@
 //! ```
 //!
 //! ```text
-//!   life      registry.rs (one per led range)   start.rs   service.rs (dispatch)   split.rs   holding.rs (locks at hand-over)
-//!             reclaim.rs (locks after a crash)
-//!   merges    seal.rs (the right side)   absorb.rs (the left side)   flushes.rs   pins.rs (boundaries that stay)
-//!   state     state.rs (behind the mutex)   admit.rs (go, wait or refuse)   wait.rs   gateways.rs (liveness)
-//!   reads     read.rs   locked_read.rs   lock_request.rs   plain.rs (calls of the own gateway that need no waiting)
-//!             confirm.rs (lease or round)   ahead.rs (commit IDs for waiters)
-//!             reduce.rs (filters and aggregates of long scans)   changes.rs (versions between two IDs)
-//!             follower.rs (closed timestamps, under which other replicas read)   large_values.rs
-//!             copies.rs (closed timestamps while the range is hardly written)   gaps.rs (the absent keys behind a miss)
-//!   commits   commit_one.rs (one range)   prepare.rs (votes)   registers.rs   token.rs   resolve.rs (intents to versions)
-//!             reserve.rs (large commits)   atomic.rs (several ranges with one voter)   prepared_locks.rs
-//!   to Raft   propose.rs   batcher.rs
-//!   upkeep    housekeeping.rs (starts recovery)   collect.rs, horizon.rs (garbage)   memory.rs (one budget)
-//!             metering.rs (requests by node, and samples of transactions)
+//!   lifecycle     registry.rs (one per led range)   start.rs   service.rs (dispatch)
+//!   state         state.rs (behind the mutex)   admit.rs (go, wait or refuse)   wait.rs   gateways.rs (liveness)
+//!   to Raft       propose.rs   batcher.rs
+//!   reads/        reads that take no lock, at the leader and at followers
+//!   locks/        row locks
+//!   commits/      votes, registers and the resolution of intents
+//!   boundaries/   splits and merges
+//!   upkeep/       recovery, garbage collection and accounts
 //! ```
 //!
 //! For example, a transaction reads `k` at S = 10, which puts (`k`, 10) into the timestamp cache. Another then tries to
@@ -66,59 +60,32 @@
 //! stopped serving.
 //! Invariant: a refused CanCommit has left an ABORTED register behind.
 
-mod absorb;
 mod admit;
-mod ahead;
-mod atomic;
 mod batcher;
-mod changes;
-mod collect;
-mod commit_one;
-mod confirm;
-mod copies;
-mod flushes;
-mod follower;
-mod gaps;
+mod boundaries;
+mod commits;
 mod gateways;
-mod holding;
-mod horizon;
-mod housekeeping;
-mod large_values;
-mod lock_request;
-mod locked_read;
-mod memory;
-mod metering;
-mod pins;
-mod plain;
-mod prepare;
-mod prepared_locks;
+mod locks;
 mod propose;
-mod read;
-mod reclaim;
-mod reduce;
-mod registers;
+mod reads;
 mod registry;
-mod reserve;
-mod resolve;
-mod seal;
 mod service;
-mod split;
 mod start;
 mod state;
-mod token;
+mod upkeep;
 mod wait;
 
-pub(crate) use absorb::MergeCalls;
-pub(crate) use atomic::{AtomicOutcome, commit_atomically};
-pub(crate) use follower::HeldClosedTimestamp;
+pub(crate) use boundaries::absorb::MergeCalls;
+pub use boundaries::seal::{MergeOutcome, MergeRule};
+pub(crate) use commits::atomic::{AtomicOutcome, commit_atomically};
 pub use gateways::{GatewayHeartbeat, GatewayTracker};
-pub use horizon::HOLD_LIMIT;
-pub(crate) use lock_request::LockRequest;
-pub(crate) use reduce::SHORT_WORK;
+pub(crate) use locks::lock_request::LockRequest;
+pub(crate) use reads::follower::HeldClosedTimestamp;
+pub(crate) use reads::reduce::SHORT_WORK;
 pub use registry::Participants;
-pub use seal::{MergeOutcome, MergeRule};
 pub use service::{AttemptResolver, IdSource, Participant, RecoveryOutcome};
 pub use start::{ATTEMPT_FLOOR, FLOOR, HISTORY_FLOOR};
+pub use upkeep::horizon::HOLD_LIMIT;
 
 #[cfg(test)]
 mod tests;

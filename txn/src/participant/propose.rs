@@ -1,9 +1,9 @@
 //! Proposes entries, and cleans up after them even if the caller is cancelled.
 
-use super::collect::FloorRaiseGuard;
-use super::reclaim::LockRevocation;
+use super::locks::reclaim::LockRevocation;
 use super::service::{EarlyReply, Participant};
 use super::state::{ParticipantState, WHOLE_RANGE};
+use super::upkeep::collect::FloorRaiseGuard;
 use crate::api::{RecordKey, Reply};
 use crate::mvcc::EntryBatch;
 use crate::{Attempt, TxnId};

@@ -2,11 +2,11 @@
 
 use super::batcher::ProposalBatcher;
 use super::gateways::{GatewayHeartbeat, GatewayTracker};
-use super::horizon::{DueTasks, GcHorizon, HOLD_LIMIT};
-use super::memory::{RangeMemory, SWEEP_INTERVAL};
-use super::reduce::SHORT_WORK;
+use super::reads::reduce::SHORT_WORK;
 use super::service::{AttemptResolver, EarlyReply, IdSource, Participant, ParticipantParts, ParticipantSeams};
 use super::state::GcFloors;
+use super::upkeep::horizon::{DueTasks, GcHorizon, HOLD_LIMIT};
+use super::upkeep::memory::{RangeMemory, SWEEP_INTERVAL};
 use crate::deadlock::{DeadlockVictim, WaitEdge};
 use crate::inspect::{Inspection, MAX_REPORTED};
 use crate::reduce::Reducer;
@@ -33,7 +33,7 @@ pub struct Participants {
     /// Whether a task is collecting garbage.
     collecting: AtomicBool,
     pub(super) memory: RangeMemory,
-    pub(super) flushes: super::flushes::EngineFlushes,
+    pub(super) flushes: super::boundaries::flushes::EngineFlushes,
 }
 
 impl Participants {
@@ -268,7 +268,7 @@ impl Participants {
 
     /// A large value, if this node's engine has it. After a failure of the engine, the range's leader is asked.
     pub(crate) fn local_value(&self, row_key: &[u8], reference: LargeValueRef) -> Option<bytes::Bytes> {
-        super::large_values::find(self.parts.engine.as_ref(), row_key, reference).unwrap_or_default()
+        super::reads::large_values::find(self.parts.engine.as_ref(), row_key, reference).unwrap_or_default()
     }
 
     /// Whether this node's engine holds a version of any key of `span`. Only the local engine is consulted.

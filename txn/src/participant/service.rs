@@ -1,10 +1,10 @@
 //! The participant's fields, and the dispatch of a request to its evaluation.
 
-use super::absorb::MergeCalls;
 use super::batcher::ProposalBatcher;
+use super::boundaries::absorb::MergeCalls;
 use super::gateways::GatewayTracker;
-use super::holding::LockArguments;
-use super::read::RefreshRequest;
+use super::locks::handover::LockArguments;
+use super::reads::read::RefreshRequest;
 use super::state::ParticipantState;
 use crate::ValueComparator;
 use crate::api::{LockTerms, MAX_GAPS, RangeRequest, Read, ReadChanges, RecordKey, Reply, Request, TxnMeta};

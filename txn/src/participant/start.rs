@@ -5,7 +5,7 @@
 //! that case the oracle first skips to the floor: otherwise writers would be refused until the IDs reached it, and an
 //! ID would count as handed out that is not.
 
-use super::prepared_locks::PreparedLocks;
+use super::locks::prepared_locks::PreparedLocks;
 use super::propose::{AppliedEntry, PendingEntry};
 use super::service::{EarlyReply, Participant};
 use super::state::GcFloors;

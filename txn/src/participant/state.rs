@@ -1,6 +1,6 @@
 //! The state behind a participant's mutex: the tables of [`crate::lock`], and the waiting requests.
 
-use super::ahead::PredrawnIds;
+use super::locks::ahead::PredrawnIds;
 use crate::api::{RecordKey, RegisterState};
 use crate::lock::{
     FormerHolders, IntentHolder, IntentTable, LatchTable, LockOwner, LockTable, PinnedLocks, ProposedVersion,
@@ -58,8 +58,8 @@ pub(super) struct ParticipantState {
     /// The greatest ID seen in any request or version, which is therefore known to be handed out.
     pub max_seen: TxnId,
     /// The closed timestamp, for followers.
-    pub whole: super::follower::ClosedTimestampState,
-    pub write_rate: super::copies::WriteRate,
+    pub whole: super::reads::follower::ClosedTimestampState,
+    pub write_rate: super::reads::copies::WriteRate,
     /// The floors in the replicated state.
     pub floors: GcFloors,
     /// The floors being raised to; requests between the old and the new ones wait.
@@ -81,7 +81,7 @@ pub(super) struct ParticipantState {
     pub stopped: bool,
     pub cache: TimestampCache,
     pub recent: RecentWrites,
-    pub swept: super::memory::SweepState,
+    pub swept: super::upkeep::memory::SweepState,
     pub latches: LatchTable,
     pub intents: IntentTable,
     pub locks: LockTable,
@@ -98,7 +98,7 @@ pub(super) struct ParticipantState {
     pub terminating: BTreeSet<RecordKey>,
     /// Records of decided attempts whose intents are being resolved.
     pub resolving: BTreeSet<RecordKey>,
-    pub confirm: super::confirm::ConfirmationRounds,
+    pub confirm: super::reads::confirm::ConfirmationRounds,
     waiters: BTreeMap<Vec<u8>, SmallVec<[(WaitTicket, Option<Attempt>); 1]>>,
     /// Each ticket's channel, and the key that it waits on unless it waits for a lock.
     tickets: BTreeMap<WaitTicket, (oneshot::Sender<WakeSignal>, Option<Vec<u8>>)>,
@@ -135,7 +135,7 @@ impl ParticipantState {
             news: BTreeMap::new(),
             terminating: BTreeSet::new(),
             resolving: BTreeSet::new(),
-            confirm: super::confirm::ConfirmationRounds::default(),
+            confirm: super::reads::confirm::ConfirmationRounds::default(),
             waiters: BTreeMap::new(),
             tickets: BTreeMap::new(),
             next_ticket: 0,

@@ -2,7 +2,7 @@
 //!
 //! A closed timestamp costs a request, as a read does, so the gateway asks for one only where it would serve more than two reads. It finds that
 //! out by counting the reads that a closed timestamp at the time of an earlier one would have covered. That catches the transaction with several
-//! reads as well as many concurrent ones with a single read. The leader declines while the range is written (`participant/copies.rs`).
+//! reads as well as many concurrent ones with a single read. The leader declines while the range is written (`participant/reads/copies.rs`).
 //!
 //! ```text
 //!   callers, by their IDs   10   9   12   13 14 11 15

@@ -1,4 +1,4 @@
-//! Limits the ranges that other nodes scan ahead for this gateway (`transaction/reduce.rs`).
+//! Limits the ranges that other nodes scan ahead for this gateway (`transaction/reads/reduce.rs`).
 //!
 //! A slot stands for work at a leader and for outputs that wait here. All scans share the slots, so their memory does not grow
 //! with the number of sessions. No scan waits for a slot: without one, a range runs when its turn comes.

@@ -80,7 +80,7 @@ pub struct Router {
     pub(super) windows: Mutex<super::demand::DemandWindows>,
     /// The largest failure domain of each node that names one. Held for one lookup or change.
     pub(super) regions: RwLock<BTreeMap<NodeId, String>>,
-    /// One permit for each processor; see `transaction/reduce.rs`.
+    /// One permit for each processor; see `transaction/reads/reduce.rs`.
     pub(crate) scan_permits: Arc<tokio::sync::Semaphore>,
     pub(crate) scan_slots: super::scan_slots::ScanSlots,
 }

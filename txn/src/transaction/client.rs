@@ -1,11 +1,11 @@
 //! The entry point of the map: assembles everything that a node needs to run transactions.
 
-use super::detached::AttemptRecovery;
+use super::commits::detached::AttemptRecovery;
 use super::handle::Transaction;
-use super::memory::WriteMemory;
 use super::named::WaitingHolders;
 use super::observer::{Observations, TransactionObserver};
 use super::options::{FirstOperation, Isolation, TxnOptions};
+use super::writes::memory::WriteMemory;
 use crate::admission::AdmissionControl;
 use crate::bulletin::BroadcastReceiver;
 use crate::coordinator::Coordinator;
@@ -81,9 +81,9 @@ pub(super) struct ClientShared {
     open: Arc<OpenTransactions>,
     pub(super) links: WaitingHolders,
     /// Held for moments only.
-    pub(super) stale: Mutex<super::nearby::StaleReads>,
+    pub(super) stale: Mutex<super::reads::nearby::StaleReads>,
     /// Held for one lookup or change.
-    pub(super) habits: Mutex<super::gaps::UsefulGaps>,
+    pub(super) habits: Mutex<super::reads::gaps::UsefulGaps>,
     /// The number of sessions so far.
     pub(super) sessions: AtomicU64,
     write_memory: Arc<WriteMemory>,
@@ -91,7 +91,7 @@ pub(super) struct ClientShared {
     /// See [`Client::split_above`].
     pub(super) range_size: AtomicU64,
     /// See [`Client::keep_groups`]. Held for a copy.
-    pub(super) groups: Mutex<Option<(super::large::GroupOf, usize)>>,
+    pub(super) groups: Mutex<Option<(super::commits::large::GroupOf, usize)>>,
     pub(super) inline_row_size: AtomicU64,
     scratch: Option<Arc<ScratchDirectory>>,
     observer: Option<Arc<dyn TransactionObserver>>,

@@ -2,20 +2,20 @@
 
 use super::catalog::CatalogState;
 use super::client::Client;
+use super::commits::progress::CommitProgress;
 use super::deferred::DeferredStart;
-use super::gaps::MissStreaks;
-use super::grants::RangeLocks;
-use super::known::KnownRows;
-use super::memory::MemoryUse;
+use super::locks::grants::RangeLocks;
+use super::locks::postponed::PostponedLocks;
 use super::named::NamedLockDependencies;
 use super::observer::Observations;
 use super::options::{CommitProtocol, FirstOperation, Isolation, TxnOptions, WriteMark};
-use super::overlay::{NEWEST, WriteOverlay};
-use super::postponed::PostponedLocks;
-use super::progress::CommitProgress;
-use super::reads::ReadSet;
-use super::speculation::SpeculativeRow;
-use super::validated::ValidatedReads;
+use super::reads::gaps::MissStreaks;
+use super::reads::known::KnownRows;
+use super::reads::read_set::ReadSet;
+use super::reads::speculation::SpeculativeRow;
+use super::reads::validated::ValidatedReads;
+use super::writes::memory::MemoryUse;
+use super::writes::overlay::{NEWEST, WriteOverlay};
 use crate::api::{BaseVersion, LockTerms, TxnMeta};
 use crate::error::{Error, Result, RetryReason};
 use crate::inspect::OpenTransactionEntry;
@@ -82,8 +82,8 @@ pub struct Transaction {
     pub(super) gaps: MissStreaks,
     /// The ranges whose local copies it has read. Held for one lookup or addition.
     pub(super) copies: Mutex<Vec<RangeId>>,
-    pub(super) large_reads: super::large_values::LargeReads,
-    pub(super) requests: super::scan_many::RequestCounter,
+    pub(super) large_reads: super::reads::large_values::LargeReads,
+    pub(super) requests: super::reads::scan_many::RequestCounter,
     /// A row that was read before it was applied.
     pub(super) speculated: Option<SpeculativeRow>,
     /// Everything read (SERIALIZABLE only).

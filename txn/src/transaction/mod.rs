@@ -6,9 +6,9 @@
 //!               is not asked for again at the same S, nor is the absent neighbour of inserted keys (`gaps`)
 //!   lock        granted on a version newer than S: earlier reads are refreshed and S moves up (SERIALIZABLE),
 //!               or the transaction gives up (snapshot), or the statement starts again (READ COMMITTED)
-//!    put         into the overlay (`journal`); many at once (`batch`) into sorted blocks (`spilled`), on disk if large
+//!   put         into the overlay (`journal`); many at once (`batch`) into sorted blocks (`spilled`), on disk if large
 //!   commit      nothing written: done.   one range: C := oracle, CommitOne.   several: PrepareFast at C, or three-phase
-//!               commit (by ranges: `cut`; which way and why: `path`; much in one range: `large`, `window`, `progress`)
+//!               commit (by ranges: `by_range`; which way and why: `path`; much in one range: `large`, `window`, `progress`)
 //! ```
 //! The checks at commit:
 //!
@@ -18,25 +18,16 @@
 //!   snapshot         those that must stay valid             nothing newer than S (the first committer wins)
 //!   READ COMMITTED   those that must stay valid             nothing newer than the S of the statement that wrote
 //! ```
-//! S may travel with the first request (`deferred`). Far from a leader, the own replica answers reads (`nearby`),
-//! and a lone call leaves its locks to the commit (`postponed`). On a local network it answers for hardly written ranges (`copies`).
-//!
-//! A begin, a read or the end of a reader that needs no waiting is a plain call, and makes no future (`plain`).
-//!
-//! A statement reads the state in which it began (`statement`). Some of its reads must stay valid after S has moved on (`validated`).
-//!
-//! A long scan may be filtered and aggregated by the leaseholders (`reduce`). Many short ones share their requests (`scan_many`).
-//! The values of many keys come in parts of a bounded size (`get_many`). Large values are attached last (`large_values`).
-//!
-//! A row that many lock one after the other may be read before it is applied (`speculation`).
-//!
-//! Constraints wait for the writers that they depend on, or yield to them at the commit (`constraint_locks`).
-//!
-//! A session may lock names beside rows (`named`); its transactions may begin at a given S, or move to a fresh one (`snapshot`).
-//!
-//! A commit may carry a record for the readers of changes (`recording`).
-//!
-//! `detach` stops after the votes and leaves the rest to any session that knows the name (`detached`).
+//! ```text
+//!   interface   client.rs (one per node)   handle.rs (one transaction)   options.rs   observer.rs
+//!               plain.rs (steps that need no waiting, and make no future)   request.rs (one request that reads or locks)
+//!   S           deferred.rs (S travels with the first request)   snapshot.rs (a given S, or a fresh one)
+//!               statement.rs (the state in which a statement began)   catalog.rs (the definitions that it relies on)
+//!   reads/      at the leaseholders or in the gateway's own replicas, and the read set
+//!   writes/     buffered in memory or on disk; recording.rs adds the record for the readers of changes
+//!   locks/      on rows; named/ has the locks on names, which a session may hold between transactions
+//!   commits/    the choice of a path, large commits, and prepared transactions
+//! ```
 //!
 //! The writes, and at SERIALIZABLE all reads, are validated again at commit regardless of locks. Still, a lock excludes
 //! others until the transaction ends (`grants`): a transaction that has lost a lock with its leader claims it from the next one when it
@@ -47,73 +38,45 @@
 //! Invariant: an attempt commits once: a commit that must be resent with other contents is a new attempt, after the old
 //! one was made ABORTED.
 
-mod batch;
 mod catalog;
 mod client;
-mod commit;
-mod constraint_locks;
-mod copies;
-mod cut;
+mod commits;
 mod deferred;
-mod detached;
-mod gaps;
-mod get_many;
-mod grants;
 mod handle;
-mod journal;
-mod known;
-mod large;
-mod large_values;
-mod memory;
+mod locks;
 mod named;
-mod nearby;
 mod observer;
 mod options;
-mod overlay;
-mod path;
 mod plain;
-mod postponed;
-mod progress;
-mod read;
 mod reads;
-mod recheck;
-mod reclaim;
 mod recording;
-mod reduce;
-mod release;
 mod request;
-mod reserver;
-mod runs;
-mod scan_many;
 mod snapshot;
-mod speculation;
-mod spilled;
 mod statement;
-mod validated;
-mod window;
+mod writes;
 
-pub use batch::WriteBatch;
 pub use catalog::{CatalogDependency, CatalogUse};
 pub use client::{Client, ClientSetup, WRITE_MEMORY};
-pub use constraint_locks::NewestValues;
-pub use cut::MAX_WRITE_BYTES;
-pub use detached::{DetachOutcome, FinishOutcome};
-pub use get_many::PART_BYTES;
+pub use commits::by_range::MAX_WRITE_BYTES;
+pub use commits::detached::{DetachOutcome, FinishOutcome};
+pub use commits::progress::CommitProgress;
 pub use handle::Transaction;
-pub use large_values::INLINE_ROW_SIZE;
-pub(crate) use large_values::{fitting, lacking_bytes};
+pub use locks::constraints::NewestValues;
 pub use named::{Barrier, Gate, LockScope, LockSharing, NamedLockRequest, SessionLocks};
 pub(crate) use named::{ClosedGates, PassedGates, WaitingHolders};
-pub use nearby::CATALOG_TRUSTED;
 pub use observer::{ObservedRead, ObservedTransaction, TransactionEnd, TransactionObserver};
 pub use options::{CommitProtocol, Committed, FirstOperation, Isolation, Page, Scan, TxnOptions, WriteMark};
-pub use progress::CommitProgress;
-pub use recheck::SavedReads;
+pub use reads::get_many::PART_BYTES;
+pub use reads::large_values::INLINE_ROW_SIZE;
+pub(crate) use reads::large_values::{fitting, lacking_bytes};
+pub use reads::nearby::CATALOG_TRUSTED;
+pub use reads::recheck::SavedReads;
+pub use reads::reduce::{ReducedScan, ReducedStep};
+pub use reads::scan_many::ReadRequestCount;
 pub use recording::RecordEntry;
-pub use reduce::{ReducedScan, ReducedStep};
-pub use scan_many::ReadRequestCount;
 pub use snapshot::UnvalidatedGuard;
 pub use statement::{SnapshotReader, StatementSnapshot};
+pub use writes::batch::WriteBatch;
 
 #[cfg(test)]
 mod tests;

@@ -3,7 +3,7 @@
 //! ```text
 //!   begin_now               S from the oracle of this node, if that is its only voter
 //!   restart_statement_now   likewise, for the next statement at READ COMMITTED
-//!   get_now                 own writes ─► gaps and known rows ─► the leaseholder on this node (`participant/plain.rs`)
+//!   get_now                 own writes ─► gaps and known rows ─► the leaseholder on this node (`participant/reads/plain.rs`)
 //!   scan_now                a span without own writes, in one range of this node
 //!   commit_now              nothing is written or locked
 //! ```
@@ -14,9 +14,9 @@
 
 use super::client::Client;
 use super::handle::Transaction;
-use super::large_values::is_wide;
 use super::options::{Committed, FirstOperation, Isolation, Page, Scan, TxnOptions};
-use super::read::{before, check_key};
+use super::reads::large_values::is_wide;
+use super::reads::read::{before, check_key};
 use super::request::{ReadReply, RequestedLock};
 use crate::UsedColumns;
 use crate::api::{LockMode, LockWait, RangeRequest, Read};

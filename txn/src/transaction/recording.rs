@@ -10,7 +10,7 @@
 //! A *note* is an entry that is found by its key. It is no part of the record, and only the notes of one key share a piece.
 
 use super::handle::Transaction;
-use super::overlay::WriteRef;
+use super::writes::overlay::WriteRef;
 use crate::error::{Error, Result};
 use crate::mvcc::piece;
 use bytes::{Buf, Bytes};

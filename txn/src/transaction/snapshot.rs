@@ -3,7 +3,7 @@
 use super::client::Client;
 use super::handle::Transaction;
 use super::options::{Isolation, TxnOptions};
-use super::reads::ReadSet;
+use super::reads::read_set::ReadSet;
 use crate::TxnId;
 use crate::api::{LockMode, LockWait};
 use crate::error::{Error, Result, RetryReason};

@@ -15,7 +15,7 @@
 
 use super::handle::Transaction;
 use super::options::{Isolation, WriteMark};
-use super::overlay::NEWEST;
+use super::writes::overlay::NEWEST;
 use crate::TxnId;
 use crate::error::{Error, Result};
 use quorate_storage::Span;

@@ -19,7 +19,7 @@
 use super::gates::gate;
 use crate::catalog::store::descriptor_key;
 use crate::eval::Env;
-use quorate_planner::catalog::acl::{ObjectClass, Rights};
+use quorate_planner::catalog::access::acl::{ObjectClass, Rights};
 use quorate_planner::catalog::{Table, TableId};
 use quorate_planner::plan::partition::RouteStep;
 use quorate_planner::plan::{Ddl, Plan, PlanBody, RequiredPrivilege, WriteRules};

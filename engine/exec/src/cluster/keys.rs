@@ -3,7 +3,7 @@
 //! Invariant: the values in a key are row data, so a role that is subject to a policy never sees them.
 
 use crate::catalog::{index_span, table_of_key};
-use quorate_planner::catalog::acl::{ObjectClass, Rights};
+use quorate_planner::catalog::access::acl::{ObjectClass, Rights};
 use quorate_planner::catalog::{ActingRole, CatalogView, FIRST_USER_OID, Index, IndexId, Table};
 use quorate_storage::Span;
 use quorate_storage::keys::{ARBITER_PREFIX, USER_PREFIX};

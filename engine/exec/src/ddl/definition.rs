@@ -7,7 +7,7 @@ use quorate_planner::catalog::stored::UsedObject;
 use quorate_planner::catalog::{
     CatalogView, CheckConstraint, Column, DatabaseId, Partitioning, StoredSql, Table, View,
 };
-use quorate_planner::plan::ddl::NewCheck;
+use quorate_planner::plan::changes::ddl::NewCheck;
 use quorate_storage::Feature;
 use quorate_txn::Client;
 use quorate_types::error::Result;

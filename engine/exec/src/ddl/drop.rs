@@ -2,8 +2,10 @@
 //!
 //! The walk and its messages follow PostgreSQL's: an object that only a normal edge leads to needs CASCADE.
 
+use super::access::role;
+use super::object;
+use super::table::{alter, constraint};
 use super::writer::CatalogWriter;
-use super::{alter, constraint, object, role};
 use crate::eval::Notice;
 use quorate_planner::catalog::{
     CatalogView, Dependency, DependencyKind, NameKind, Object, ObjectPart, SequenceId, SharedDescriptor, TableId,

@@ -4,18 +4,15 @@
 //!   statement ─► CatalogWriter: descriptors changed in the transaction and in a copy of the view (the session's overlay)
 //!                  └► data: built under new index ids, which no query reads before the commit
 //! ```
-//! Other transactions may write to the table meanwhile: see `closing` and `online`, and `lull` for those that are
-//! waited for.
+//! Other transactions may write to the table meanwhile: see `backfill/`.
 //!
 //! ```text
-//!   core         writer.rs (descriptors), apart.rs (steps in separate transactions), record.rs (edits that publications need)
+//!   core         writer.rs (descriptors), record.rs (edits that publications need)
 //!   stored SQL   definition.rs, resolve.rs
-//!   tables       create.rs, alter.rs, constraint.rs, key_change.rs, truncate.rs, refresh.rs, temporary.rs, partition/,
-//!                group.rs (neighbouring keys), split.rs (SPLIT AT)
-//!   rows         build.rs, bulk.rs, online.rs, closing.rs, lull.rs
-//!   any object   name.rs, drop.rs, owner.rs
+//!   tables       table/, partition/, backfill/ (changes that read or rewrite all rows)
+//!   any object   name.rs, drop.rs
 //!   other kinds  object.rs, schema_elements.rs, routine.rs, user_type.rs, publication.rs, statistics_object.rs
-//!   access       role.rs, password.rs, grant.rs, policy.rs
+//!   rights       access/
 //!   history      undrop/, readmit.rs (checks old rows; RESTORE in `backup` uses it too)
 //! ```
 //!
@@ -26,40 +23,21 @@
 //! Invariant: a dropped or truncated table's data are left in place under ids that no other table gets, unless it is
 //! temporary. They are freed below the horizon (`history/space.rs`).
 
-mod alter;
-mod apart;
-pub(crate) mod build;
-pub(crate) mod bulk;
-mod closing;
-mod constraint;
-mod create;
+pub mod access;
+pub(crate) mod backfill;
 mod definition;
 mod drop;
-mod grant;
-mod group;
-mod key_change;
-mod lull;
 mod name;
 pub(crate) mod object;
-mod online;
-mod owner;
 mod partition;
-pub mod password;
-mod policy;
 mod publication;
 pub(crate) mod readmit;
 mod record;
-mod refresh;
 mod resolve;
-mod role;
 mod routine;
-mod row_stamp;
 mod schema_elements;
-mod split;
 mod statistics_object;
-mod temporary;
-mod trigger_switch;
-mod truncate;
+mod table;
 mod undrop;
 pub(crate) mod user_type;
 pub(crate) mod writer;
@@ -67,13 +45,13 @@ pub(crate) mod writer;
 use crate::cluster::SplitRequest;
 use crate::eval::{Authority, Context, HasEnv, as_owner};
 use crate::operator::run_init;
-pub(crate) use build::compute_again;
-pub use closing::open_abandoned;
-use quorate_planner::catalog::acl::ObjectClass;
+pub(crate) use backfill::build::compute_again;
+pub use backfill::closing::open_abandoned;
+use quorate_planner::catalog::access::acl::ObjectClass;
 use quorate_planner::catalog::{CatalogView, RoleId, SchemaId, SharedDescriptor};
 use quorate_planner::parser::AccessStatement;
 use quorate_planner::plan::Ddl;
-use quorate_planner::plan::ddl::AccessChange;
+use quorate_planner::plan::changes::ddl::AccessChange;
 use quorate_storage::Feature;
 use quorate_txn::Isolation;
 use quorate_types::error::{Error, Result};
@@ -136,36 +114,38 @@ async fn run_plainly(ddl_context: &mut DdlContext<'_>, ddl: &Ddl) -> Result<Cata
     if let Ddl::Type(change) = ddl {
         let catalog = &ddl_context.context.env.facts.catalog;
         let tables = Vec::from_iter(change.validate.iter().filter_map(|it| catalog.table(it.table)).cloned());
-        lull::before_scan(&mut ddl_context.context, &tables, ddl).await?;
+        backfill::writer_wait::before_scan(&mut ddl_context.context, &tables, ddl).await?;
     }
     if ddl_context.in_block {
-        key_change::refuse_with_open_checks(ddl_context.context.env, ddl)?;
-        let tables = closing::looks_through(ddl, &ddl_context.context.env.facts.catalog, ddl_context.context.client);
-        lull::before_scan(&mut ddl_context.context, &tables, ddl).await?;
+        table::key_change::refuse_with_open_checks(ddl_context.context.env, ddl)?;
+        let tables =
+            backfill::closing::looks_through(ddl, &ddl_context.context.env.facts.catalog, ddl_context.context.client);
+        backfill::writer_wait::before_scan(&mut ddl_context.context, &tables, ddl).await?;
         return change(ddl_context, ddl).await;
     }
-    change_alone(ddl_context, ddl).await.map_err(apart::without_locks)
+    change_alone(ddl_context, ddl).await.map_err(backfill::separate_txn::without_locks)
 }
 
 /// Outside a block, a statement may take steps in transactions of their own.
 async fn change_alone(ddl_context: &mut DdlContext<'_>, ddl: &Ddl) -> Result<CatalogChange> {
     if let Ddl::ReindexConcurrently(indexes) = ddl {
-        Box::pin(online::reindex(&mut ddl_context.context, indexes)).await?;
+        Box::pin(backfill::online::reindex(&mut ddl_context.context, indexes)).await?;
         return Ok(CatalogChange::default());
     }
     if let Ddl::CreateIndex { table, index, concurrently } = ddl
         && (*concurrently && !ddl_context.context.env.facts.catalog.is_temporary(table.schema)
-            || !closing::is_quick(&mut ddl_context.context, table).await?)
+            || !backfill::closing::is_quick(&mut ddl_context.context, table).await?)
     {
-        online::create_index(&mut ddl_context.context, table, index, *concurrently).await?;
+        backfill::online::create_index(&mut ddl_context.context, table, index, *concurrently).await?;
         return Ok(CatalogChange::default());
     }
-    let tables = closing::looks_through(ddl, &ddl_context.context.env.facts.catalog, ddl_context.context.client);
-    closing::keep_out(&mut ddl_context.context, &tables, ddl).await?;
+    let tables =
+        backfill::closing::looks_through(ddl, &ddl_context.context.env.facts.catalog, ddl_context.context.client);
+    backfill::closing::keep_out(&mut ddl_context.context, &tables, ddl).await?;
     let changed = change(ddl_context, ddl).await;
     if changed.as_ref().is_err_and(|error| !error.is_retryable()) {
         for table in tables.iter().filter(|table| table.closed) {
-            closing::open_again(&ddl_context.context, table.id);
+            backfill::closing::open_again(&ddl_context.context, table.id);
         }
     }
     changed
@@ -191,7 +171,7 @@ async fn change_in(
     let database = ddl_context.context.env.facts.database_id;
     let mut writer = CatalogWriter::new(&mut ddl_context.context, view.clone(), ddl_context.in_block);
     writer.owner = owner;
-    writer.only_validates = closing::only_validates(ddl);
+    writer.only_validates = backfill::closing::only_validates(ddl);
     let mut rows = None;
     let mut splits = Vec::new();
     Box::pin(resolve::before_change(&mut writer, ddl)).await?;
@@ -209,20 +189,20 @@ async fn change_in(
         Ddl::CreateExtension(extension) => object::create_extension(&mut writer, extension).await?,
         Ddl::Publication(changed) => Box::pin(publication::put(&mut writer, changed)).await?,
         Ddl::DropDatabase { database, force } => object::drop_database(&mut writer, database, *force).await?,
-        Ddl::OnCommit { schema } => temporary::before_commit(&mut writer, *schema).await?,
-        Ddl::DiscardTemporary { schema, whole } => temporary::discard(&mut writer, *schema, *whole).await?,
+        Ddl::OnCommit { schema } => table::temporary::before_commit(&mut writer, *schema).await?,
+        Ddl::DiscardTemporary { schema, whole } => table::temporary::discard(&mut writer, *schema, *whole).await?,
         Ddl::CreateSchema { database, name, owner } => {
             object::create_schema(&mut writer, *database, name.as_deref(), owner.as_ref()).await?;
         }
         Ddl::Drop { objects, cascade } => drop::drop_objects(&mut writer, objects, *cascade).await?,
-        Ddl::CreateTable(table) => rows = create::create_table(&mut writer, table).await?,
-        Ddl::AlterTable { table, actions } => alter::alter_table(&mut writer, table, actions).await?,
+        Ddl::CreateTable(table) => rows = table::create::create_table(&mut writer, table).await?,
+        Ddl::AlterTable { table, actions } => table::alter::alter_table(&mut writer, table, actions).await?,
         Ddl::Refresh { table, in_place, source } => {
-            refresh::refresh(&mut writer, table.id, *in_place, source.is_some()).await?
+            table::refresh::refresh(&mut writer, table.id, *in_place, source.is_some()).await?
         }
-        Ddl::CreateIndex { table, index, .. } => create::create_index(&mut writer, table.id, index).await?,
+        Ddl::CreateIndex { table, index, .. } => table::create::create_index(&mut writer, table.id, index).await?,
         Ddl::RenameRelation { relation, name, checks } => {
-            alter::rename_relation(&mut writer, relation, name, checks).await?;
+            table::alter::rename_relation(&mut writer, relation, name, checks).await?;
             definition::rename(&mut writer, &view, database).await?;
         }
         Ddl::SetSchema { id, schema } => {
@@ -234,7 +214,7 @@ async fn change_in(
             definition::rename(&mut writer, &view, database).await?;
         }
         Ddl::Policy { table, policy, roles } => {
-            Box::pin(policy::put(&mut writer, *table, policy, roles.as_deref())).await?
+            Box::pin(access::policy::put(&mut writer, *table, policy, roles.as_deref())).await?
         }
         Ddl::Partition(change) => Box::pin(partition::run(&mut writer, change)).await?,
         Ddl::AlterSequence(change) => object::alter_sequence(&mut writer, change).await?,
@@ -243,7 +223,7 @@ async fn change_in(
             object::create_sequence(&mut writer, *schema, name, options, *owned_by).await?;
         }
         Ddl::Truncate { tables, restart_identity, cascade } => {
-            truncate::truncate(&mut writer, tables, *restart_identity, *cascade).await?;
+            table::truncate::truncate(&mut writer, tables, *restart_identity, *cascade).await?;
         }
         Ddl::Undo { id, skip_changed } => {
             rows = Some(Box::pin(crate::history::undo(writer.context, id.as_ref(), *skip_changed)).await?);
@@ -256,10 +236,10 @@ async fn change_in(
             Box::pin(undrop::undrop(&mut writer, schemas, name, new_name)).await?
         }
         Ddl::SplitAt { table, index, rows, unpins } => {
-            splits = split::boundaries(writer.context, table, *index, rows, *unpins)?
+            splits = table::split::boundaries(writer.context, table, *index, rows, *unpins)?
         }
         Ddl::Access(change) => Box::pin(access(&mut writer, change)).await?,
-        Ddl::SetOwner { class, id, owner } => owner::set(&mut writer, (*class, *id), owner).await?,
+        Ddl::SetOwner { class, id, owner } => access::owner::set(&mut writer, (*class, *id), owner).await?,
     }
     user_type::refresh_users(&mut writer, &view).await?;
     if ddl_context.in_block && writer.context.txn.isolation() == Isolation::ReadCommitted {
@@ -301,7 +281,9 @@ async fn access(writer: &mut CatalogWriter<'_, '_>, change: &AccessChange) -> Re
     let facts = writer.context.env.facts.clone();
     match change {
         AccessChange::Roles(statement) => change_roles(writer, statement).await?,
-        AccessChange::Rights { grant, objects, as_tables } => grant::rights(writer, grant, objects, *as_tables).await?,
+        AccessChange::Rights { grant, objects, as_tables } => {
+            access::grant::rights(writer, grant, objects, *as_tables).await?
+        }
     }
     // The changes would take effect in this transaction at once, although they rest on revoked attributes or
     // memberships.
@@ -315,19 +297,19 @@ async fn access(writer: &mut CatalogWriter<'_, '_>, change: &AccessChange) -> Re
 async fn change_roles(writer: &mut CatalogWriter<'_, '_>, statement: &AccessStatement) -> Result<()> {
     match statement {
         AccessStatement::CreateRole { name, if_not_exists, options } => {
-            role::create(writer, name, *if_not_exists, options).await
+            access::role::create(writer, name, *if_not_exists, options).await
         }
-        AccessStatement::AlterRole { role, options } => role::alter(writer, role, options).await,
-        AccessStatement::RenameRole { role, name } => role::rename(writer, role, name).await,
-        AccessStatement::DropRoles { roles, if_exists } => role::drop(writer, roles, *if_exists).await,
+        AccessStatement::AlterRole { role, options } => access::role::alter(writer, role, options).await,
+        AccessStatement::RenameRole { role, name } => access::role::rename(writer, role, name).await,
+        AccessStatement::DropRoles { roles, if_exists } => access::role::drop(writer, roles, *if_exists).await,
         AccessStatement::Settings { role, database, change } => {
-            role::set(writer, role.as_ref(), database.as_deref(), change).await
+            access::role::set(writer, role.as_ref(), database.as_deref(), change).await
         }
-        AccessStatement::Membership(grant) => role::membership(writer, grant).await,
+        AccessStatement::Membership(grant) => access::role::membership(writer, grant).await,
         AccessStatement::Defaults { roles, schemas, grant, kind } => {
-            grant::defaults(writer, roles, schemas, grant, kind).await
+            access::grant::defaults(writer, roles, schemas, grant, kind).await
         }
-        AccessStatement::ReassignOwned { from, to } => owner::reassign(writer, from, to).await,
-        AccessStatement::DropOwned { roles, cascade } => owner::drop_owned(writer, roles, *cascade).await,
+        AccessStatement::ReassignOwned { from, to } => access::owner::reassign(writer, from, to).await,
+        AccessStatement::DropOwned { roles, cascade } => access::owner::drop_owned(writer, roles, *cascade).await,
     }
 }

@@ -1,19 +1,19 @@
 //! Databases, schemas, extensions, collations and sequences.
 
+use super::access::role::role_of;
 use super::drop;
-use super::role::role_of;
 use super::writer::{CatalogWriter, name_taken};
 use crate::broadcast::Broadcast;
 use crate::catalog::store::{self, NameKind};
 use crate::sequence::{self, SequenceState};
-use quorate_planner::catalog::acl::ObjectClass;
-use quorate_planner::catalog::rights::DATABASE_OWNER;
+use quorate_planner::catalog::access::acl::ObjectClass;
+use quorate_planner::catalog::access::rights::DATABASE_OWNER;
 use quorate_planner::catalog::{
     ColumnId, Database, DatabaseId, Descriptor, Extension, Locale, Object, RoleId, Schema, SchemaId, Sequence,
     SequenceId, SequenceOptions, TableId, UserCollation,
 };
 use quorate_planner::parser::RoleSpec;
-use quorate_planner::plan::ddl::{NewDatabase, SequenceChange};
+use quorate_planner::plan::changes::ddl::{NewDatabase, SequenceChange};
 use quorate_planner::plan::needs::must_be_member;
 use quorate_storage::Feature;
 use quorate_types::error::{Error, Result, SqlState};

@@ -3,7 +3,7 @@
 use super::definition;
 use super::writer::CatalogWriter;
 use crate::catalog::store;
-use quorate_planner::catalog::acl::{ObjectClass, Rights};
+use quorate_planner::catalog::access::acl::{ObjectClass, Rights};
 use quorate_planner::catalog::publication::{Publication, PublishedOperation};
 use quorate_planner::catalog::{ActingRole, Descriptor, Object, RoleId, Table};
 use quorate_planner::plan::needs::denied_object;

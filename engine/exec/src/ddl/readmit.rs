@@ -7,12 +7,12 @@
 //! Invariant: old rows become live only if they mean the same and pass today's constraints.
 //! Invariant: a constraint is evaluated as its owner.
 
-use super::constraint::must_hold;
+use super::table::constraint::must_hold;
 use super::writer::CatalogWriter;
 use crate::Row;
 use crate::dml::belongs;
 use quorate_planner::binder::{bind_condition, bind_domain_rules, bind_indexes, splits_above};
-use quorate_planner::catalog::acl::ObjectClass;
+use quorate_planner::catalog::access::acl::ObjectClass;
 use quorate_planner::catalog::{
     CatalogView, CheckConstraint, Column, DomainCheck, PartitionBound, SharedDescriptor, Table, UserType, id_within,
 };
@@ -174,7 +174,7 @@ impl PendingConstraints {
     /// Fails with the first constraint that one of the rows breaks. The writer's catalog has the table.
     pub async fn run(&self, writer: &mut CatalogWriter<'_, '_>, table: &Table, rows: &[Row]) -> Result<()> {
         for place in &self.not_null {
-            super::constraint::refuse_nulls(writer, table, *place, rows)?;
+            super::table::constraint::refuse_nulls(writer, table, *place, rows)?;
         }
         for (domain, place) in &self.domains {
             let rules = bind_domain_rules(&writer.view, table, *place, *domain)?;

@@ -9,7 +9,7 @@ use crate::dml::TableLayout;
 use crate::dml::record::TableConversion;
 use crate::dml::record::format::{self, RecordedEntry, RecordedStatement, TruncateOptions};
 use quorate_planner::binder::bind_indexes;
-use quorate_planner::catalog::acl::ObjectClass;
+use quorate_planner::catalog::access::acl::ObjectClass;
 use quorate_planner::catalog::publication::Publication;
 use quorate_planner::catalog::{ColumnId, Descriptor, SharedDescriptor, Table, TableId};
 use quorate_storage::Feature;

@@ -9,7 +9,7 @@ use quorate_planner::catalog::definition::for_all;
 use quorate_planner::catalog::routine::Routine;
 use quorate_planner::catalog::stored::NameTarget;
 use quorate_planner::catalog::{CatalogNames, Descriptor, SearchPath, SharedDescriptor, StoredSql, TableId};
-use quorate_planner::plan::ddl::AlterAction;
+use quorate_planner::plan::changes::ddl::AlterAction;
 use quorate_planner::plan::{Ddl, RoutineChange};
 use quorate_storage::Feature;
 use quorate_types::TypeContext;

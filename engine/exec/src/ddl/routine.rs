@@ -8,9 +8,9 @@ use crate::eval::{Env, derive};
 use crate::routine::check_body;
 use crate::settings::{canonical, joined, unknown_setting};
 use quorate_planner::binder::bind_triggers;
-use quorate_planner::catalog::acl::{ObjectClass, Rights};
+use quorate_planner::catalog::access::acl::{ObjectClass, Rights};
 use quorate_planner::catalog::routine::{AggregateDefinition, Routine};
-use quorate_planner::catalog::trigger::{Events, FiringMode, Timing, Trigger};
+use quorate_planner::catalog::table::trigger::{Events, FiringMode, Timing, Trigger};
 use quorate_planner::catalog::{CatalogView, Descriptor, Table, system};
 use quorate_planner::plan::{Ddl, RoutineCall, RoutineChange};
 use quorate_types::error::{Error, Result, SqlState};
@@ -34,7 +34,8 @@ pub async fn apply(writer: &mut CatalogWriter<'_, '_>, change: &RoutineChange) -
             }
             writer.put_table(table).await?;
             if replaced.is_some() {
-                Box::pin(super::trigger_switch::set_below(writer, before.id, *replaced, FiringMode::Origin)).await?;
+                Box::pin(super::table::trigger_switch::set_below(writer, before.id, *replaced, FiringMode::Origin))
+                    .await?;
             }
             let level = |all: &[Trigger], name: &str| all.iter().find(|it| it.name == name).map(|it| it.for_each_row);
             let is_new = |name: &str| level(triggers, name) != level(&before.triggers, name);
@@ -138,7 +139,7 @@ pub async fn truncate(ddl_context: &mut DdlContext<'_>, ddl: &Ddl, tables: &[Arc
     ddl_context.context.env.before_call()?;
     for timing in [Timing::Before, Timing::After] {
         if timing == Timing::After {
-            super::key_change::refuse_with_open_checks(ddl_context.context.env, ddl)?;
+            super::table::key_change::refuse_with_open_checks(ddl_context.context.env, ddl)?;
             let mut change = super::change(ddl_context, ddl).await?;
             adopt(ddl_context.context.env, &mut change);
         }

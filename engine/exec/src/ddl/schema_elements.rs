@@ -3,10 +3,10 @@
 
 use super::{CatalogChange, DdlContext, change_in};
 use quorate_planner::binder::BindContext;
-use quorate_planner::catalog::acl::ObjectClass;
+use quorate_planner::catalog::access::acl::ObjectClass;
 use quorate_planner::catalog::{ActingRole, CatalogView, SearchPath};
 use quorate_planner::optimizer::OptimizerOptions;
-use quorate_planner::plan::ddl::CreateTable;
+use quorate_planner::plan::changes::ddl::CreateTable;
 use quorate_planner::plan::{Ddl, PlanBody};
 use quorate_planner::{compile, parser};
 use quorate_types::error::{Error, Result, SqlState};

@@ -3,7 +3,7 @@
 use super::definition::settled;
 use super::writer::CatalogWriter;
 use quorate_planner::catalog::{Descriptor, StatisticsObject, TableId};
-use quorate_planner::plan::ddl::LikeParts;
+use quorate_planner::plan::changes::ddl::LikeParts;
 use quorate_types::error::Result;
 
 /// Creates an object that has no id, or replaces the one that has it. Returns the id.

@@ -1,6 +1,6 @@
 //! CREATE and ALTER of types, and the copies of a type that other descriptors hold.
 
-use super::build::TablePager;
+use super::backfill::build::TablePager;
 use super::definition::settled;
 use super::readmit::{CatalogComparison, CatalogOrigin};
 use super::writer::{CatalogWriter, name_taken};
@@ -44,7 +44,7 @@ pub async fn put(writer: &mut CatalogWriter<'_, '_>, change: &TypeChange) -> Res
     let id = after.id;
     writer.put(Descriptor::Type(after)).await?;
     // The constraint is code of the domain's owner, so it must not run with the rights of the owners of the tables.
-    let writer = &mut *writer.as_owner(quorate_planner::catalog::acl::ObjectClass::Type, id)?;
+    let writer = &mut *writer.as_owner(quorate_planner::catalog::access::acl::ObjectClass::Type, id)?;
     for validation in &change.validate {
         validate(writer, validation).await?;
     }

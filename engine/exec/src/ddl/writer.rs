@@ -1,14 +1,14 @@
 //! `CatalogWriter`: writes descriptors to the transaction, and to the catalog view that its later statements use.
 
-use super::grant::default_letter;
-use super::lull;
+use super::access::grant::default_letter;
+use super::backfill::writer_wait;
 use crate::catalog::store::{self, NameKind};
 use crate::catalog::{GATE_OF_ROW_LOCKS, GATE_OF_WRITES, admits_values_of, gate_of_change, stamp};
 use crate::eval::{AsOwner, Authority, Context, Env, HasEnv, as_owner};
 use crate::sequence::{self, SequenceState};
 use bytes::Bytes;
-use quorate_planner::catalog::acl::{Acl, ObjectClass};
-use quorate_planner::catalog::rights::record_id;
+use quorate_planner::catalog::access::acl::{Acl, ObjectClass};
+use quorate_planner::catalog::access::rights::record_id;
 use quorate_planner::catalog::{
     ActingRole, CatalogView, DatabaseId, Descriptor, Object, Ownership, OwnershipRecord, POSTGRES_ROLE, RoleId,
     SchemaId, Sequence, SequenceId, SharedDescriptor, Table, TableId, TableLinks,
@@ -40,7 +40,7 @@ pub struct CatalogWriter<'w, 'a> {
     pub derives_lists: bool,
     /// Whether the statement has waited for other transactions, whose rows it does not see.
     pub has_waited: bool,
-    /// See [`super::closing::only_validates`].
+    /// See [`super::backfill::closing::only_validates`].
     pub only_validates: bool,
     pub(super) edits: super::record::RecordedEdits,
     changed: bool,
@@ -229,7 +229,7 @@ impl<'w, 'a> CatalogWriter<'w, 'a> {
     /// Waits for the transactions at READ COMMITTED that could not commit once an object is replaced by `after`, or is gone.
     async fn await_users(&mut self, id: u32, after: Option<&Descriptor>) -> Result<()> {
         let level = match (self.view.descriptor(id), after) {
-            (Some(SharedDescriptor::Table(before)), _) if !lull::is_shared(self.context, before) => None,
+            (Some(SharedDescriptor::Table(before)), _) if !writer_wait::is_shared(self.context, before) => None,
             (Some(SharedDescriptor::Table(before)), Some(Descriptor::Table(after))) => {
                 // Writers survive a new name, but their rows would be missed by a copy to the table that takes the old one.
                 let is_renamed = (before.schema, &before.name) != (after.schema, &after.name);
@@ -247,7 +247,7 @@ impl<'w, 'a> CatalogWriter<'w, 'a> {
             _ => None,
         };
         if let Some(level) = level {
-            self.has_waited |= lull::close(self.context, id, level).await? == Some(true);
+            self.has_waited |= writer_wait::close(self.context, id, level).await? == Some(true);
         }
         Ok(())
     }

@@ -4,7 +4,8 @@
 //! row that has been changed since: a join can return one twice, or another part of WITH, a trigger or a function may
 //! have changed it first.
 
-use super::{Row, layout};
+use super::Row;
+use super::layout;
 use crate::eval::Context;
 use crate::operator::Operator;
 use crate::program::{ProgramNode, ProgramOp};

@@ -1,19 +1,20 @@
 //! ON CONFLICT: a step between admitting rows and storing them. DO UPDATE decides row by row, since a row may meet one that the
 //! statement has just written; the keys for these decisions are read and locked ahead, many at a time.
 
-use super::exclusion::{ExclusionConstraint, ExclusionEntry, PendingEntries};
+use super::Row;
+use super::constraints::exclusion::{ExclusionConstraint, ExclusionEntry, PendingEntries};
+use super::constraints::unique::{depend_on, find_keys, read_keys, waits};
+use super::constraints::{foreign_key, presence};
 use super::partition::{self, RoutedChange};
 use super::store::TableStore;
-use super::unique::{depend_on, find_keys, read_keys, waits};
 use super::writer::{TableWriter, postponed};
-use super::{Row, foreign_key, presence};
 use crate::change::RowChange;
 use crate::eval::Context;
 use crate::keys::UniqueKey;
 use crate::memory::HASH_ROW_OVERHEAD;
 use bytes::Bytes;
 use quorate_net::runtime::boxed;
-use quorate_planner::plan::dml::ConflictUpdate;
+use quorate_planner::plan::changes::dml::ConflictUpdate;
 use quorate_planner::plan::security::PolicyEvent;
 use quorate_planner::plan::{CteId, Expr, OnConflict};
 use quorate_txn::api::{LockMode, LockWait};

@@ -1,8 +1,9 @@
 //! DELETE: removes the rows of its source.
 
 use super::changed_rows::SourceRows;
+use super::layout;
 use super::writer::TableWriter;
-use super::{Row, layout, return_changed};
+use super::{Row, return_changed};
 use crate::change::RowChange;
 use crate::eval::Context;
 use quorate_planner::plan::Delete;

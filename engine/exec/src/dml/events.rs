@@ -10,10 +10,11 @@
 //! A check names a constraint and a key, not a row: whatever has happened to the rows since, it asks whether the constraint
 //! holds for that key now. A later write queues checks of its own, so one that passes early need not be made again.
 
-use super::cascade::{self, Cascade};
-use super::deferred::DeferredWork;
+use super::Row;
+use super::constraints::cascade::{self, Cascade};
+use super::constraints::deferred::DeferredWork;
+use super::constraints::{deferrable_key, exclusion, foreign_key};
 use super::trigger::{QueuedTrigger, StatementTriggers};
-use super::{Row, deferrable_key, exclusion, foreign_key};
 use crate::eval::{Context, Env};
 use crate::memory::LIST_ROW_OVERHEAD;
 use quorate_net::runtime::boxed;

@@ -1,8 +1,9 @@
 //! INSERT, and the rows of COPY FROM.
 
 use super::changed_rows::SourceRows;
+use super::layout;
 use super::writer::TableWriter;
-use super::{Row, TableLayout, conflict, layout, returning};
+use super::{Row, TableLayout, conflict, returning};
 use crate::change::RowChange;
 use crate::eval::Context;
 use quorate_net::runtime::boxed;

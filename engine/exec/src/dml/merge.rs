@@ -1,8 +1,9 @@
 //! MERGE: carries out the action that the source has chosen for each row.
 
+use super::Row;
 use super::changed_rows::{SourceRows, sets_key};
+use super::layout;
 use super::writer::TableWriter;
-use super::{Row, layout};
 use crate::change::RowChange;
 use crate::eval::Context;
 use quorate_planner::plan::{Merge, MergeAction};

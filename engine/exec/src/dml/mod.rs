@@ -12,70 +12,52 @@
 //!
 //! ```text
 //!   statements    insert.rs, conflict.rs, update.rs, delete.rs, merge.rs, parts.rs (WITH), changed_rows.rs, replica/ (subscriptions)
-//!   writing       writer.rs, partition.rs, store.rs, layout.rs, inverted.rs, notes.rs (vector indexes),
-//!                 large_values.rs, carried.rs (the large values that need not be read), copied.rs (the columns that need not be decoded),
-//!                 single.rs (one row, without waiting), copy_steps.rs, record/ (the operations on published tables)
-//!   constraints   unique.rs, deferrable_key.rs, exclusion.rs, foreign_key.rs, cascade.rs, check_option.rs, violation.rs (messages),
-//!                 children.rs (the rows that refer to a key), presence.rs (waits for the writers of rows)
-//!   later work    events.rs, deferred.rs, trigger.rs
+//!   writing       writer.rs, partition.rs, store.rs, encoding/ (rows as keys and values), single.rs (one row, without waiting),
+//!                 copy_steps.rs, record/ (the operations on published tables)
+//!   checks        constraints/
+//!   later work    events.rs, trigger.rs
 //! ```
 //! Searches for rows fetch them in parts of a bounded size (`stored_rows.rs`).
 //!
 //! Invariant: an error leaves the session to undo the statement's writes; nothing is undone here.
 
-mod carried;
-mod cascade;
 mod changed_rows;
-mod check_option;
-mod children;
 mod conflict;
-mod copied;
+mod constraints;
 mod copy_steps;
-mod deferrable_key;
-mod deferred;
 mod delete;
+pub(super) mod encoding;
 mod events;
-mod exclusion;
-mod foreign_key;
 mod insert;
-pub(super) mod inverted;
-mod large_values;
-pub(super) mod layout;
 mod merge;
-mod newer_values;
-mod notes;
 mod partition;
 mod parts;
-mod presence;
 pub(super) mod record;
 mod replica;
 mod single;
-mod stamp;
 mod store;
 mod stored_rows;
 mod trigger;
-mod unique;
 mod update;
-mod violation;
 mod writer;
 
-pub use carried::CarriedColumns;
-pub use copied::CopiedColumns;
-pub use deferred::{DeferredMark, DeferredWork};
+pub use constraints::deferred::{DeferredMark, DeferredWork};
+pub use constraints::exclusion::ExclusionConstraint;
+pub use constraints::foreign_key::{check_children, check_children_in, check_parents, check_parents_stay};
+pub use constraints::unique::{are_new, find_keys};
+pub use constraints::violation::{clashing_keys, duplicated_key};
+pub use encoding::carried::CarriedColumns;
+pub use encoding::copied::CopiedColumns;
+pub use encoding::large_values::detached;
+pub use encoding::layout::TableLayout;
+pub use encoding::newer_values::refuse_newer_values;
+pub use encoding::stamp::stamp_of;
 pub use events::{EventQueue, finish_statement};
-pub use exclusion::ExclusionConstraint;
-pub use foreign_key::{check_children, check_children_in, check_parents, check_parents_stay};
 pub use insert::Inserter;
-pub use large_values::detached;
-pub use layout::TableLayout;
-pub use newer_values::refuse_newer_values;
 pub use partition::belongs;
 pub use replica::{ReplicatedTable, StreamedChange};
 pub use single::{SingleWriter, WriterBuffers};
-pub use stamp::stamp_of;
 pub use trigger::fire_statement;
-pub use unique::{are_new, find_keys};
-pub use violation::{clashing_keys, duplicated_key};
 pub use writer::TableWriter;
 
 use crate::Row;

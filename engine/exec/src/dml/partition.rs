@@ -3,9 +3,10 @@
 //! A partition is identified by its index in [`PartitionRouting::leaves`]. A table without partitions is its own single
 //! partition, at index 0.
 
+use super::constraints::violation;
 use super::events::ChangeHalf;
 use super::store::TableStore;
-use super::{Row, TableLayout, violation};
+use super::{Row, TableLayout};
 use crate::change::RowChange;
 use crate::eval::Env;
 use crate::program::Program;

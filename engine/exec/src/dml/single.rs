@@ -9,10 +9,11 @@
 //!
 //! Invariant: a step that declines leaves no write and no event.
 
-use super::layout::{NewEntry, OldEntry, PairBuffer};
+use super::constraints::foreign_key;
+use super::constraints::unique::is_free_now;
+use super::encoding::layout::{NewEntry, OldEntry, PairBuffer};
 use super::store::TableStore;
-use super::unique::is_free_now;
-use super::{foreign_key, partition, record, refuse_newer_values};
+use super::{partition, record, refuse_newer_values};
 use crate::change::RowChange;
 use crate::eval::{Context, Env};
 use crate::keys::IndexLayout;
@@ -71,7 +72,7 @@ impl<'p> SingleWriter<'p> {
 
     /// Takes a change through both steps. If it declines, the change is as good as before.
     pub(super) fn apply(&self, context: &mut Context<'_>, change: &mut RowChange) -> Option<()> {
-        let mut pairs = WriterBuffers { row: super::layout::spare_pair(), entries: Default::default() };
+        let mut pairs = WriterBuffers { row: super::encoding::layout::spare_pair(), entries: Default::default() };
         let done = self.check(context, change, &mut pairs).and_then(|()| self.write(context, change, &mut pairs));
         change.truncate(self.store.layout.table.columns.len());
         done

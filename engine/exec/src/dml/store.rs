@@ -7,11 +7,12 @@
 //! A batch is written one index after the other. Its unique keys are checked when all its old ones are gone, so rows of one
 //! batch may exchange keys. Rows are in the columns of this table, which may be a partition of the statement's.
 
-use super::copied::PartialRow;
-use super::large_values::WideRows;
-use super::layout::{NewEntry, OldEntry, PairBuffer, spare_pair};
-use super::unique::{MIN_KEYS_FOR_SPAN_CHECK, are_free, is_taken, locks_new_keys, read_new_keys, waits};
-use super::{Row, TableLayout, deferrable_key, exclusion, foreign_key, partition, presence, violation};
+use super::constraints::unique::{MIN_KEYS_FOR_SPAN_CHECK, are_free, is_taken, locks_new_keys, read_new_keys, waits};
+use super::constraints::{deferrable_key, exclusion, foreign_key, presence, violation};
+use super::encoding::copied::PartialRow;
+use super::encoding::large_values::WideRows;
+use super::encoding::layout::{NewEntry, OldEntry, PairBuffer, spare_pair};
+use super::{Row, TableLayout, partition};
 use crate::catalog::enter_partition;
 use crate::change::RowChange;
 use crate::eval::{Context, Env};
@@ -267,9 +268,9 @@ impl TableStore<'_> {
     /// Brings an inverted or a vector index up to date with the changes.
     async fn write_unordered(&self, context: &mut Context<'_>, place: usize, changes: &[RowChange]) -> Result<()> {
         let Some(space) = &self.layout.secondary[place].space else {
-            return super::inverted::write(context.txn, self.layout, place, changes).await;
+            return super::encoding::inverted::write(context.txn, self.layout, place, changes).await;
         };
-        let count = super::notes::write(context.txn, self.layout, (place, space), changes).await?;
+        let count = super::encoding::notes::write(context.txn, self.layout, (place, space), changes).await?;
         context.env.facts.state.notes.wrote(space, count);
         Ok(())
     }

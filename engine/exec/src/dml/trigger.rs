@@ -19,7 +19,7 @@ use crate::change::RowChange;
 use crate::eval::{Authority, Context, Env, as_owner};
 use crate::memory::LIST_ROW_OVERHEAD;
 use crate::routine::{CallHost, Invocation};
-use quorate_planner::catalog::trigger::{Events, Timing, Trigger};
+use quorate_planner::catalog::table::trigger::{Events, Timing, Trigger};
 use quorate_planner::catalog::{Deferrability, RoleId, TableId};
 use quorate_planner::plan::TableTriggers;
 use quorate_txn::{Client, LockMode, LockWait, Transaction};

@@ -1,8 +1,9 @@
 //! UPDATE: computes the new rows, and replaces the old ones.
 
 use super::changed_rows::{SourceRows, sets_key};
+use super::layout;
 use super::writer::TableWriter;
-use super::{Row, layout, return_changed};
+use super::{Row, return_changed};
 use crate::change::RowChange;
 use crate::eval::Context;
 use quorate_planner::plan::Update;

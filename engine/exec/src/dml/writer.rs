@@ -13,18 +13,19 @@
 //! statement's only one and has the same columns.
 
 use super::changed_rows::changed_by_trigger;
-use super::check_option::CheckOptionEvaluator;
+use super::constraints::cascade;
+use super::constraints::check_option::CheckOptionEvaluator;
+use super::encoding::large_values::refusal;
 use super::events::ChangeHalf;
-use super::large_values::refusal;
 use super::partition::{self, RoutedChange};
 use super::single::SingleWriter;
 use super::store::TableStore;
-use super::{Row, TableLayout, cascade, record, trigger};
+use super::{Row, TableLayout, record, trigger};
 use crate::change::RowChange;
 use crate::eval::{Context, Env};
 use crate::key_changes::note_leaving;
 use quorate_net::runtime::boxed;
-use quorate_planner::catalog::trigger::Events;
+use quorate_planner::catalog::table::trigger::Events;
 use quorate_planner::plan::security::PolicyEvent;
 use quorate_planner::plan::{ForeignKeyAction, WriteRules};
 use quorate_storage::Feature;
@@ -164,8 +165,9 @@ impl<'r> TableWriter<'r> {
                 }
                 let row = copy.as_ref().unwrap_or(&changes[at]).row();
                 if context.value(&check.condition, row).await?.as_bool() == Some(false) {
-                    let violated =
-                        |env: &Env, row: &Row| super::violation::check(env, &store.layout.table, &check.name, row);
+                    let violated = |env: &Env, row: &Row| {
+                        super::constraints::violation::check(env, &store.layout.table, &check.name, row)
+                    };
                     let error = violated(context.env, row);
                     return boxed(|| refusal(context, store, row, error, |env, row| Err(violated(env, row)))).await;
                 }

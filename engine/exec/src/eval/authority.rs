@@ -15,7 +15,7 @@ use super::Context;
 use super::env::{Env, SessionFacts};
 use super::nesting::{derive, follow};
 use crate::settings::{Settings, split_names};
-use quorate_planner::catalog::acl::ObjectClass;
+use quorate_planner::catalog::access::acl::ObjectClass;
 use quorate_planner::catalog::{ActingRole, CatalogView, RoleId, SearchPath, Table, quote_ident};
 use quorate_planner::plan::needs::may_execute;
 use quorate_types::TypeContext;

@@ -1,6 +1,6 @@
 //! A running plan keeps using the definitions that it was made for, so a routine that it calls must not change them.
 
-use quorate_planner::catalog::acl::Rights;
+use quorate_planner::catalog::access::acl::Rights;
 use quorate_planner::catalog::{CatalogView, Table, TableId};
 use quorate_planner::plan::{Ddl, Plan, PlanBody, RequiredPrivilege, WriteRules};
 use quorate_types::error::{Error, Result, SqlState};

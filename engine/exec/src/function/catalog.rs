@@ -299,7 +299,7 @@ fn column_size(call: &HostedCall<'_>) -> i32 {
     if ty.type_len() > 0 {
         return ty.type_len().into();
     }
-    quorate_types::binary::encode_sized(call.arg(0), ty, &mut bytes);
+    quorate_types::io::binary::encode_sized(call.arg(0), ty, &mut bytes);
     bytes.len() as i32
 }
 

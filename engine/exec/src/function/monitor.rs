@@ -5,7 +5,7 @@ use super::session::{ask_cluster, refuse_others};
 use crate::broadcast::Broadcast;
 use crate::cluster::ClusterCall;
 use crate::monitor::call::{MonitorCall, TableCounter};
-use quorate_planner::catalog::acl::{ObjectClass, Rights};
+use quorate_planner::catalog::access::acl::{ObjectClass, Rights};
 use quorate_planner::catalog::{DatabaseId, Index, Relation, RoleId, Table};
 use quorate_planner::plan::CatalogFn;
 use quorate_storage::Span;

@@ -7,7 +7,7 @@ use super::session::ask_cluster;
 use crate::cluster::{ClusterCall, KeyViewer};
 use crate::keys::IndexLayout;
 use crate::monitor::call::MonitorCall;
-use quorate_planner::catalog::acl::{ObjectClass, Rights};
+use quorate_planner::catalog::access::acl::{ObjectClass, Rights};
 use quorate_planner::catalog::{Table, TableId};
 use quorate_planner::plan::needs::denied_object;
 use quorate_types::error::{Error, Result, SqlState};

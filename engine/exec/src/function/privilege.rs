@@ -4,7 +4,7 @@
 
 use super::{HostedCall, text_value};
 use crate::eval::Env;
-use quorate_planner::catalog::acl::{Acl, AclItem, ObjectClass, Rights};
+use quorate_planner::catalog::access::acl::{Acl, AclItem, ObjectClass, Rights};
 use quorate_planner::catalog::names::parse_qualified;
 use quorate_planner::catalog::{ActingRole, CatalogView, ColumnId, Relation, RoleId, SequenceId, system};
 use quorate_planner::plan::PrivilegeFn;

@@ -6,7 +6,7 @@ use quorate_planner::binder::{ShownExpression, body_text};
 use quorate_planner::catalog::names::spelled_name;
 use quorate_planner::catalog::routine::{Mode, Parameter, Routine};
 use quorate_planner::catalog::stored::quoted;
-use quorate_planner::catalog::trigger::{Events, Trigger};
+use quorate_planner::catalog::table::trigger::{Events, Trigger};
 use quorate_planner::catalog::{Deferrability, Table, quote_ident};
 use quorate_planner::plan::Volatility;
 use quorate_types::{ObjectKind, Type};

@@ -12,7 +12,7 @@ use crate::settings::{may_read, unknown_setting};
 use quorate_function::extension::uuid;
 use quorate_planner::catalog::SequenceId;
 use quorate_planner::catalog::TableId;
-use quorate_planner::catalog::acl::{ObjectClass, Rights};
+use quorate_planner::catalog::access::acl::{ObjectClass, Rights};
 use quorate_planner::plan::SessionFn;
 use quorate_txn::{CommitToken, LockWait, TokenError};
 use quorate_types::datetime::add_interval_zoned;

@@ -11,7 +11,7 @@ use super::{id_of, id_value, json, need_changes, newest_state, of_history, steps
 use crate::Row;
 use crate::dml::TableLayout;
 use crate::eval::{Context, SessionFacts, wall_to_pg};
-use quorate_planner::catalog::acl::Rights;
+use quorate_planner::catalog::access::acl::Rights;
 use quorate_planner::catalog::{CatalogView, ColumnId, TableId};
 use quorate_txn::history::{TimeMarks, holds};
 use quorate_txn::{Transaction, TxnId};

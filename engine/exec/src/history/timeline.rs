@@ -7,7 +7,7 @@ use super::{descriptors, of_history};
 use crate::catalog::CatalogCache;
 use crate::catalog::store::{descriptor_key, record_key};
 use crate::eval::{Context, SessionFacts};
-use quorate_planner::catalog::acl::{ObjectClass, Rights};
+use quorate_planner::catalog::access::acl::{ObjectClass, Rights};
 use quorate_planner::catalog::{
     ActingRole, CatalogView, ColumnId, DatabaseId, Descriptor, OwnershipRecord, Schema, SchemaId, SharedDescriptor,
     Table, TableId,

@@ -6,7 +6,7 @@
 //!                                                   └ unless unique and without NULL
 //! ```
 //! The value of an index entry repeats the encoded primary key, so that the row's key is found without decoding. The entries of
-//! inverted indexes are in `dml/inverted.rs`, the keys of vector indexes in `cells/`.
+//! inverted indexes are in `dml/encoding/inverted.rs`, the keys of vector indexes in `cells/`.
 //!
 //! The values of predicates and expressions are appended to the columns of a row, index by index
 //! (`TableLayout::compute`).

@@ -41,7 +41,7 @@ pub struct LazyJsonDecoding {
     pub parsed_later: Vec<usize>,
 }
 
-/// The decoding of the plain rows that an UPDATE changes, without the columns that it does not read (`dml/copied.rs`).
+/// The decoding of the plain rows that an UPDATE changes, without the columns that it does not read (`dml/encoding/copied.rs`).
 #[derive(Clone, Debug)]
 pub struct PartialDecoding {
     /// The decoded ones among [`ScanLayout::row_columns`].

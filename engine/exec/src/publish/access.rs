@@ -4,7 +4,7 @@ use super::selection::PublishedMember;
 use crate::eval::SessionFacts;
 use crate::history::{CatalogTimeline, lineage, needed_rights, own_rights};
 use quorate_planner::catalog::StoredSql;
-use quorate_planner::catalog::acl::Rights;
+use quorate_planner::catalog::access::acl::Rights;
 use quorate_planner::catalog::publication::PublishedOperation;
 use quorate_txn::{Client, TxnId};
 use quorate_types::error::{Error, Result, SqlState};

@@ -6,7 +6,7 @@ use super::instance::RoutineInstance;
 use super::machine::{CallFrame, Interpreter};
 use crate::eval::{Authority, CalledRoutines, Env, SessionFacts, nesting};
 use crate::settings::Settings;
-use quorate_planner::catalog::acl::ObjectClass;
+use quorate_planner::catalog::access::acl::ObjectClass;
 use quorate_planner::catalog::routine::{Language, Routine, TRIGGER};
 use quorate_planner::plan::{RoutineCall, Volatility};
 use quorate_txn::{Client, Transaction};

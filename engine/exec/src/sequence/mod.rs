@@ -24,7 +24,7 @@ use futures::FutureExt;
 use futures::future::Shared;
 use parking_lot::Mutex;
 use quorate_net::runtime::{Instant, Runtime};
-use quorate_planner::catalog::acl::{ObjectClass, Rights};
+use quorate_planner::catalog::access::acl::{ObjectClass, Rights};
 use quorate_planner::catalog::{Sequence, SequenceId, SequenceOptions};
 use quorate_txn::{Client, LockMode, LockWait, Transaction};
 use quorate_types::error::{Error, Result, SqlState};

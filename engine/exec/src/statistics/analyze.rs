@@ -7,7 +7,7 @@ use super::{Analysis, sample, summary};
 use crate::eval::{Context, Notice, SessionFacts};
 use crate::monitor::{ProgressCommand, ProgressPhase};
 use quorate_planner::catalog::Table;
-use quorate_planner::catalog::acl::ObjectClass;
+use quorate_planner::catalog::access::acl::ObjectClass;
 use quorate_types::error::{Result, SqlState};
 use std::collections::BTreeMap;
 use std::sync::Arc;

@@ -2,8 +2,8 @@
 
 use super::{HEAP_AM, SystemRows, int2, letter, named_indexes, oid, rights, statistics, text, user_views};
 use crate::function::{acl_value, kept_default, partition};
-use quorate_planner::catalog::acl::ObjectClass;
-use quorate_planner::catalog::row_stamp::{STAMP_COLUMN, XMIN, XMIN_NUMBER};
+use quorate_planner::catalog::access::acl::ObjectClass;
+use quorate_planner::catalog::table::row_stamp::{STAMP_COLUMN, XMIN, XMIN_NUMBER};
 use quorate_planner::catalog::{
     CatalogView, Column, ColumnId, FIRST_USER_OID, IdentityColumn, IndexMethod, Persistence, Relation, SchemaId, Table,
     View, system,

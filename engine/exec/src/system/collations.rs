@@ -1,7 +1,7 @@
 //! `pg_collation`, besides the rows that are among the built-in facts.
 
 use super::{OWNER, SystemRows, letter, oid, rights, text};
-use quorate_planner::catalog::acl::ObjectClass;
+use quorate_planner::catalog::access::acl::ObjectClass;
 use quorate_planner::catalog::{UserCollation, system};
 use quorate_types::collation::{HAS_LOCALES, KEY_VERSION};
 use quorate_types::{Collation, Value};

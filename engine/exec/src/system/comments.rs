@@ -3,7 +3,7 @@
 use super::{SystemRows, oid, text};
 use crate::eval::Env;
 use quorate_planner::catalog::OF_CONSTRAINT;
-use quorate_planner::catalog::acl::ObjectClass;
+use quorate_planner::catalog::access::acl::ObjectClass;
 use quorate_types::Value;
 
 /// OIDs of the catalogs that hold the objects, as in PostgreSQL.

@@ -3,7 +3,7 @@
 use super::types::{self, TypeColumns, TypeOwner};
 use super::{OWNER, SystemRows, letter, oid, rights, text};
 use quorate_function::extension::{self, AVAILABLE};
-use quorate_planner::catalog::acl::ObjectClass;
+use quorate_planner::catalog::access::acl::ObjectClass;
 use quorate_planner::catalog::{IndexMethod, OperatorClass, SchemaId, system};
 use quorate_types::named::base::OF_EXTENSIONS;
 use quorate_types::search::TsConfiguration;

@@ -53,7 +53,7 @@ use crate::cluster;
 use crate::eval::{Context, Env};
 use crate::function::acl_value;
 use crate::sequence::{self, SequenceState};
-use quorate_planner::catalog::acl::ObjectClass;
+use quorate_planner::catalog::access::acl::ObjectClass;
 use quorate_planner::catalog::{Index, POSTGRES_ROLE, SchemaId, SequenceId, Table, system};
 use quorate_types::error::Result;
 use quorate_types::{Text, Type, Value};

@@ -4,7 +4,7 @@ use super::{FIRST_MULTIXACT, OWNER, SystemRows, letter, oid, rights, text};
 use crate::eval::Env;
 use crate::function::description;
 use crate::settings::{may_read, plain};
-use quorate_planner::catalog::acl::ObjectClass;
+use quorate_planner::catalog::access::acl::ObjectClass;
 use quorate_planner::catalog::{SchemaId, system};
 use quorate_types::{Array, Type, Value};
 use std::collections::BTreeSet;

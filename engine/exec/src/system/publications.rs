@@ -3,7 +3,7 @@
 use super::{SystemRows, oid, rights, schema_name, text};
 use crate::function::publication::{column_numbers, kept_filter};
 use crate::function::shown_stored;
-use quorate_planner::catalog::acl::ObjectClass;
+use quorate_planner::catalog::access::acl::ObjectClass;
 use quorate_planner::catalog::publication::{Publication, PublishedAs, PublishedOperation};
 use quorate_sort::IndirectSort;
 use quorate_types::{Array, Type, Value};

@@ -2,7 +2,7 @@
 
 use super::{SystemRows, letter, oid, text};
 use crate::function::acl_value;
-use quorate_planner::catalog::acl::{Acl, AclItem, ObjectClass, PUBLIC, Rights};
+use quorate_planner::catalog::access::acl::{Acl, AclItem, ObjectClass, PUBLIC, Rights};
 use quorate_planner::catalog::{DatabaseId, Role, RoleId, RoleSettings, system};
 use quorate_types::{Array, Type, Value};
 use std::sync::Arc;

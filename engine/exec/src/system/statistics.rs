@@ -5,7 +5,7 @@
 use super::{SystemQuery, SystemRows, schema_name, text};
 use crate::eval::{Context, Env};
 use crate::statistics::StatisticsReport;
-use quorate_planner::catalog::acl::{ObjectClass, Rights};
+use quorate_planner::catalog::access::acl::{ObjectClass, Rights};
 use quorate_planner::catalog::{Column, Relation, Table};
 use quorate_planner::statistics::ColumnStatistics;
 use quorate_types::error::Result;

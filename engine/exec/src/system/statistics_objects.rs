@@ -3,7 +3,7 @@
 use super::classes::number;
 use super::{SystemRows, letter, oid, rights, text};
 use crate::function::statistics_definition::expressions;
-use quorate_planner::catalog::acl::ObjectClass;
+use quorate_planner::catalog::access::acl::ObjectClass;
 use quorate_types::{Array, Type, Value};
 use std::sync::Arc;
 

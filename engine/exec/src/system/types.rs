@@ -1,7 +1,7 @@
 //! `pg_type`: the row types of tables, and arrays over them. Built-in types are facts.
 
 use super::{SystemRows, letter, oid, rights, text};
-use quorate_planner::catalog::acl::ObjectClass;
+use quorate_planner::catalog::access::acl::ObjectClass;
 use quorate_planner::catalog::{Relation, SchemaId, system};
 use quorate_types::{Type, Value};
 use std::collections::BTreeSet;

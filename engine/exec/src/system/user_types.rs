@@ -5,7 +5,7 @@ use super::{SystemRows, letter, oid, text};
 use crate::eval::Env;
 use crate::function::{acl_value, shown_expression};
 use quorate_planner::binder::ShownExpression;
-use quorate_planner::catalog::acl::ObjectClass;
+use quorate_planner::catalog::access::acl::ObjectClass;
 use quorate_planner::catalog::{DomainCheck, UserType, system};
 use quorate_types::named::NamedKind;
 use quorate_types::{Type, Value};

@@ -2,7 +2,7 @@
 
 use super::{SystemRows, depend, named_indexes, oid, rights, schema_name, text, types};
 use crate::function::index_definition;
-use quorate_planner::catalog::acl::ObjectClass;
+use quorate_planner::catalog::access::acl::ObjectClass;
 use quorate_planner::catalog::{Sequence, SequenceId, system};
 use quorate_types::Value;
 

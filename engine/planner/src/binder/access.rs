@@ -6,11 +6,11 @@
 
 use super::scope::{ident, name_parts, name_span};
 use super::{Binder, BoundPlan};
-use crate::catalog::acl::{ObjectClass, Rights};
+use crate::catalog::access::acl::{ObjectClass, Rights};
 use crate::catalog::names::parse_qualified;
 use crate::catalog::{ActingRole, ColumnId, Relation, SchemaId, Table, system};
 use crate::parser::{AccessStatement, GrantClauses, GrantedOn, RoleSpec};
-use crate::plan::ddl::{AccessChange, AlterAction};
+use crate::plan::changes::ddl::{AccessChange, AlterAction};
 use crate::plan::logical::{ColId, Rel};
 use crate::plan::partition::PartitionDdl;
 use crate::plan::{Ddl, Expr, RequiredPrivilege, RequiredPrivileges, RoutineChange};

@@ -3,7 +3,7 @@
 use super::dml::rules::WriteKinds;
 use super::scope::{ident, name_span};
 use super::{BindContext, Binder};
-use crate::catalog::acl::Rights;
+use crate::catalog::access::acl::Rights;
 use crate::catalog::{CatalogView, DatabaseId, ForeignKeyRule, SearchPath, Table};
 use crate::plan::{Ddl, Expr, ForeignKeyAction, ForeignKeyLink, WriteRules};
 use quorate_types::Type;

@@ -1,7 +1,7 @@
 //! LOCK TABLE: its tables, those below its views, and the rights that each mode needs.
 
 use super::{Binder, BoundPlan};
-use crate::catalog::acl::{ObjectClass, Rights};
+use crate::catalog::access::acl::{ObjectClass, Rights};
 use crate::catalog::stored::NameTarget;
 use crate::catalog::{TableId, View};
 use crate::parser::TableLock;

@@ -42,7 +42,7 @@ mod virtual_columns;
 
 pub use dml::current_of::add_keys;
 
-use crate::catalog::acl::Rights;
+use crate::catalog::access::acl::Rights;
 use crate::catalog::system;
 use crate::catalog::{ActingRole, CatalogView, ColumnId, SearchPath, TableId};
 use crate::parser::{CopySource, DeleteSets, ExpressionTexts, KeyOptions, SourceText, Statement, StatementKind};
@@ -59,9 +59,9 @@ use std::collections::BTreeMap;
 use std::sync::Arc;
 
 pub use ddl::database::changes_default_template;
-pub use ddl::index_class::fit_indexes;
-pub use ddl::index_keys::bind_indexes;
-pub use ddl::key::index_name;
+pub use ddl::indexes::class::fit_indexes;
+pub use ddl::indexes::keys::bind_indexes;
+pub use ddl::table::key::index_name;
 pub use deparse::ShownExpression;
 pub use dml::row_rules::{bind_domain_rules, bind_row_rules, bind_value};
 pub use history::{UndoRules, bind_undo_rules};

@@ -9,7 +9,7 @@
 use super::expr::window::QueryWindows;
 use super::expr::within_group::HypotheticalCall;
 use super::{Binder, ColumnFacts};
-use crate::catalog::acl::Rights;
+use crate::catalog::access::acl::Rights;
 use crate::catalog::stored::NameTarget;
 use crate::catalog::{Relation, closest};
 use crate::plan::logical::{Col, ColId, Query};

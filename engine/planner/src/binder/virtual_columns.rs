@@ -7,14 +7,14 @@
 //! The second form serves constraints, policies, SET, RETURNING and the conditions of triggers. The functions of triggers see the
 //! NULL, as in PostgreSQL. Queries are expanded once the tree is finished, so no way to name a table can miss it.
 //!
-//! Invariant: an expression calls nothing that users made (`ddl/generated.rs`), so it is safe to evaluate for any role.
+//! Invariant: an expression calls nothing that users made (`ddl/table/generated.rs`), so it is safe to evaluate for any role.
 
 use super::query::select::extended;
 use super::{Binder, BoundPlan};
 use crate::catalog::Table;
 use crate::plan::Expr;
+use crate::plan::changes::rules::ViewCondition;
 use crate::plan::logical::{Col, ColId, Query, Rel, collect_columns, renumber, subqueries_of};
-use crate::plan::rules::ViewCondition;
 use crate::plan::walk::{queries_mut, rels_mut};
 use quorate_types::error::Result;
 use std::collections::{BTreeMap, BTreeSet};

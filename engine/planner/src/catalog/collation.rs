@@ -2,7 +2,7 @@
 //!
 //! Types, keys of indexes and plans hold a copy of a collation's rules, which never change.
 
-use super::acl::ObjectClass;
+use super::access::acl::ObjectClass;
 use super::codec::tagged;
 use super::{
     CatalogObject, CatalogView, DatabaseId, Dependency, DependencyKind, FIRST_USER_OID, NameKind, Object, ObjectName,

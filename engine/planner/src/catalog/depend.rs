@@ -120,7 +120,7 @@ pub(super) fn of_table(table: &Table, catalog: &CatalogView) -> Vec<Dependency> 
     edges.extend(table.security.uses());
     let computed = table.partitioning.iter().flat_map(|it| &it.keys).filter(|key| key.expression.is_some());
     edges.extend(computed.filter_map(|key| Object::whole(table.id.0).uses_type(&key.ty)));
-    edges.extend(super::partition::uses(table, catalog));
+    edges.extend(super::table::partition::uses(table, catalog));
     for key in &table.foreign_keys {
         let (user, parent) = (Object::whole(key.id), key.parent.0);
         edges

@@ -8,8 +8,8 @@
 //! Invariant: a foreign key is in its table's `foreign_keys` and in the parent's `referenced_by`, or in neither.
 
 use super::codec::tagged;
-use super::index::{Deferrability, IndexMethod, KeyExpression};
-use super::row_stamp::STAMP_COLUMN;
+use super::table::index::{Deferrability, IndexMethod, KeyExpression};
+use super::table::row_stamp::STAMP_COLUMN;
 use super::{StoredSql, View};
 use bincode::{Decode, Encode};
 use quorate_types::Type;
@@ -144,9 +144,9 @@ pub struct Table {
     pub links: super::TableLinks,
     /// Set for a view or materialized view.
     pub view: Option<Arc<View>>,
-    pub triggers: Vec<super::trigger::Trigger>,
+    pub triggers: Vec<super::table::trigger::Trigger>,
     /// In a partition, the inherited triggers that fire otherwise than in its parent.
-    pub switches: Vec<super::trigger::TriggerSwitch>,
+    pub switches: Vec<super::table::trigger::TriggerSwitch>,
     pub options: StorageOptions,
     /// The declared replica identity. [`super::CatalogView::replica_identity`] has the one in effect.
     pub identity: super::ReplicaIdentity,
@@ -210,7 +210,7 @@ pub struct Column {
     pub default: Option<StoredSql>,
     /// GENERATED ... AS IDENTITY.
     pub identity: Option<IdentityColumn>,
-    /// Not shown by `*`, not writable: the row id of a table without primary key, or a [stamp](super::row_stamp).
+    /// Not shown by `*`, not writable: the row id of a table without primary key, or a [stamp](super::table::row_stamp).
     pub hidden: bool,
     /// GENERATED ALWAYS AS (...): its value is that of `default` over the row. Each write computes it, unless it is virtual.
     pub generated: bool,
@@ -314,7 +314,7 @@ pub struct Index {
     /// elements.
     pub has_shapes: bool,
     /// EXCLUDE: an operator for each key. No two rows have keys for which all of them hold.
-    pub exclusion: Vec<super::index::ExclusionOperator>,
+    pub exclusion: Vec<super::table::index::ExclusionOperator>,
     pub options: StorageOptions,
     /// REPLICA IDENTITY USING INDEX has named it. The mark counts only while the table has that kind of identity.
     pub is_identity: bool,

@@ -3,7 +3,7 @@
 //! Their functions, types and operator classes are built in, and have no descriptors. So definitions state no edges to an
 //! extension; its users are looked for when it is dropped.
 
-use super::acl::ObjectClass;
+use super::access::acl::ObjectClass;
 use super::codec::tagged;
 use super::routine::{Language, Mode, Parameter, Routine};
 use super::stored::{NameRef, NameTarget as Named};

@@ -1,6 +1,7 @@
 //! The kinds of descriptors, and the trait that each implements so that storing, naming and dropping are written once.
 
-use super::acl::ObjectClass;
+use super::access::acl::ObjectClass;
+use super::access::role::Role;
 use super::catalog_view::CatalogView;
 use super::codec::{parts_of, tagged};
 use super::collation::UserCollation;
@@ -9,7 +10,6 @@ use super::descriptor::{Database, DatabaseId, Schema, SchemaId, Table};
 use super::extension::Extension;
 use super::object::{Dependency, Object, ObjectPart};
 use super::publication::Publication;
-use super::role::Role;
 use super::routine::Routine;
 use super::sequence::Sequence;
 use super::statistics_object::StatisticsObject;

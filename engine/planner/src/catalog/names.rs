@@ -1,7 +1,7 @@
 //! Names of objects in strings, as the `reg*` types read and write them: `'s."T"'::regclass`.
 
-use super::acl::{ObjectClass, Rights};
-use super::rights::ActingRole;
+use super::access::acl::{ObjectClass, Rights};
+use super::access::rights::ActingRole;
 use super::{CatalogView, SchemaId, SearchPath, system};
 use quorate_types::error::{Error, Result, SqlState};
 use quorate_types::identifier::quote_ident;

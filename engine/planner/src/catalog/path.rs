@@ -2,7 +2,7 @@
 //!
 //! The session's temporary schema comes first and `pg_catalog` second, unless the path names them; then the schemas of the path.
 
-use super::acl::{ObjectClass, Rights};
+use super::access::acl::{ObjectClass, Rights};
 use super::{
     ActingRole, CatalogView, DatabaseId, Persistence, Relation, RoleId, SchemaId, SharedDescriptor, Table, system,
 };

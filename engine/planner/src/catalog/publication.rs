@@ -6,7 +6,7 @@
 //!
 //! Invariant: a column that a column list leaves out is never among the published ones, not even as part of a key.
 
-use super::acl::ObjectClass;
+use super::access::acl::ObjectClass;
 use super::codec::tagged;
 use super::{
     CatalogObject, CatalogView, Column, ColumnId, DatabaseId, Dependency, DependencyKind, NameKind, Object, ObjectName,

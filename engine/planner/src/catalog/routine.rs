@@ -5,7 +5,7 @@
 //!
 //! A routine is listed in its schema as `name`, a NUL and the OIDs of its inputs, so overloads are adjacent.
 
-use super::acl::ObjectClass;
+use super::access::acl::ObjectClass;
 use super::codec::tagged;
 use super::user_type::definer;
 use super::{

@@ -1,7 +1,7 @@
 //! The objects of CREATE STATISTICS. They are kept for the catalogs and for dumps: nothing is collected for them, and no plan
 //! uses them.
 
-use super::acl::ObjectClass;
+use super::access::acl::ObjectClass;
 use super::codec::tagged;
 use super::depend::uses_of_sql;
 use super::{

@@ -1,7 +1,7 @@
 //! `template1`, the database that CREATE DATABASE copies by default. It is stored once a session opens or changes it.
 
-use super::acl::ObjectClass;
-use super::rights::DATABASE_OWNER;
+use super::access::acl::ObjectClass;
+use super::access::rights::DATABASE_OWNER;
 use super::{CatalogView, Database, Locale, NameKind, Ownership};
 
 /// The name of the default template.

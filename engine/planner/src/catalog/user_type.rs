@@ -4,7 +4,7 @@
 //!
 //! Invariant: within one version of the catalog all copies of a type are equal: a change rewrites the descriptors of its users.
 
-use super::acl::ObjectClass;
+use super::access::acl::ObjectClass;
 use super::codec::tagged;
 use super::codec::version4::knows_type;
 use super::{

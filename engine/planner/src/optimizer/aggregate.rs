@@ -5,9 +5,9 @@
 
 use super::build::{BuiltNode, Planner, Requirements};
 use super::scan::access::{self, ScanOrder};
+use crate::plan::analysis::safety::has_subquery;
 use crate::plan::choices::OptimizerRule;
 use crate::plan::logical::{Col, ColId, Rel, columns_of};
-use crate::plan::safety::has_subquery;
 use crate::plan::{AggregateCall, AggregateFunction, Expr, Node, NodeKind};
 use quorate_types::error::Result;
 use quorate_types::{Type, Value};

@@ -7,7 +7,7 @@
 
 use super::rewrite::conjuncts_of;
 use super::scan::access::MAX_SPANS;
-use crate::plan::safety::has_subquery;
+use crate::plan::analysis::safety::has_subquery;
 use crate::plan::{CompareOp, Expr};
 
 /// Alternatives with more terms are left alone: comparing the terms takes quadratic time.

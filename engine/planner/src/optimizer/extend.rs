@@ -2,9 +2,9 @@
 
 use super::build::{BuiltNode, Planner, Requirements};
 use super::limit::first_rows;
+use crate::plan::analysis::safety::{has_effects, has_subquery};
 use crate::plan::cost;
 use crate::plan::logical::{Col, ColId, Rel, columns_of};
-use crate::plan::safety::{has_effects, has_subquery};
 use crate::plan::{Expr, Node, NodeKind, TableFunction};
 use quorate_types::error::Result;
 use quorate_types::meter;

@@ -3,9 +3,9 @@
 use super::build::Planner;
 use super::derive::fixed;
 use super::rewrite::conjuncts_of;
+use crate::plan::analysis::safety::has_subquery;
 use crate::plan::choices::OptimizerRule;
 use crate::plan::logical::{Col, ColId, Rel, columns_of, renumber};
-use crate::plan::safety::has_subquery;
 use crate::plan::{AggregateCall, AggregateFunction, Expr, JoinKind};
 use std::collections::{BTreeMap, BTreeSet};
 

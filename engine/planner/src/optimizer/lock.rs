@@ -12,9 +12,9 @@
 use super::build::{BuiltNode, Planner, Requirements};
 use super::scan::access;
 use crate::catalog::Table;
+use crate::plan::analysis::safety::has_subquery;
 use crate::plan::logical::{Col, ColId, Rel, collect_columns, columns_of, renumber};
 use crate::plan::partition::RouteStep;
-use crate::plan::safety::has_subquery;
 use crate::plan::{Expr, JoinKind, LockRows, LockSpec, MarkedLeaf, Node, NodeKind, RowMark, Scan};
 use quorate_base::LockWait;
 use quorate_types::error::{Error, Result};

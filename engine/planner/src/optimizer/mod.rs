@@ -49,9 +49,9 @@ mod tids;
 mod window;
 
 use crate::plan::bound::{BoundPlan, BoundStatement};
+use crate::plan::changes::rules::{ViewCondition, WriteRules};
 use crate::plan::choices::{OptimizerRule, RuleSet};
 use crate::plan::logical::{Query, Rel};
-use crate::plan::rules::{ViewCondition, WriteRules};
 use crate::plan::{CopyFrom, CopyTo, Ddl, Node, Plan, PlanBody, RequiredPrivilege};
 use crate::statistics::EstimateInputs;
 use build::Planner;

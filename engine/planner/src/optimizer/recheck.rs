@@ -13,8 +13,8 @@
 
 use super::build::Planner;
 use super::rewrite::conjuncts_of;
+use crate::plan::analysis::safety::has_subquery;
 use crate::plan::logical::{Col, ColId, Query, Rel, Subquery, SubqueryKind, collect_columns, columns_of};
-use crate::plan::safety::has_subquery;
 use crate::plan::{Expr, JoinKind, Node, RecheckAction, RecheckPlan, RecheckStep, RecheckValue};
 use quorate_types::error::{Error, Result};
 use quorate_types::{Type, meter};

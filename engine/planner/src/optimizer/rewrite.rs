@@ -8,11 +8,11 @@
 
 use super::build::Planner;
 use super::fold::{fold, fold_condition};
+use crate::plan::analysis::implication::keeps_values;
+use crate::plan::analysis::safety::has_subquery;
 use crate::plan::bound::BoundPlan;
 use crate::plan::choices::OptimizerRule;
-use crate::plan::implication::keeps_values;
 use crate::plan::logical::{Col, ColId, Query, Rel, Subquery, SubqueryKind, columns_of};
-use crate::plan::safety::has_subquery;
 use crate::plan::{CompareOp, Expr, JoinKind, Operator};
 use quorate_types::Type;
 use std::collections::{BTreeMap, BTreeSet};

@@ -2,9 +2,9 @@
 
 use super::build::{BuiltNode, Planner, Requirements, leaf};
 use super::scan::access::ScanOrder;
+use crate::plan::analysis::safety::has_subquery;
 use crate::plan::choices::OptimizerRule;
 use crate::plan::logical::{Col, ColId, Query, Rel, columns_of, renumber};
-use crate::plan::safety::has_subquery;
 use crate::plan::{Expr, Node, NodeKind, SetOperation};
 use quorate_types::error::Result;
 use std::collections::BTreeSet;

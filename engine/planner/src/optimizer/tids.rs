@@ -7,8 +7,8 @@
 //! ```
 //! The new forms may be NULL where the old ones are false, so only whole conjuncts are rewritten.
 
+use crate::plan::analysis::safety::has_subquery;
 use crate::plan::logical::{Col, ColId, Rel, SubqueryKind, columns_of};
-use crate::plan::safety::has_subquery;
 use crate::plan::{CompareOp, Expr};
 use quorate_function::{Function, tid};
 use quorate_types::named::base::tid::{TID, of_integer};

@@ -7,9 +7,9 @@
 use super::build::{BuiltNode, Planner, Requirements};
 use super::limit::first_rows;
 use super::scan::nearest::is_distance;
+use crate::plan::analysis::safety::has_subquery;
 use crate::plan::choices::OptimizerRule;
 use crate::plan::logical::{Col, ColId, Rel, columns_of};
-use crate::plan::safety::has_subquery;
 use crate::plan::window::WindowFunction;
 use crate::plan::{CompareOp, Expr, Node, NodeKind, SortKey, Window};
 use quorate_function::syntax;

@@ -13,12 +13,11 @@
 //! is the row of the nearest enclosing `Apply` or lateral join.
 //!
 //! ```text
-//!   before the optimizer   bound.rs, logical.rs, walk.rs, height.rs (the stack that a plan needs)
-//!   operators              node.rs, visit.rs, lock.rs, window.rs, set_function.rs, search.rs, value_list.rs,
+//!   before the optimizer   bound.rs, logical.rs, walk.rs
+//!   operators              node.rs, visit.rs, lock.rs, window.rs, set_function.rs, search.rs, nearest.rs, partition.rs,
 //!                          fragment.rs (for leaseholders)
-//!   expressions            expr.rs, operator.rs, function.rs, collation.rs, copy.rs (the memory of copies)
-//!   their properties       equality.rs, implication.rs, safety.rs, volatility.rs
-//!   changes                dml.rs, rules.rs, partition.rs, ddl.rs, domain.rs, routine.rs
+//!   expressions            expr.rs, operator.rs, function.rs, analysis/ (their properties)
+//!   DML and DDL            changes/
 //!   access                 needs.rs (privileges), security.rs (policies)
 //!   about a plan           choices.rs (rules and statistics), cost.rs, narrow.rs (its copies for single partitions), explain/,
 //!                          point.rs (whether it is a plan for one key)
@@ -28,21 +27,15 @@
 //! Invariant: a plan depends on the catalog version it was made for, the types of its parameters, and nothing else,
 //! so that it may be cached and shared by sessions. Statistics and the values of parameters decide only how fast it is.
 
+pub mod analysis;
 pub mod bound;
+pub mod changes;
 pub mod choices;
-pub mod collation;
-mod copy;
 pub(crate) mod cost;
-pub mod ddl;
-pub mod dml;
-mod domain;
-mod equality;
 pub mod explain;
 pub mod expr;
 pub mod fragment;
 pub mod function;
-pub mod height;
-pub mod implication;
 mod lock;
 pub mod logical;
 mod narrow;
@@ -52,22 +45,20 @@ pub mod node;
 mod operator;
 pub mod partition;
 pub mod point;
-mod routine;
-pub mod rules;
-pub(crate) mod safety;
 pub mod search;
 pub mod security;
 mod set_function;
-mod value_list;
 mod visit;
-mod volatility;
 pub mod walk;
 pub mod window;
 
-pub use ddl::Ddl;
-pub use dml::{Delete, DmlPart, Insert, Merge, MergeAction, OnConflict, OpenTarget, TableCheck, Update};
-pub use domain::{DomainValidation, TypeChange, ValueRule};
-pub use equality::is_identical;
+pub use analysis::equality::is_identical;
+pub use changes::ddl::Ddl;
+pub use changes::dml::{Delete, DmlPart, Insert, Merge, MergeAction, OnConflict, OpenTarget, TableCheck, Update};
+pub use changes::domain::{DomainValidation, TypeChange, ValueRule};
+pub use changes::routine::{AggregateTransition, BoundTrigger, RoutineCall, RoutineChange, TableTriggers};
+pub use changes::rules::{BoundIndex, ForeignKeyAction, ForeignKeyLink, WriteRules};
+pub use changes::value_list::{CellInput, ListCell, ValueList};
 pub use explain::actual;
 pub use expr::{AggregateCall, Expr, SortKey};
 pub use function::{
@@ -78,9 +69,6 @@ pub use narrow::PartitionPlans;
 pub use needs::{RequiredPrivilege, RequiredPrivileges};
 pub use node::{ApplyKind, CteId, IndexSpan, JoinKind, Node, NodeKind, Scan, SetOperation, SpanBound};
 pub use operator::{CompareOp, Operator};
-pub use routine::{AggregateTransition, BoundTrigger, RoutineCall, RoutineChange, TableTriggers};
-pub use rules::{BoundIndex, ForeignKeyAction, ForeignKeyLink, WriteRules};
-pub use value_list::{CellInput, ListCell, ValueList};
 pub use window::Window;
 
 use crate::catalog::ColumnId;

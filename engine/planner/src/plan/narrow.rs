@@ -14,10 +14,10 @@
 //!
 //! Invariant: a copy gives the same result as its plan, for the values that select it.
 
-use super::implication::{ConstantOrigin, comparable};
+use super::analysis::implication::{ConstantOrigin, comparable};
+use super::changes::rules::ViewCondition;
 use super::logical::collect_columns;
 use super::partition::{PartitionRouting, PartitionSelector, RouteStep};
-use super::rules::ViewCondition;
 use super::{Expr, LockRows, Node, NodeKind, Plan, PlanBody, RequiredPrivilege, RowMark, Scan, WriteRules};
 use crate::catalog::{CatalogView, Partitioning, TableId};
 use quorate_types::error::Result;

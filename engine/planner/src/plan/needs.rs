@@ -14,7 +14,7 @@
 mod past;
 
 use super::security::SecuredTable;
-use crate::catalog::acl::{ObjectClass, Rights};
+use crate::catalog::access::acl::{ObjectClass, Rights};
 use crate::catalog::{
     ActingRole, CatalogView, ColumnId, DatabaseId, Relation, RoleId, SchemaId, TableId, VirtualTable,
 };

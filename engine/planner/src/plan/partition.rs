@@ -1,6 +1,6 @@
 //! Partitioned tables in a plan: their keys, the routing of rows to partitions, and changes of their definitions.
 
-use super::ddl::{AlterAction, CreateTable};
+use super::changes::ddl::{AlterAction, CreateTable};
 use super::{Expr, WriteRules};
 use crate::catalog::{Index, IndexId, Partitioning, Table, TableId};
 use quorate_types::Value;

@@ -1,6 +1,6 @@
 //! Row security in a plan: the checks of written rows, and the policies that the plan was made with.
 
-use super::rules::ViewCondition;
+use super::changes::rules::ViewCondition;
 use crate::catalog::{ActingRole, CatalogView, TableId};
 use quorate_types::error::{Error, SqlState};
 

@@ -2,8 +2,8 @@
 
 use super::Expr;
 use super::bound::BoundPlan;
+use super::changes::rules::{ViewCondition, WriteRules};
 use super::logical::{Query, Rel, SubqueryKind};
-use super::rules::{ViewCondition, WriteRules};
 use quorate_types::error::Result;
 use quorate_types::stack::descend;
 use std::sync::Arc;

@@ -5,7 +5,7 @@
 //!   planner that has heard it  ──MonitorRequest::Scrubs──► all nodes, in every round: which replicas are damaged
 //! ```
 //! So a healthy cluster sends nothing, and the planner considers a replica intact only if its node has just said so.
-//! `node/placement/replicas.rs` replaces the replicas; `store/damage.rs` of the storage crate says what they do until
+//! `node/placement/replicas.rs` replaces the replicas; `store/integrity/damage.rs` of the storage crate says what they do until
 //! then. A damaged table of the keyspace Local concerns all replicas, so the node rejoins
 //! (`node/membership/rejoin.rs`).
 

@@ -25,7 +25,7 @@ use bytes::Bytes;
 use parking_lot::Mutex;
 use quorate_net::{Message, PeerId, RelayTransport, Transport};
 use quorate_storage::mutation::planted;
-use quorate_storage::store::envelope::{self, PositionExchange};
+use quorate_storage::store::messages::envelope::{self, PositionExchange};
 use quorate_storage::store::{BootHistory, LogPosition, LogPositions, PositionCheck, RaftMessage, StoreEvent, Urgency};
 use quorate_storage::{ClusterVersion, Error, Feature, NodeId, StoreHandle, codec};
 use std::collections::BTreeSet;

@@ -5,7 +5,7 @@ use crate::session::cancel::StopHandle;
 use crate::session::cancel::unless_stopped;
 use crate::session::{Row, Session};
 use quorate_exec::check::{CheckFinding, CheckVerdict, check_table, full_name};
-use quorate_planner::catalog::acl::ObjectClass;
+use quorate_planner::catalog::access::acl::ObjectClass;
 use quorate_planner::catalog::{ActingRole, CatalogView, Relation, Table};
 use quorate_planner::parser::maintenance::TableName;
 use quorate_storage::Span;

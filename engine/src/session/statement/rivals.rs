@@ -16,7 +16,7 @@ use crate::session::cancel::unless_stopped;
 use quorate_exec::catalog::{GATE_OF_ROW_LOCKS, GATE_OF_WRITES};
 use quorate_net::runtime::Instant;
 use quorate_planner::catalog::TableId;
-use quorate_planner::catalog::acl::{ObjectClass, Rights};
+use quorate_planner::catalog::access::acl::{ObjectClass, Rights};
 use quorate_planner::plan::{Ddl, PlanBody};
 use quorate_storage::Feature;
 use quorate_storage::mutation::planted;

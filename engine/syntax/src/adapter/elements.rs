@@ -4,7 +4,7 @@
 use crate::error::is_significant;
 use crate::lex::token_cursor::{TokenCursor, is_word};
 use crate::statement::StatementKind;
-use crate::statement::definition::DdlStatement;
+use crate::statement::ddl::definition::DdlStatement;
 use quorate_sort::IndirectSort;
 use quorate_types::error::Result;
 use sqlparser::ast;

@@ -14,7 +14,7 @@ use crate::error;
 use crate::lex::depth::NestingDepth;
 use crate::lex::place::SourceText;
 use crate::lex::token_cursor::{TokenCursor, is_word};
-use crate::statement::view::{ViewOptions, options};
+use crate::statement::ddl::view::{ViewOptions, options};
 use quorate_types::error::{Error, Result};
 use sqlparser::ast;
 use sqlparser::tokenizer::{Location, Token, TokenWithSpan, Whitespace};

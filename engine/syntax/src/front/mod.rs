@@ -12,11 +12,9 @@ use crate::lex::place::SourceText;
 use crate::lex::token_cursor::{TokenCursor, is_word};
 use crate::lex::tokens::{tokenize, tokenize_at};
 use crate::statement::copy::copy;
+use crate::statement::ddl::{absent, definition, routine};
 use crate::statement::transaction::transaction;
-use crate::statement::{
-    DiscardTarget, Statement, StatementKind, absent, access, as_of, cursor as cursor_statement, definition, routine,
-    settings,
-};
+use crate::statement::{DiscardTarget, Statement, StatementKind, access, as_of, cursor as cursor_statement, settings};
 use quorate_types::error::{Error, Result, SqlState};
 use quorate_types::meter;
 use quorate_types::stack::StackAllowance;
@@ -268,28 +266,34 @@ fn read(cursor: &mut TokenCursor<'_>) -> Result<StatementKind> {
         "unlisten" => after(cursor, crate::statement::notify::unlisten),
         "notify" => after(cursor, crate::statement::notify::notify),
         "drop" if let Some(kind) = absent::dropped_kind(cursor) => absent::drop(cursor, kind),
-        "create" | "alter" | "drop" if crate::statement::user_type::is_about_types(cursor) => {
-            crate::statement::user_type::statement(cursor)
+        "create" | "alter" | "drop" if crate::statement::ddl::user_type::is_about_types(cursor) => {
+            crate::statement::ddl::user_type::statement(cursor)
         }
-        "create" | "alter" | "drop" if cursor.is_word(1, "policy") => crate::statement::policy::statement(cursor),
+        "create" | "alter" | "drop" if cursor.is_word(1, "policy") => crate::statement::ddl::policy::statement(cursor),
         "create" if let Some(at) = executed_at(cursor) => execute_into(cursor, at),
-        "create" if crate::statement::partition::is_create(cursor) => crate::statement::partition::create(cursor),
-        "create" | "alter" | "drop" if cursor.is_word(1, "extension") => crate::statement::extension::statement(cursor),
-        "create" | "alter" | "drop" if cursor.is_word(1, "collation") => crate::statement::collation::statement(cursor),
+        "create" if crate::statement::ddl::partition::is_create(cursor) => {
+            crate::statement::ddl::partition::create(cursor)
+        }
+        "create" | "alter" | "drop" if cursor.is_word(1, "extension") => {
+            crate::statement::ddl::extension::statement(cursor)
+        }
+        "create" | "alter" | "drop" if cursor.is_word(1, "collation") => {
+            crate::statement::ddl::collation::statement(cursor)
+        }
         "create" | "alter" | "drop" if cursor.is_word(1, "publication") => {
-            crate::statement::publication::statement(cursor)
+            crate::statement::ddl::publication::statement(cursor)
         }
         "create" | "alter" | "drop" if cursor.is_word(1, "subscription") => {
-            crate::statement::subscription::statement(cursor)
+            crate::statement::ddl::subscription::statement(cursor)
         }
         "create" | "alter" | "drop" if cursor.is_word(1, "statistics") => {
-            crate::statement::statistics::statement(cursor)
+            crate::statement::ddl::statistics::statement(cursor)
         }
-        "cluster" => after(cursor, crate::statement::tuning::cluster),
+        "cluster" => after(cursor, crate::statement::ddl::tuning::cluster),
         "checkpoint" => {
             after(cursor, |_| Ok(StatementKind::Definition(Box::new(definition::DdlStatement::Checkpoint))))
         }
-        "reindex" => after(cursor, crate::statement::reindex::reindex),
+        "reindex" => after(cursor, crate::statement::ddl::reindex::reindex),
         "alter" if is_split(cursor) => split(cursor),
         "create" | "alter" | "drop" if routine::is_about_routines(cursor) => routine::statement(cursor),
         "call" | "do" => routine::statement(cursor),
@@ -304,8 +308,8 @@ fn read(cursor: &mut TokenCursor<'_>) -> Result<StatementKind> {
             Some(definition) => Ok(definition),
             None => sql(cursor),
         },
-        "create" if crate::statement::view::is_create(cursor) => crate::statement::view::create(cursor),
-        "refresh" => after(cursor, crate::statement::view::refresh),
+        "create" if crate::statement::ddl::view::is_create(cursor) => crate::statement::ddl::view::create(cursor),
+        "refresh" => after(cursor, crate::statement::ddl::view::refresh),
         "comment" => after(cursor, definition::comment),
         "undo" => after(cursor, crate::statement::history::undo),
         "undrop" => after(cursor, crate::statement::history::undrop),

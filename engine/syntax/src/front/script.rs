@@ -6,7 +6,7 @@
 use super::{MAX_BYTES, parse, parse_piece};
 use crate::lex::lexer::Lexer;
 use crate::statement::Statement;
-use crate::statement::routine::StatementSplitter;
+use crate::statement::ddl::routine::StatementSplitter;
 use quorate_types::error::Result;
 use quorate_types::interrupt;
 use std::ops::Range;

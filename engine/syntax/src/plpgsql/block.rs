@@ -6,7 +6,7 @@ use super::code::{
 use super::reader::{BodyReader, OpenConstruct, pieces, syntax};
 use crate::TypeClause;
 use crate::front::read_part;
-use crate::statement::routine;
+use crate::statement::ddl::routine;
 use quorate_types::error::{Error, Result, SqlState};
 use quorate_types::{Type, interrupt, stack};
 

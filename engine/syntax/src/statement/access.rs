@@ -2,7 +2,7 @@
 //!
 //! `USER` and `GROUP` are roles by other names; `CREATE USER` makes one that can log in.
 
-use super::definition::DdlStatement;
+use super::ddl::definition::DdlStatement;
 use super::{StatementKind, settings};
 use crate::lex::token_cursor::TokenCursor;
 use quorate_types::error::{Error, Result, SqlState};
@@ -518,8 +518,8 @@ fn granted_on(cursor: &mut TokenCursor<'_>) -> Result<GrantedOn> {
     if cursor.eat("schema") {
         return names(cursor).map(GrantedOn::Schemas);
     }
-    if let Some(kind) = super::routine::kind(cursor) {
-        return list(cursor, |cursor| super::routine::name(cursor, kind)).map(GrantedOn::Functions);
+    if let Some(kind) = super::ddl::routine::kind(cursor) {
+        return list(cursor, |cursor| super::ddl::routine::name(cursor, kind)).map(GrantedOn::Functions);
     }
     if cursor.eat("type") || cursor.eat("domain") {
         return list(cursor, |cursor| cursor.parse(|parser| parser.parse_data_type())).map(GrantedOn::Types);

@@ -1,7 +1,7 @@
 //! SET CONSTRAINTS and ALTER CONSTRAINT.
 
 use super::StatementKind;
-use super::definition::TableAction;
+use super::ddl::definition::TableAction;
 use crate::lex::token_cursor::TokenCursor;
 use quorate_types::error::Result;
 use sqlparser::tokenizer::Token;

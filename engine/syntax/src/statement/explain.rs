@@ -53,7 +53,7 @@ pub(super) fn utility_option(cursor: &mut TokenCursor<'_>) -> Result<(String, St
     let name = cursor.name()?;
     match cursor.peek().map(|token| &token.token) {
         Some(Token::Comma | Token::RParen) | None => Ok((name, "true".to_owned())),
-        _ => Ok((name, super::view::option_value(cursor)?.to_lowercase())),
+        _ => Ok((name, super::ddl::view::option_value(cursor)?.to_lowercase())),
     }
 }
 

@@ -1,7 +1,7 @@
 //! UNDO TRANSACTION and UNDROP TABLE.
 
 use super::StatementKind;
-use super::definition::DdlStatement;
+use super::ddl::definition::DdlStatement;
 use crate::lex::token_cursor::TokenCursor;
 use quorate_types::error::Result;
 

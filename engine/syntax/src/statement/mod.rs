@@ -1,45 +1,29 @@
 //! [`Statement`], a parsed statement whose names are not yet looked up, and our own parsers, one file for each family
 //! of statements.
 //!
-//! Queries, DML and the DDL that sqlparser knows keep its tree, and go to the binder. Other DDL (`definition` and its
-//! neighbours) and the statements of the session (transactions, settings, cursors, COPY) are parsed here into plain
+//! Queries, DML and the DDL that sqlparser knows keep its tree, and go to the binder. Other DDL
+//! (`ddl/`) and the statements of the session (transactions, settings, cursors, COPY) are parsed here into plain
 //! data.
 
-pub(crate) mod absent;
 pub(crate) mod access;
-pub(crate) mod aggregate;
 pub(crate) mod as_of;
-pub(crate) mod collation;
 pub(crate) mod constraint;
 pub(crate) mod copy;
 pub(crate) mod cursor;
-pub(crate) mod definition;
+pub mod ddl;
 pub(crate) mod explain;
-pub(crate) mod extension;
 pub(crate) mod history;
 mod listings;
 pub mod maintenance;
 pub(crate) mod merge;
 pub(crate) mod notify;
-pub(crate) mod partition;
-pub(crate) mod policy;
-pub(crate) mod publication;
-pub(crate) mod reindex;
-pub(crate) mod routine;
-pub(crate) mod sequence;
 pub(crate) mod settings;
-pub(crate) mod statistics;
-pub mod subscription;
 pub(crate) mod transaction;
-pub(crate) mod trigger;
-pub(crate) mod tuning;
-pub(crate) mod user_type;
 pub(crate) mod vacuum;
-pub(crate) mod view;
 
 use crate::adapter::rows::BulkRows;
 use crate::adapter::table::{DeleteSets, KeyOptions};
-use definition::DdlStatement;
+use ddl::definition::DdlStatement;
 use quorate_types::Encoding;
 use quorate_types::stack::StackAllowance;
 use sqlparser::ast;
@@ -197,7 +181,7 @@ pub enum StatementKind {
     /// BACKUP, RESTORE, CHECK and their kin.
     Maintenance(Box<maintenance::MaintenanceStatement>),
     /// CREATE, ALTER and DROP SUBSCRIPTION.
-    Subscription(Box<subscription::SubscriptionStatement>),
+    Subscription(Box<ddl::subscription::SubscriptionStatement>),
     /// SHOW NODES.
     ShowNodes,
     /// SHOW COMMIT TRACE [FOR LAST TRANSACTION].

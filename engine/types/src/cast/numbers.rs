@@ -2,7 +2,8 @@
 
 use super::no_cast;
 use crate::error::{Error, Result, SqlState};
-use crate::{Numeric, Type, Value, parse};
+use crate::io::parse;
+use crate::{Numeric, Type, Value};
 
 /// From smallint, integer or bigint.
 pub(super) fn from_integer(value: &Value, to: &Type) -> Result<Value> {

@@ -20,8 +20,9 @@ mod outward;
 pub use labels::{EnumLabel, EnumLabels};
 
 use crate::error::{Error, Result, SqlState};
+use crate::io::binary;
 use crate::oid::Oid;
-use crate::{Category, Collation, Type, TypeContext, Value, binary};
+use crate::{Category, Collation, Type, TypeContext, Value};
 use base::BaseType;
 
 /// A type that is represented by another.

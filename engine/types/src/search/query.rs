@@ -7,8 +7,8 @@
 //! makes queries of different sizes sort as in PostgreSQL.
 
 use super::{MAX_WORD, take, take_word, write_word};
-use crate::binary::malformed;
 use crate::error::{Error, Result, SqlState};
+use crate::io::binary::malformed;
 use crate::{Text, Value, interrupt, stack};
 
 /// The greatest distance of a phrase operator.

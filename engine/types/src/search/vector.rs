@@ -5,9 +5,9 @@
 //! ```
 
 use super::{MAX_WORD, read_word, take, take_word, write_word};
-use crate::binary::malformed;
 use crate::budget::ValueBudget;
 use crate::error::{Error, Result, SqlState};
+use crate::io::binary::malformed;
 use crate::{Text, Value};
 use std::fmt::Write;
 

@@ -49,17 +49,17 @@ pub mod binary {
 
     /// Appends the binary form of a value of type `ty`; the caller writes lengths and NULL.
     pub fn encode(value: &Value, ty: &Type, out: &mut Vec<u8>) {
-        crate::binary::encode(value, &ty.into(), out);
+        crate::io::binary::encode(value, &ty.into(), out);
     }
 
     /// Appends an i32 length (-1 for NULL) and the binary form.
     pub fn encode_sized(value: &Value, ty: &Type, out: &mut Vec<u8>) {
-        crate::binary::encode_sized(value, &ty.into(), out);
+        crate::io::binary::encode_sized(value, &ty.into(), out);
     }
 
     /// Reads a value of type `ty`; SQLSTATE 22P03 (or the type's own errors) for invalid bytes.
     pub fn decode(bytes: &[u8], ty: &Type) -> Result<Value> {
-        crate::binary::decode(bytes, &ty.into())
+        crate::io::binary::decode(bytes, &ty.into())
     }
 }
 

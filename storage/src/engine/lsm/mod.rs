@@ -84,7 +84,7 @@ use self::version::{LiveTable, Version};
 use self::views::{OpenView, OpenViews};
 use self::write::WriterState;
 use super::dead_spans::DeadSpans;
-use super::recall::RowCache;
+use super::row_cache::RowCache;
 use super::{
     Batches, Engine, EngineSettings, EngineTask, EngineView, KeySample, Op, PairCursor, Pairs, ScrubProgress,
     TableDamage,

@@ -11,8 +11,8 @@ pub use pieces::{SalvagePatch, SalvagedPiece, pieces};
 
 use super::Applier;
 use super::event::{ApplyResult, ApplyTask, RangeChange};
-use super::merges::FOR_GOOD;
-use super::peer::apply_entry;
+use super::replica::merges::FOR_GOOD;
+use super::replica::peer::apply_entry;
 use crate::engine::without;
 use crate::log::{GroupAppend, LogBatch};
 use crate::range::local;

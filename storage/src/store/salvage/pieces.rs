@@ -237,7 +237,7 @@ mod tests {
 
     /// Pairs whose values begin with `age`.
     fn fill(engine: &dyn Engine, keyspace: Keyspace, age: u8) {
-        let value = |row: usize| [&[age][..], &crate::store::peer::mix(row as u64).to_be_bytes()].concat();
+        let value = |row: usize| [&[age][..], &crate::store::replica::peer::mix(row as u64).to_be_bytes()].concat();
         let put = |row| Op::Put { keyspace, key: format!("k{row:05}").into(), value: value(row) };
         engine.write((0..ROWS).map(put).collect()).unwrap();
         engine.persist().unwrap();

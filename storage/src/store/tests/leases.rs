@@ -4,7 +4,7 @@ use super::world::*;
 use crate::log::LogStore;
 use crate::range::{AdminAction, ChangeRefusal, MemberChange, ReplicaChange};
 use crate::store::event::{ChangeOutcome, StoreEvent};
-use crate::store::lease::LeaseInfo;
+use crate::store::replica::lease::LeaseInfo;
 use crate::store::{Lease, RaftBody, Role, StoreSettings};
 use crate::{Command, NodeId, ProposalOutcome, RangeId, ReplicaDescriptor, ReplicaId, ReplicaRole};
 use quorate_sort::IndirectSort;

@@ -4,7 +4,7 @@ use super::world::*;
 use crate::mutation::assert_noticed;
 use crate::range::{AdminAction, ChangeRefusal, ReplicaChange};
 use crate::store::event::{ChangeOutcome, StoreEvent};
-use crate::store::sleep::WAKES_PER_TICK;
+use crate::store::replica::sleep::WAKES_PER_TICK;
 use crate::store::{RaftBody, Role, StoreSettings};
 use crate::{ClusterVersion, Command, NodeId, ProposalOutcome, RangeId};
 use tokio::sync::oneshot::channel;

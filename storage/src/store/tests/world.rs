@@ -6,7 +6,7 @@ use crate::log::MemoryLog;
 use crate::range::snapshot::{RaftSnapshot, SnapshotReader, SnapshotWriter};
 use crate::range::{AdminAction, MemberChange, ReplicaChange};
 use crate::scratch::Spool;
-use crate::store::checkpoint::CheckpointSchedule;
+use crate::store::apply::checkpoint::CheckpointSchedule;
 use crate::store::event::*;
 use crate::store::{Applier, OpenedStore, RaftMessage, Role, SiblingTag, Store, StoreHandle, StoreSettings};
 use crate::{

@@ -5,7 +5,7 @@
 
 use quorate::sql::catalog::Descriptor;
 use quorate::sql::parser::StatementKind;
-use quorate::sql::plan::ddl::{AlterAction, Ddl};
+use quorate::sql::plan::changes::ddl::{AlterAction, Ddl};
 use std::collections::BTreeSet;
 
 enum Coverage {

@@ -4,7 +4,7 @@ use super::world::*;
 use crate::api::{
     BaseVersion, LockMode, LockWait, PrepareRequest, Read, ReadResult, RegisterState, Reply, Request, TxnMeta, Write,
 };
-use crate::participant::registers::latch_key;
+use crate::participant::commits::registers::latch_key;
 use crate::participant::service::Participant;
 use crate::{ReadSpan, TxnId};
 use quorate_storage::{Keyspace, RangeId, Span};

@@ -2,7 +2,7 @@
 
 use super::world::*;
 use crate::api::{BaseVersion, LockMode, LockWait, PrepareRequest, Read, RegisterState, Reply, Request, ReservedSpan};
-use crate::participant::registers::latch_key;
+use crate::participant::commits::registers::latch_key;
 use crate::{TxnId, mvcc};
 use quorate_storage::range::NewVersions;
 use quorate_storage::sorted::BlockBuilder;

@@ -7,7 +7,7 @@ use crate::error::{Error, Result, RetryReason};
 use crate::lock::GrantId;
 use crate::router::SendOutcome;
 use crate::transaction::Client;
-use crate::transaction::release::unlock;
+use crate::transaction::locks::release::unlock;
 use crate::{Attempt, StartId, TxnId};
 use parking_lot::Mutex;
 use quorate_storage::Span;

@@ -10,7 +10,7 @@
 //! Invariant: a row is written under the volatile lock of its name, and deleted by others only under the lock of its sign.
 
 use super::hold::NamedLock;
-use super::keeper::{HeldClaims, SessionLocksShared};
+use super::session_locks::{HeldClaims, SessionLocksShared};
 use super::{LockScope, LockSharing, NamedLockRequest, SessionLocks, key};
 use crate::Attempt;
 use crate::api::{LockMode, LockWait};

@@ -17,9 +17,9 @@ mod barrier;
 mod change;
 mod gate;
 mod hold;
-mod keeper;
 mod lasting;
 mod links;
+mod session_locks;
 
 use crate::api::HeldLocks;
 use quorate_storage::Span;
@@ -30,8 +30,8 @@ use std::collections::BTreeMap;
 pub use barrier::Barrier;
 pub use gate::Gate;
 pub(crate) use gate::{ClosedGates, PassedGates};
-pub use keeper::{LockScope, LockSharing, NamedLockRequest, SessionLocks};
 pub(crate) use links::WaitingHolders;
+pub use session_locks::{LockScope, LockSharing, NamedLockRequest, SessionLocks};
 
 /// The named locks that a transaction's commit depends on.
 #[derive(Debug, Default)]

@@ -78,7 +78,7 @@ pub(super) async fn an_attempt_that_was_pushed_too_often_is_ended_before_its_wri
     let mut txn = world.begin().await;
     assert_eq!(txn.get(&there, None).await.unwrap(), None);
     txn.put(there.clone(), b"1".to_vec());
-    world.push_commits(2, crate::transaction::commit::MAX_IDS);
+    world.push_commits(2, crate::transaction::commits::commit::MAX_IDS);
     let told = txn.commit().await;
     assert_eq!(world.value(&there).await, Some(Bytes::from_static(b"1")), "the late copy was taken");
     assert!(told.is_ok(), "{told:?}");

@@ -10,7 +10,7 @@ use crate::ddl::readmit::CatalogComparison;
 use crate::ddl::user_type::{refreshed, refreshed_table};
 use crate::eval::Notice;
 use crate::history::with_dropped;
-use quorate_planner::catalog::acl::{Acl, AclItem, ObjectClass, PUBLIC};
+use quorate_planner::catalog::access::acl::{Acl, AclItem, ObjectClass, PUBLIC};
 use quorate_planner::catalog::definition::{for_all, retold_where_known};
 use quorate_planner::catalog::user_type::definer;
 use quorate_planner::catalog::{

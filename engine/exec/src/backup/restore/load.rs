@@ -4,8 +4,8 @@
 use super::object_ids::NewIds;
 use super::{CatalogRestore, IndexKey, RowSource};
 use crate::catalog::store;
-use crate::ddl::build::{self, TablePager};
-use crate::ddl::bulk::{BulkWriter, ChunkCommitter, chunk_bytes};
+use crate::ddl::backfill::build::{self, TablePager};
+use crate::ddl::backfill::bulk::{BulkWriter, ChunkCommitter, chunk_bytes};
 use crate::ddl::readmit::{PendingConstraints, with_way_out};
 use crate::ddl::writer::CatalogWriter;
 use crate::dml::{TableLayout, detached};

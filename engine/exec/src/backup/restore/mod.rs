@@ -38,8 +38,8 @@ use crate::eval::{Context, Notice};
 use crate::sequence::SequenceState;
 use async_trait::async_trait;
 use bytes::Bytes;
-use quorate_planner::catalog::acl::ObjectClass;
-use quorate_planner::catalog::rights::record_id;
+use quorate_planner::catalog::access::acl::ObjectClass;
+use quorate_planner::catalog::access::rights::record_id;
 use quorate_planner::catalog::{
     CatalogView, Descriptor, FIRST_USER_OID, Ownership, OwnershipRecord, Role, RoleId, RoleRecord, Sequence,
     SequenceId, SharedDescriptor, Table,

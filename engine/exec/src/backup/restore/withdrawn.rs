@@ -1,7 +1,7 @@
 //! A restore from the cluster's own history gives no role access that was withdrawn since. `last` is the newest catalog with the
 //! last state of dropped objects. A backup has no later state to compare with, and comes back as it is.
 
-use quorate_planner::catalog::acl::{Acl, AclItem, ObjectClass, Rights};
+use quorate_planner::catalog::access::acl::{Acl, AclItem, ObjectClass, Rights};
 use quorate_planner::catalog::{CatalogView, Ownership, Policy, Table, View};
 use std::sync::Arc;
 

@@ -1,15 +1,15 @@
 //! ATTACH PARTITION and DETACH PARTITION.
 
-use super::super::build::TablePager;
 use super::super::writer::CatalogWriter;
 use super::inherit;
-use crate::ddl::row_stamp;
+use crate::ddl::backfill::build::TablePager;
+use crate::ddl::table::row_stamp;
 use crate::dml::{TableLayout, belongs, check_parents_stay};
 use crate::eval::Notice;
 use crate::eval::{Context, Env};
 use crate::function::shown_stored;
 use quorate_planner::binder::splits_above;
-use quorate_planner::catalog::acl::ObjectClass;
+use quorate_planner::catalog::access::acl::ObjectClass;
 use quorate_planner::catalog::{
     BoundDatum, Column, IndexId, MAX_PARTITIONS, Object, Partition, PartitionBound, Partitioning, Table, TableId,
 };
@@ -247,7 +247,7 @@ pub async fn detach(writer: &mut CatalogWriter<'_, '_>, child: &Table) -> Result
     let mut table = child.clone();
     table.leave_parent();
     writer.put_table(table).await?;
-    super::super::trigger_switch::keep_below(writer, child.id, &before).await?;
+    crate::ddl::table::trigger_switch::keep_below(writer, child.id, &before).await?;
     let after = writer.view.clone();
     for reference in references {
         let referring = writer.table(reference.child)?;

@@ -1,13 +1,13 @@
 //! A partition gets the indexes, checks and foreign keys of its parent: it adopts an equal one of its own, or builds one.
 
 use super::super::writer::CatalogWriter;
-use super::super::{constraint, create, key_change};
 use super::indexes_mut;
+use crate::ddl::table::{constraint, create, key_change};
 use crate::function::{shown_check, shown_stored};
 use crate::system::named_indexes;
 use quorate_planner::binder::{bind_condition, index_name};
 use quorate_planner::catalog::{CheckConstraint, ColumnId, ForeignKey, Index, IndexId, Table, TableId};
-use quorate_planner::plan::ddl::{NewCheck, NewForeignKey};
+use quorate_planner::plan::changes::ddl::{NewCheck, NewForeignKey};
 use quorate_types::error::{Error, Result, SqlState};
 use std::sync::Arc;
 

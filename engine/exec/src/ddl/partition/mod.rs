@@ -10,12 +10,12 @@
 mod attach;
 mod inherit;
 
+use super::table::{alter, create, key_change, trigger_switch};
 use super::writer::CatalogWriter;
-use super::{alter, create, key_change, trigger_switch};
 use quorate_planner::binder::BindContext;
 use quorate_planner::catalog::{CatalogView, Index, SearchPath, TEMPORARY_SCHEMA, Table, TableId, quote_ident};
 use quorate_planner::optimizer::OptimizerOptions;
-use quorate_planner::plan::ddl::{AlterAction, KeyChange};
+use quorate_planner::plan::changes::ddl::{AlterAction, KeyChange};
 use quorate_planner::plan::partition::PartitionDdl;
 use quorate_planner::plan::{Ddl, PlanBody};
 use quorate_planner::{compile, parser};
@@ -118,8 +118,9 @@ async fn narrow_default(writer: &mut CatalogWriter<'_, '_>, parent: &Table) -> R
 /// The tables that a statement scans in full.
 pub fn scanned(ddl: &PartitionDdl, catalog: &CatalogView, client: &quorate_txn::Client) -> Vec<Arc<Table>> {
     let default = |parent: &Table| catalog.table(parent.partitioning.as_ref()?.default_partition()?);
-    let needs_rows =
-        |table: &Table, actions: &[AlterAction]| actions.iter().any(|it| super::closing::needs_rows(it, table, client));
+    let needs_rows = |table: &Table, actions: &[AlterAction]| {
+        actions.iter().any(|it| super::backfill::closing::needs_rows(it, table, client))
+    };
     let tables: Vec<&Arc<Table>> = match ddl {
         PartitionDdl::Create { of, .. } => of.iter().filter_map(|(parent, _)| default(parent)).collect(),
         PartitionDdl::Attach { parent, child, .. } => [child].into_iter().chain(default(parent)).collect(),

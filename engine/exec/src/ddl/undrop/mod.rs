@@ -10,7 +10,7 @@ mod names;
 mod needs;
 mod users;
 
-use super::build::TablePager;
+use super::backfill::build::TablePager;
 use super::readmit::{CatalogComparison, CatalogOrigin, with_way_out};
 use super::resolve::resolve_bodies;
 use super::user_type::refreshed_table;
@@ -22,7 +22,7 @@ use crate::history::{descriptors, need_changes};
 use crate::sequence;
 use circle::UndroppedObject;
 use names::NameAssigner;
-use quorate_planner::catalog::acl::{ObjectClass, PUBLIC, Rights};
+use quorate_planner::catalog::access::acl::{ObjectClass, PUBLIC, Rights};
 use quorate_planner::catalog::definition::{for_all, retold_where_known};
 use quorate_planner::catalog::{
     CatalogView, Descriptor, Object, ObjectName, Ownership, RoleId, SchemaId, Sequence, SequenceId, SharedDescriptor,

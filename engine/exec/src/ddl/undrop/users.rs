@@ -9,13 +9,13 @@ use super::super::user_type::refreshed_table;
 use super::super::writer::CatalogWriter;
 use super::{Dropped, NameAssigner, describe_then, needs, schema_now};
 use crate::eval::Notice;
-use quorate_planner::catalog::acl::{ObjectClass, Rights};
+use quorate_planner::catalog::access::acl::{ObjectClass, Rights};
 use quorate_planner::catalog::{
     CatalogObject, CatalogView, Dependency, DependencyKind, ForeignKey, IncomingForeignKey, NameKind, Object,
     ObjectPart, SharedDescriptor, Table, TableId, quote_ident,
 };
 use quorate_planner::plan::ForeignKeyLink;
-use quorate_planner::plan::rules::may_refer;
+use quorate_planner::plan::changes::rules::may_refer;
 use quorate_sort::IndirectSort;
 use quorate_types::error::Result;
 use std::collections::{BTreeMap, BTreeSet};

@@ -12,7 +12,8 @@
 mod find;
 mod rows;
 
-use super::{Row, TableLayout, TableWriter, finish_statement, layout};
+use super::layout;
+use super::{Row, TableLayout, TableWriter, finish_statement};
 use crate::change::RowChange;
 use crate::eval::{Context, Env};
 use crate::program::ProgramOp;

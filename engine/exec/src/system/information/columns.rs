@@ -6,7 +6,7 @@ use super::catalog;
 use super::privileges::relations;
 use crate::function::shown_default;
 use quorate_function::hosted::TypeFact;
-use quorate_planner::catalog::acl::ObjectClass;
+use quorate_planner::catalog::access::acl::ObjectClass;
 use quorate_planner::catalog::{Column, IdentityColumn, Table, system};
 use quorate_types::{Collation, Type, Value};
 

@@ -7,7 +7,7 @@ use super::super::{SystemRows, named_indexes, schema_name, text, yes_no};
 use super::privileges::relations;
 use super::{catalog, not_null_name};
 use crate::function::{check_columns, shown_check};
-use quorate_planner::catalog::acl::ObjectClass;
+use quorate_planner::catalog::access::acl::ObjectClass;
 use quorate_planner::catalog::{CheckConstraint, ColumnId, Deferrability, ForeignKey, ForeignKeyRule, Index, Table};
 use quorate_types::Value;
 

@@ -22,7 +22,7 @@ use super::{SystemRows, schema_name, text, yes_no};
 use crate::settings::table::SERVER_VERSION;
 use columns::numeric_facts;
 pub use columns::type_fact;
-use quorate_planner::catalog::acl::ObjectClass;
+use quorate_planner::catalog::access::acl::ObjectClass;
 use quorate_planner::catalog::system;
 use quorate_types::Value;
 

@@ -6,7 +6,7 @@ use super::super::asked::RelationList;
 use super::super::rights::{owner, role_name};
 use super::super::{SystemRows, schema_name, text, yes_no};
 use super::catalog;
-use quorate_planner::catalog::acl::{Acl, AclItem, ObjectClass, PUBLIC, Rights};
+use quorate_planner::catalog::access::acl::{Acl, AclItem, ObjectClass, PUBLIC, Rights};
 use quorate_planner::catalog::{Role, RoleId, system};
 use quorate_types::Value;
 use std::sync::Arc;

@@ -5,7 +5,7 @@ use super::super::{SystemRows, schema_name, text, yes_no};
 use super::columns::{collation, data_type, digits, lengths, numeric_facts, qualified};
 use super::routines::specific_name;
 use super::{catalog, privileges};
-use quorate_planner::catalog::acl::ObjectClass;
+use quorate_planner::catalog::access::acl::ObjectClass;
 use quorate_planner::catalog::{SchemaId, UserType};
 use quorate_types::{Type, Value};
 

@@ -5,7 +5,7 @@
 use super::super::{SystemRows, schema_name, text};
 use super::catalog;
 use super::routines::{names, specific_name};
-use quorate_planner::catalog::acl::{ObjectClass, Rights};
+use quorate_planner::catalog::access::acl::{ObjectClass, Rights};
 use quorate_planner::catalog::routine::Routine;
 use quorate_planner::catalog::stored::UsedObject;
 use quorate_planner::catalog::{ObjectPart, SchemaId, SequenceId, StoredSql, Table, TableId};

@@ -3,7 +3,7 @@
 use crate::binder::Binder;
 use crate::binder::expr::collation::{builtin_locale, usable};
 use crate::binder::scope::{ident, name_span};
-use crate::catalog::acl::{ObjectClass, Rights};
+use crate::catalog::access::acl::{ObjectClass, Rights};
 use crate::catalog::{SchemaId, UserCollation};
 use crate::parser::{CollationStatement, ObjectChange, ViewOptions};
 use crate::plan::{Ddl, RequiredPrivilege};

@@ -2,7 +2,7 @@
 
 use crate::binder::Binder;
 use crate::binder::scope::{ident, name_span};
-use crate::catalog::acl::ObjectClass;
+use crate::catalog::access::acl::ObjectClass;
 use crate::catalog::{OF_CONSTRAINT, Relation, Table};
 use crate::parser::CommentTarget;
 use crate::plan::{Ddl, RequiredPrivilege};

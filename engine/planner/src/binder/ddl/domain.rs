@@ -6,7 +6,7 @@
 use super::user_type::changed;
 use crate::binder::Binder;
 use crate::binder::scope::ident;
-use crate::catalog::acl::{ObjectClass, Rights};
+use crate::catalog::access::acl::{ObjectClass, Rights};
 use crate::catalog::{Column, DomainCheck, UserType};
 use crate::parser::{Attribute, DomainClause};
 use crate::plan::{Ddl, DomainValidation, Expr, RequiredPrivilege, TypeChange, ValueRule};

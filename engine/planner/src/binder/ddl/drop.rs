@@ -2,7 +2,7 @@
 
 use crate::binder::Binder;
 use crate::binder::scope::{name_parts, name_span};
-use crate::catalog::acl::{ObjectClass, Rights};
+use crate::catalog::access::acl::{ObjectClass, Rights};
 use crate::catalog::{IndexId, Object, Relation, Table, system};
 use crate::plan::{Ddl, RequiredPrivilege};
 use quorate_types::error::{Error, Result, SqlState};

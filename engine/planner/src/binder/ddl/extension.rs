@@ -6,7 +6,7 @@
 use crate::binder::Binder;
 use crate::binder::expr::functions;
 use crate::binder::scope::{ident, name_parts, name_span};
-use crate::catalog::acl::{ObjectClass, Rights};
+use crate::catalog::access::acl::{ObjectClass, Rights};
 use crate::catalog::extension::{duplicates, flags_of, overloading};
 use crate::catalog::routine::Routine;
 use crate::catalog::{Extension, SchemaId, system};

@@ -1,15 +1,11 @@
 //! Binds DDL. This file dispatches the statements, and binds those about schemas and databases.
 //!
 //! ```text
-//!   tables        create.rs, like.rs, temporary.rs, alter.rs, alter_type.rs, foresee.rs (the effect of an action)
-//!   columns       generated.rs, identity.rs
-//!   constraints   key.rs (PRIMARY KEY, UNIQUE), key_change.rs, constraint.rs (CHECK, foreign keys), not_null.rs
-//!   indexes       index.rs, index_keys.rs, index_class.rs (operator classes, collations, REINDEX), index_vector.rs,
-//!                 split.rs (SPLIT AT), reindex_all.rs
-//!   other kinds   sequence.rs, user_type.rs, domain.rs, extension.rs, collation.rs, statistics.rs
-//!   replication   publication.rs, publication_entry.rs, replica_identity.rs
+//!   relations     table/, indexes/, sequence.rs
+//!   other kinds   database.rs, user_type.rs, domain.rs, extension.rs, collation.rs, statistics.rs
+//!   replication   publication.rs, publication_entry.rs
 //!   any object    drop.rs (DROP and TRUNCATE), comment.rs
-//!   no effect     tuning.rs (VACUUM, CLUSTER, CHECKPOINT)
+//!   no effect     tuning.rs (VACUUM, CLUSTER, CHECKPOINT), absent.rs (DROP IF EXISTS of kinds that cannot be created)
 //! ```
 //! **Accepted without effect**, because there is nothing here that they could change: storage hints (UNLOGGED, fillfactor and
 //! the like, SET STORAGE, STATISTICS and COMPRESSION, TABLESPACE pg_default), CONCURRENTLY,
@@ -18,44 +14,25 @@
 //! Invariant: patterns over sqlparser's tree name every field, so that a new one does not compile until it is handled.
 
 mod absent;
-mod alter;
-mod alter_type;
 mod collation;
 mod comment;
-pub(super) mod constraint;
-mod create;
 pub(super) mod database;
 mod domain;
 pub(super) mod drop;
-mod exclusion;
 pub(super) mod extension;
-mod foresee;
-pub(super) mod generated;
-mod identity;
-mod index;
-pub(super) mod index_class;
-pub(super) mod index_keys;
-mod index_vector;
-pub(super) mod key;
-mod key_change;
-mod like;
-pub(super) mod not_null;
+pub(super) mod indexes;
 mod publication;
 mod publication_entry;
-mod reindex_all;
-mod replica_identity;
 mod sequence;
-mod split;
 mod statistics;
-mod storage;
-mod temporary;
+pub(super) mod table;
 mod tuning;
 mod user_type;
 
 use super::access::role_spec;
 use super::scope::{ident, name_span};
 use super::{Binder, BoundPlan};
-use crate::catalog::acl::{ObjectClass, Rights};
+use crate::catalog::access::acl::{ObjectClass, Rights};
 use crate::catalog::{Relation, SchemaId, system};
 use crate::parser::{DdlStatement, ObjectChange, RoleSpec};
 use crate::plan::{Ddl, RequiredPrivilege};
@@ -194,7 +171,7 @@ impl Binder<'_> {
         if_exists: bool,
         change: &ObjectChange,
     ) -> Result<Ddl> {
-        self.tag = alter::tag_of(kind);
+        self.tag = table::alter::tag_of(kind);
         let Some(relation) = self.relation_to_alter(name, if_exists)? else { return Ok(Ddl::Nothing) };
         // ALTER TABLE accepts every kind of relation.
         let fits = match &relation {

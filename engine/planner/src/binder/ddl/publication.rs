@@ -3,7 +3,7 @@
 use super::publication_entry::PublicationEntries;
 use crate::binder::Binder;
 use crate::binder::scope::ident;
-use crate::catalog::acl::ObjectClass;
+use crate::catalog::access::acl::ObjectClass;
 use crate::catalog::publication::{Publication, PublishedOperation};
 use crate::catalog::{SchemaId, TableId, parse_qualified};
 use crate::parser::{ObjectChange, PublicationAction, PublicationStatement, PublishedObject, ViewOptions};

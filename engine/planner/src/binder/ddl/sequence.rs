@@ -5,7 +5,7 @@ use crate::binder::scope::{ident, name_span};
 use crate::catalog::{ColumnId, Relation, SchemaId, Sequence, SequenceOptions, Table, TableId, quote_ident};
 use crate::parser::SequenceClauses;
 use crate::plan::Ddl;
-use crate::plan::ddl::{SequenceChange, sequence_default};
+use crate::plan::changes::ddl::{SequenceChange, sequence_default};
 use quorate_types::error::{Error, Result, SqlState};
 use quorate_types::{CastKind, Type};
 use sqlparser::ast::{self, Spanned};

@@ -3,7 +3,7 @@
 use crate::binder::Binder;
 use crate::binder::deparse::strip;
 use crate::binder::scope::{ident, name_parts, name_span};
-use crate::catalog::acl::{ObjectClass, Rights};
+use crate::catalog::access::acl::{ObjectClass, Rights};
 use crate::catalog::statistics_object::KINDS;
 use crate::catalog::{Relation, SchemaId, StatisticsObject, Table};
 use crate::parser::{CreateStatistics, ObjectChange, StatisticsStatement};

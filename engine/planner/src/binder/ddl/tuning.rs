@@ -4,9 +4,9 @@
 
 use crate::binder::scope::name_span;
 use crate::binder::{Binder, BoundPlan};
-use crate::catalog::rights::CHECKPOINTER;
+use crate::catalog::access::rights::CHECKPOINTER;
 use crate::catalog::{Index, IndexMethod, Relation, Table};
-use crate::plan::ddl::AlterAction;
+use crate::plan::changes::ddl::AlterAction;
 use crate::plan::{Ddl, PlanBody, RequiredPrivilege};
 use quorate_types::error::{Error, Result, SqlState};
 use sqlparser::ast;

@@ -2,7 +2,7 @@
 
 use crate::binder::Binder;
 use crate::binder::scope::{ident, name_span};
-use crate::catalog::acl::{ObjectClass, Rights};
+use crate::catalog::access::acl::{ObjectClass, Rights};
 use crate::catalog::{Object, SchemaId, Table, UserType};
 use crate::parser::{Attribute, AttributeAction, ObjectChange, TypeAction, TypeStatement};
 use crate::plan::{Ddl, RequiredPrivilege, TypeChange};

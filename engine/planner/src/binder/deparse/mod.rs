@@ -34,7 +34,7 @@ pub(super) mod view;
 
 pub(super) use tree::strip;
 
-use super::ddl::constraint;
+use super::ddl::table::constraint;
 use super::scope::{QueryLevel, Scope};
 use super::{BindContext, Binder};
 use crate::catalog::{CatalogView, ColumnId, SearchPath, Table};

@@ -3,10 +3,10 @@
 use crate::binder::Binder;
 use crate::binder::scope::{ident, name_parts, name_span};
 use crate::binder::stored::notes::ImpliedCasts;
-use crate::catalog::acl::Rights;
+use crate::catalog::access::acl::Rights;
 use crate::catalog::{Index, IndexId, Table};
 use crate::parser;
-use crate::plan::implication::{ConstantOrigin, as_condition, comparable, implies};
+use crate::plan::analysis::implication::{ConstantOrigin, as_condition, comparable, implies};
 use crate::plan::{Expr, OpenTarget};
 use quorate_types::Collation;
 use quorate_types::error::{Error, Result, SqlState};
@@ -155,7 +155,7 @@ impl Binder<'_> {
         if let Some(index) = table.all_indexes().find(|index| index.name == wanted && index.keeps_rows_out()) {
             return Ok(index);
         }
-        if crate::binder::ddl::key::has_constraint(table, &wanted) {
+        if crate::binder::ddl::table::key::has_constraint(table, &wanted) {
             let message = "constraint in ON CONFLICT clause has no associated index".to_owned();
             return self.fail(SqlState::WRONG_OBJECT_TYPE, message, span);
         }

@@ -6,8 +6,8 @@ use crate::binder::query::select::extended;
 use crate::binder::scope::{QueryLevel, Scope, ScopeColumn, ScopeTable, name_span};
 use crate::binder::{Binder, OutputColumn};
 use crate::catalog::Table;
-use crate::catalog::acl::Rights;
-use crate::plan::dml::{ConflictUpdate, OnConflict};
+use crate::catalog::access::acl::Rights;
+use crate::plan::changes::dml::{ConflictUpdate, OnConflict};
 use crate::plan::logical::{Col, ColId, Query, Rel};
 use crate::plan::{CteId, Expr};
 use quorate_base::LockMode;
@@ -160,7 +160,7 @@ impl Binder<'_> {
         for (place, value) in set.iter_mut().filter(|(place, _)| in_parts.contains(place)) {
             *value = self.checked(value.clone(), &table.columns[*place].ty)?;
         }
-        crate::binder::ddl::generated::add_changed(table, &mut set);
+        crate::binder::ddl::table::generated::add_changed(table, &mut set);
         Ok(set)
     }
 
@@ -176,7 +176,7 @@ impl Binder<'_> {
         self.need_column(table.id.0, Rights::UPDATE, column.id);
         if column.generated && !super::insert::is_default(value) {
             let message = format!("column \"{}\" can only be updated to DEFAULT", column.name);
-            return Err(crate::binder::ddl::generated::not_writable(column, message));
+            return Err(crate::binder::ddl::table::generated::not_writable(column, message));
         }
         if !steps.is_empty() {
             self.refuse(

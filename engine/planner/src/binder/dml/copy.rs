@@ -4,7 +4,7 @@ use super::insert;
 use super::rules::WriteKinds;
 use crate::binder::scope::{QueryLevel, Scope, ident};
 use crate::binder::{Binder, BoundPlan};
-use crate::catalog::acl::Rights;
+use crate::catalog::access::acl::Rights;
 use crate::parser::{CopyFormat, CopySource, CopyStatement};
 use crate::plan::logical::{Query, Rel};
 use crate::plan::{self, Expr};

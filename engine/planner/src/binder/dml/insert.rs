@@ -5,7 +5,7 @@ use super::rules::WriteKinds;
 use crate::binder::query::set_calls::multiplied;
 use crate::binder::scope::{QueryLevel, ident, name_parts, name_span};
 use crate::binder::{Binder, BoundPlan};
-use crate::catalog::acl::Rights;
+use crate::catalog::access::acl::Rights;
 use crate::catalog::{Column, IdentityColumn, Table};
 use crate::parser::BulkRows;
 use crate::plan::logical::{Col, ColId, Query, Rel, columns_of};
@@ -379,7 +379,7 @@ impl Binder<'_> {
         span: Span,
     ) -> Result<bool> {
         if column.generated {
-            return Err(crate::binder::ddl::generated::not_insertable(column));
+            return Err(crate::binder::ddl::table::generated::not_insertable(column));
         }
         match (column.identity, overriding) {
             (None, _) | (Some(_), Some(ast::InsertOverriding::System)) | (Some(IdentityColumn::ByDefault), None) => {

@@ -12,7 +12,7 @@ use crate::binder::query::select::extended;
 use crate::binder::scope::{QueryLevel, Scope};
 use crate::binder::{Binder, BoundPlan};
 use crate::catalog::Table;
-use crate::catalog::acl::Rights;
+use crate::catalog::access::acl::Rights;
 use crate::plan::logical::{Col, Query, Rel};
 use crate::plan::{self, CompareOp, Expr, JoinKind, LockSpec, MergeAction};
 use quorate_base::{LockMode, LockWait};

@@ -2,8 +2,8 @@
 
 use crate::binder::Binder;
 use crate::binder::partition::outside;
-use crate::catalog::acl::Rights;
-use crate::catalog::trigger::Events;
+use crate::catalog::access::acl::Rights;
+use crate::catalog::table::trigger::Events;
 use crate::catalog::{ColumnId, ForeignKey, ForeignKeyRule, Table};
 use crate::plan::{Expr, ForeignKeyAction, ForeignKeyLink, TableTriggers, WriteRules};
 use quorate_types::error::{Error, Result};
@@ -193,7 +193,7 @@ impl Binder<'_> {
         let is_set =
             |place: &&usize| on_update || moves(key.on_delete) && !deletes && key.sets(child.columns[**place].id, true);
         let mut set = Vec::from_iter(link.child_columns.iter().filter(is_set).map(|place| (*place, Expr::bool(true))));
-        crate::binder::ddl::generated::add_changed(child, &mut set);
+        crate::binder::ddl::table::generated::add_changed(child, &mut set);
         let updates = Vec::from_iter(set.into_iter().map(|(place, _)| place));
         let rules = Some(self.target_rules(child, WriteKinds { inserts: false, updates: &updates, deletes })?);
         let mut defaults = Vec::new();

@@ -5,7 +5,7 @@ use super::rules::WriteKinds;
 use crate::binder::query::group::columns_in;
 use crate::binder::scope::{QueryLevel, ident};
 use crate::binder::{Binder, BoundPlan};
-use crate::catalog::acl::Rights;
+use crate::catalog::access::acl::Rights;
 use crate::catalog::{PolicyCommand, Table};
 use crate::plan::logical::{Col, Query, Rel};
 use crate::plan::{self, Expr, JoinKind, LockSpec};

@@ -3,9 +3,9 @@
 use super::call::CallParts;
 use crate::binder::Binder;
 use crate::binder::query::group::columns_in;
-use crate::plan::collation::CollationDerivation;
+use crate::plan::analysis::collation::CollationDerivation;
+use crate::plan::analysis::safety::has_effects;
 use crate::plan::logical::ColId;
-use crate::plan::safety::has_effects;
 use crate::plan::{AggregateCall, Expr};
 use quorate_types::error::{Error, Result, SqlState};
 use sqlparser::tokenizer::Span;

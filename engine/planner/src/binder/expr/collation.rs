@@ -10,10 +10,10 @@
 use super::whole_row::{anonymous, field_at};
 use crate::binder::Binder;
 use crate::binder::scope::{name_parts, name_span};
-use crate::catalog::acl::Rights;
+use crate::catalog::access::acl::Rights;
 use crate::catalog::stored::NameTarget;
 use crate::catalog::{Locale, system};
-use crate::plan::collation::CollationDerivation;
+use crate::plan::analysis::collation::CollationDerivation;
 use crate::plan::{AggregateCall, AggregateFunction, Expr, SortKey};
 use quorate_function::syntax;
 use quorate_types::collation::HAS_LOCALES;

@@ -1,7 +1,7 @@
 //! Types as written in SQL.
 
 use crate::binder::{Binder, scope};
-use crate::catalog::acl::Rights;
+use crate::catalog::access::acl::Rights;
 use crate::catalog::written_type::builtin;
 use quorate_types::error::{Error, Result, SqlState};
 use quorate_types::{IntervalFields, Type};

@@ -3,7 +3,7 @@
 use super::row_ops::array_match;
 use super::{compare_op, named_operator};
 use crate::binder::Binder;
-use crate::catalog::acl::Rights;
+use crate::catalog::access::acl::Rights;
 use crate::catalog::{SchemaId, system};
 use crate::plan::Expr;
 use quorate_types::error::{Result, SqlState};

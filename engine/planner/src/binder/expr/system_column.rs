@@ -5,12 +5,12 @@
 //! | `tableoid` | the table or partition; pg_dump asks the catalogs for it |
 //! | `ctid` | a `tid` made of the primary key; in a table without one, the hidden row id |
 //! | `xmax` | in RETURNING of INSERT only: 0 unless ON CONFLICT has updated the row. Elsewhere 0 would claim that it is not locked |
-//! | `xmin` | the row's [stamp](crate::catalog::row_stamp); in the catalogs their version, for tools that look for changes |
+//! | `xmin` | the row's [stamp](crate::catalog::table::row_stamp); in the catalogs their version, for tools that look for changes |
 
 use crate::binder::Binder;
 use crate::binder::scope::{ScopeColumn, ScopeTable};
-use crate::catalog::acl::Rights;
-use crate::catalog::row_stamp::{STAMP_COLUMN, XMIN};
+use crate::catalog::access::acl::Rights;
+use crate::catalog::table::row_stamp::{STAMP_COLUMN, XMIN};
 use crate::catalog::{CatalogView, ColumnId, Table, TableId, quote_ident, system};
 use crate::plan::Expr;
 use crate::plan::logical::Col;

@@ -169,7 +169,8 @@ impl Binder<'_> {
 
     /// The column of a call, which joins those of the same window.
     fn gather_window(&mut self, window: Window, call: WindowCall) -> Result<Expr> {
-        let col = self.new_col(crate::plan::collation::CollationDerivation::of(&call.args).carried_by(&call.ty));
+        let col =
+            self.new_col(crate::plan::analysis::collation::CollationDerivation::of(&call.args).carried_by(&call.ty));
         let level = self.levels.last_mut().ok_or_else(|| Error::internal("a window function outside of a query"))?;
         let used = &mut level.windows.used;
         let is_same = |(known, _): &(Window, _)| known.partition == window.partition && known.order == window.order;

@@ -8,7 +8,7 @@
 use super::call::CallParts;
 use crate::binder::Binder;
 use crate::binder::query::aggregate_input::as_written;
-use crate::plan::safety::has_effects;
+use crate::plan::analysis::safety::has_effects;
 use crate::plan::window::WindowFunction;
 use crate::plan::{AggregateCall, AggregateFunction, CompareOp, Expr, Operator, SortKey};
 use quorate_types::error::{Result, SqlState};

@@ -5,13 +5,13 @@
 
 use super::super::Binder;
 use super::super::scope::ident;
-use crate::binder::ddl::not_null;
+use crate::binder::ddl::table::not_null;
 use crate::binder::expr::data_type;
-use crate::catalog::row_stamp::XMIN;
+use crate::catalog::table::row_stamp::XMIN;
 use crate::catalog::{CatalogView, ColumnId, Table};
 use crate::parser::TableAction;
 use crate::plan::Ddl;
-use crate::plan::ddl::{AlterAction, KeyChange};
+use crate::plan::changes::ddl::{AlterAction, KeyChange};
 use crate::plan::partition::PartitionDdl;
 use quorate_types::error::{Error, Result, SqlState};
 use sqlparser::ast::{self, AlterTableOperation as Op, ColumnOption};

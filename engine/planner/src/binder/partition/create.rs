@@ -1,14 +1,14 @@
 //! PARTITION BY, PARTITION OF, ATTACH and DETACH PARTITION.
 
-use super::super::ddl::key::numbered;
 use super::super::expr::collation::nondeterministic;
 use super::super::scope::{ident, name_span};
 use super::super::{Binder, BoundPlan};
+use crate::binder::ddl::table::key::numbered;
 use crate::catalog::{
     ColumnId, IndexId, KeyOrder, MAX_PARTITIONS, PartitionKey, PartitionStrategy, Partitioning, Relation, Table,
 };
 use crate::parser::{BoundSpec, CreatePartitioned, PartitionStatement};
-use crate::plan::ddl::CreateTable;
+use crate::plan::changes::ddl::CreateTable;
 use crate::plan::partition::{NewBound, NewDatum, PartitionDdl};
 use crate::plan::{Ddl, Expr};
 use quorate_types::Type;

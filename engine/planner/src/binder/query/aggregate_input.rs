@@ -5,8 +5,8 @@
 
 use super::select::extended;
 use crate::binder::Binder;
+use crate::plan::analysis::safety::{has_effects, has_subquery};
 use crate::plan::logical::{Col, Rel};
-use crate::plan::safety::{has_effects, has_subquery};
 use crate::plan::{AggregateCall, Expr};
 use quorate_types::{CastKind, Type};
 

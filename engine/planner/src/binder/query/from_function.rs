@@ -6,7 +6,7 @@ use crate::binder::Binder;
 use crate::binder::expr::{arguments, functions};
 use crate::binder::scope::{FunctionValue, ScopeColumn, name_parts, name_span};
 use crate::catalog::system::QUORATE;
-use crate::plan::collation::CollationDerivation;
+use crate::plan::analysis::collation::CollationDerivation;
 use crate::plan::logical::Rel;
 use crate::plan::{Expr, TableFunction};
 use quorate_function::hosted::{HostedTag, SessionFn};

@@ -29,7 +29,7 @@ pub(super) mod with;
 
 use super::Binder;
 use super::scope::{QueryLevel, Scope, ScopeColumn, ScopeTable};
-use crate::plan::collation::CollationDerivation;
+use crate::plan::analysis::collation::CollationDerivation;
 use crate::plan::logical::{Col, Query, Rel};
 use crate::plan::{Expr, SetOperation, SortKey};
 use quorate_types::error::{Error, Result, SqlState};

@@ -9,7 +9,7 @@ use super::super::stored::NameResolution;
 use super::super::{BindContext, view};
 use super::choose::typed;
 use super::variables::{VisibleVariables, takes_variables};
-use crate::catalog::acl::ObjectClass;
+use crate::catalog::access::acl::ObjectClass;
 use crate::catalog::routine::Routine;
 use crate::catalog::{ActingRole, CatalogView, SearchPath, StoredSql};
 use crate::parser::{self, Statement, StatementKind};

@@ -6,7 +6,7 @@ use super::choose::typed;
 use crate::binder::ddl::drop::dropping;
 use crate::binder::ddl::extension::duplicate_function;
 use crate::binder::expr::functions;
-use crate::catalog::acl::{ObjectClass, Rights};
+use crate::catalog::access::acl::{ObjectClass, Rights};
 use crate::catalog::extension::duplicates;
 use crate::catalog::routine::{
     Language, Mode, Parameter, PolymorphicShape, PolymorphicType, Routine, TRIGGER, own_types, polymorphic,

@@ -4,9 +4,9 @@ use super::super::scope::{QueryLevel, Scope, ident, name_parts, name_span};
 use super::super::{BindContext, Binder};
 use crate::binder::dml::conflict::slots;
 use crate::binder::dml::rules::WriteKinds;
-use crate::catalog::acl::{ObjectClass, Rights};
+use crate::catalog::access::acl::{ObjectClass, Rights};
 use crate::catalog::routine::TRIGGER;
-use crate::catalog::trigger::{Events, FiringMode, Timing, Trigger};
+use crate::catalog::table::trigger::{Events, FiringMode, Timing, Trigger};
 use crate::catalog::{CatalogView, ColumnId, Relation, SearchPath, StoredSql, Table};
 use crate::parser::CreateTrigger;
 use crate::plan::logical::{Col, Rel};
@@ -177,7 +177,7 @@ impl Binder<'_> {
     fn trigger_function(&self, name: &ast::ObjectName) -> Result<u32> {
         let (found, shown) = (self.routines_named(name)?, name_parts(name)?.join("."));
         let Some(routine) = found.iter().find(|routine| routine.inputs().next().is_none()) else {
-            if let Some(oid) = crate::catalog::search_trigger::named(&shown) {
+            if let Some(oid) = crate::catalog::table::search_trigger::named(&shown) {
                 return Ok(oid);
             }
             let missing = self.missing_builtin(&shown, name_span(name));

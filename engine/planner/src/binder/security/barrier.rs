@@ -10,9 +10,9 @@
 //! ```
 //! A policy with a subquery, a routine or an effect is not evaluated in the scan, so its fence always stays.
 
+use crate::plan::analysis::safety::has_subquery;
 use crate::plan::bound::BoundPlan;
 use crate::plan::logical::{ColId, Query, Rel, columns_of};
-use crate::plan::safety::has_subquery;
 use crate::plan::walk::{queries_mut, rels_mut};
 use crate::plan::{Expr, JoinKind};
 use quorate_types::error::Result;

@@ -27,7 +27,7 @@ pub(super) mod notes;
 pub(super) mod resolve;
 
 use super::Binder;
-use super::ddl::constraint::parse_expr;
+use super::ddl::table::constraint::parse_expr;
 use crate::catalog::stored::{NameRef, NameTarget};
 use crate::catalog::{Column, SearchPath, StoredSql, Table};
 use crate::parser::{ExpressionTexts, bytes_of};

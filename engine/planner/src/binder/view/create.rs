@@ -3,10 +3,10 @@
 use super::super::scope::{ident, name_span};
 use super::super::{Binder, BoundPlan};
 use super::with_query;
-use crate::catalog::view_definition::truth;
+use crate::catalog::table::view_definition::truth;
 use crate::catalog::{Column, Relation, Table, View};
 use crate::parser::{CreateView, RefreshView, TableAction, ViewOptions};
-use crate::plan::ddl::{AlterAction, CreateTable};
+use crate::plan::changes::ddl::{AlterAction, CreateTable};
 use crate::plan::logical::Query;
 use crate::plan::{Ddl, RequiredPrivilege};
 use quorate_types::Type;

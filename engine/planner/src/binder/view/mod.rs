@@ -20,7 +20,7 @@ use super::query::refuse::FromAlias;
 use super::scope::{Scope, ScopeColumn, ScopeTable, name_span};
 use super::stored::NameResolution;
 use super::{BindContext, Binder, ColumnFacts};
-use crate::catalog::acl::Rights;
+use crate::catalog::access::acl::Rights;
 use crate::catalog::stored::NameTarget;
 use crate::catalog::{CatalogView, ColumnId, SearchPath, StoredSql, Table, TableId, View};
 use crate::parser::{self, StatementKind};

@@ -10,14 +10,14 @@
 use super::super::scope::{ScopeColumn, ScopeTable, name_span};
 use super::super::{BindContext, Binder, ColumnFacts};
 use super::{Expanded, checked_as, with_room};
-use crate::binder::ddl::generated;
+use crate::binder::ddl::table::generated;
 use crate::binder::dml::conflict::{RowScope, slots};
 use crate::binder::query::refuse::RowLimit;
-use crate::catalog::acl::Rights;
+use crate::catalog::access::acl::Rights;
 use crate::catalog::{CatalogView, CheckOption, ColumnId, SearchPath, Table};
+use crate::plan::analysis::safety::has_subquery;
+use crate::plan::changes::rules::{ViewCheck, ViewCondition};
 use crate::plan::logical::{Col, ColId, Query, Rel, renumber};
-use crate::plan::rules::{ViewCheck, ViewCondition};
-use crate::plan::safety::has_subquery;
 use crate::plan::{Expr, RequiredPrivileges};
 use quorate_sort::IndirectSort;
 use quorate_types::error::{Error, Result, SqlState};
@@ -179,7 +179,7 @@ fn verb(right: Rights) -> &'static str {
 
 /// Whether triggers make the change for which a statement needs this right.
 fn has_instead(view: &Table, right: Rights) -> bool {
-    use crate::catalog::trigger::Events;
+    use crate::catalog::table::trigger::Events;
     view.has_instead(match right {
         Rights::INSERT => Events::INSERT,
         Rights::UPDATE => Events::UPDATE,

@@ -5,6 +5,7 @@
 mod changes;
 mod long_names;
 
+use super::access::role::{Ownership, Role};
 use super::basis::{CatalogLookup, LookupTrace};
 use super::depend::DependencyGraph;
 use super::descriptor::{
@@ -12,9 +13,9 @@ use super::descriptor::{
 };
 use super::kind::{CatalogObject, DescriptorKind, NameKind, SharedDescriptor};
 use super::object::{Dependency, Object, ObjectPart};
-use super::role::{Ownership, Role};
 use super::sequence::Sequence;
-use super::{Descriptor, OwnershipRecord, SearchPath, VirtualTable, links, system};
+use super::table::links;
+use super::{Descriptor, OwnershipRecord, SearchPath, VirtualTable, system};
 use crate::parser;
 use imbl::{OrdMap, OrdSet};
 use quorate_sort::IndirectSort;
@@ -235,7 +236,7 @@ impl CatalogView {
         }
     }
 
-    /// The record of an object by its [`super::rights::record_id`].
+    /// The record of an object by its [`super::access::rights::record_id`].
     pub fn ownership_at(&self, id: u32) -> Option<&Arc<Ownership>> {
         self.note(|| CatalogLookup::Records(id, id));
         self.ownerships.get(&id)

@@ -13,7 +13,7 @@ pub(crate) mod version4;
 pub(crate) mod version5;
 
 use super::Descriptor;
-use super::role::{MembershipLimits, Ownership, RoleRecord};
+use super::access::role::{MembershipLimits, Ownership, RoleRecord};
 use bincode::config::{self, Configuration, Limit, LittleEndian, Varint};
 use bincode::{Decode, Encode};
 pub(crate) use fields::tagged;

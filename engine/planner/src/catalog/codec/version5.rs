@@ -1,8 +1,8 @@
 //! The parts of descriptors that nodes of cluster version 5 lack: those of PostgreSQL 16 to 18, and groups.
 
 use super::parts_of;
-use crate::catalog::acl::Rights;
-use crate::catalog::rights::MAINTAINER;
+use crate::catalog::access::acl::Rights;
+use crate::catalog::access::rights::MAINTAINER;
 use crate::catalog::stored::SyntaxVersion;
 use crate::catalog::{Column, Descriptor, RoleRecord, StoredSql, Table};
 use quorate_types::{Collation, Type, newer};

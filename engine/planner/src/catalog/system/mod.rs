@@ -57,7 +57,7 @@ const ROLES: [(u32, &str); 13] = [
     (DATABASE_OWNER, "pg_database_owner"),
     (6_181, "pg_read_all_data"),
     (6_182, "pg_write_all_data"),
-    (super::rights::MAINTAINER.0, "pg_maintain"),
+    (super::access::rights::MAINTAINER.0, "pg_maintain"),
 ];
 
 /// The roles that every cluster has.

@@ -9,8 +9,8 @@
 use super::graph::{JoinGraph, members, single};
 use crate::optimizer::build::Planner;
 use crate::optimizer::rewrite::conjuncts_of;
+use crate::plan::analysis::implication::keeps_values;
 use crate::plan::choices::OptimizerRule;
-use crate::plan::implication::keeps_values;
 use crate::plan::logical::{Col, ColId, Rel, columns_of};
 use crate::plan::{CompareOp, Expr, JoinKind};
 use quorate_types::{CastKind, Type};

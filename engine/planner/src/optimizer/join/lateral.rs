@@ -12,8 +12,8 @@
 //! Invariant: a side that locks, is volatile or calls a routine stays as it is.
 
 use crate::optimizer::rewrite::conjuncts_of;
+use crate::plan::analysis::safety::has_subquery;
 use crate::plan::logical::{ColId, Rel, columns_of};
-use crate::plan::safety::has_subquery;
 use crate::plan::{CompareOp, Expr, JoinKind};
 use std::collections::BTreeSet;
 

@@ -1,8 +1,8 @@
 //! Computed columns of a view, or of a subquery in FROM, stand between its tables and the join around it. They move above the
 //! join if they are copies, or if no condition of the join reads them.
 
+use crate::plan::analysis::safety::has_subquery;
 use crate::plan::logical::{Col, ColId, Rel, collect_columns, renumber};
-use crate::plan::safety::has_subquery;
 use crate::plan::{Expr, JoinKind};
 use quorate_types::stack::descend;
 use std::collections::{BTreeMap, BTreeSet};

@@ -15,7 +15,7 @@ use super::access::ScanOrder;
 use crate::catalog::{Index, IndexColumn, IndexId, Table};
 use crate::optimizer::build::Planner;
 use crate::optimizer::rewrite::conjuncts_of;
-use crate::plan::implication::{ConstantOrigin, as_condition, comparable, implies};
+use crate::plan::analysis::implication::{ConstantOrigin, as_condition, comparable, implies};
 use crate::plan::logical::{Col, ColId, Rel, columns_of};
 use crate::plan::{BoundIndex, Expr, LockSpec, OnConflict, OpenTarget, SortKey};
 use quorate_types::error::Result;

@@ -23,10 +23,10 @@ mod virtual_scan;
 
 use super::build::{BuiltNode, Planner, Requirements};
 use crate::catalog::Table;
+use crate::plan::analysis::safety::has_subquery;
 use crate::plan::choices::OptimizerRule;
 use crate::plan::cost;
 use crate::plan::logical::{Col, ColId, columns_of};
-use crate::plan::safety::has_subquery;
 use crate::plan::{Expr, IndexSpan, LockSpec, Node, NodeKind, Scan, SpanBound};
 use access::{AccessPath, ScanOrder, ScanRequirements};
 use quorate_base::LockWait;

@@ -10,7 +10,7 @@
 //! Invariant: a gate is true for every partition that can hold a row which meets the conditions.
 
 use crate::catalog::{BoundDatum, PartitionBound};
-use crate::plan::implication::{ConstantOrigin, comparable, keeps_values};
+use crate::plan::analysis::implication::{ConstantOrigin, comparable, keeps_values};
 use crate::plan::logical::{Col, ColId, columns_of, renumber};
 use crate::plan::partition::PartitionedTable;
 use crate::plan::{CompareOp, Expr};

@@ -3,9 +3,9 @@
 use super::access::ScanOrder;
 use crate::catalog::VirtualTable;
 use crate::optimizer::build::{BuiltNode, Planner, Requirements};
+use crate::plan::analysis::safety::has_subquery;
 use crate::plan::cost;
 use crate::plan::logical::{Col, ColId, columns_of};
-use crate::plan::safety::has_subquery;
 use crate::plan::{CompareOp, Expr, Node, NodeKind};
 use quorate_types::error::Result;
 use quorate_types::{Type, Value, is_binary_coercible};

@@ -11,10 +11,10 @@
 use crate::optimizer::build::{BuiltNode, Planner, Requirements, no_row};
 use crate::optimizer::join::equal_sides;
 use crate::optimizer::rewrite::conjuncts_of;
+use crate::plan::analysis::safety::has_subquery;
 use crate::plan::choices::OptimizerRule;
 use crate::plan::cost;
 use crate::plan::logical::{Col, ColId, Query, Rel, columns_of};
-use crate::plan::safety::has_subquery;
 use crate::plan::{AggregateCall, AggregateFunction, ApplyKind, CompareOp, Expr, JoinKind, Node};
 use quorate_types::error::Result;
 use quorate_types::{Type, Value};

@@ -16,8 +16,8 @@
 //! stable, and on joins keeping the order of a row's partners.
 
 use crate::optimizer::build::Planner;
+use crate::plan::analysis::safety::has_subquery;
 use crate::plan::logical::{Col, ColId, Query, Rel, columns_of, renumber};
-use crate::plan::safety::has_subquery;
 use crate::plan::walk::parts_mut;
 use crate::plan::window::{FrameSpec, WindowCall, WindowFunction};
 use crate::plan::{AggregateFunction, CompareOp, Expr, JoinKind, Operator, SortKey, Window};

@@ -10,8 +10,8 @@
 
 use super::memoize::ShareableSubquery;
 use crate::optimizer::build::{BuiltNode, Planner, no_row, nothing};
+use crate::plan::analysis::safety::has_subquery;
 use crate::plan::logical::{Subquery, SubqueryKind, subqueries_of};
-use crate::plan::safety::has_subquery;
 use crate::plan::{ApplyKind, Expr, InitPlan, Node, NodeKind};
 use quorate_types::error::{Error, Result};
 use quorate_types::{Type, Value, meter};

@@ -5,7 +5,7 @@ use crate::catalog::*;
 use crate::compile::plan;
 use crate::optimizer::OptimizerOptions;
 use crate::parser::parse;
-use crate::plan::ddl::{AlterAction, CreateTable, NewIndex};
+use crate::plan::changes::ddl::{AlterAction, CreateTable, NewIndex};
 use crate::plan::{Ddl, Plan, PlanBody};
 use quorate_types::Type;
 
@@ -97,7 +97,7 @@ impl World {
         let id = TableId(self.id());
         let mut columns = create.columns;
         for (place, name, _) in &create.serials {
-            columns[*place].default = Some(crate::plan::ddl::sequence_default(name));
+            columns[*place].default = Some(crate::plan::changes::ddl::sequence_default(name));
         }
         let primary = match create.primary_key {
             Some(key) => self.index(key),
@@ -137,7 +137,7 @@ impl World {
         }
     }
 
-    fn add_foreign_key(&mut self, child: TableId, key: crate::plan::ddl::NewForeignKey) {
+    fn add_foreign_key(&mut self, child: TableId, key: crate::plan::changes::ddl::NewForeignKey) {
         let id = self.id();
         let mut table = Table::clone(self.view.table(child).unwrap());
         let key = ForeignKey { id, ..key.descriptor(child, true) };

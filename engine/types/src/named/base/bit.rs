@@ -3,8 +3,8 @@
 //! The binary form is the number of bits as an i32, then the bits from the left, eight in a byte.
 
 use super::{BaseCast, BaseType, Modifier};
-use crate::binary::malformed;
 use crate::error::{Error, Result, SqlState};
+use crate::io::binary::malformed;
 use crate::{CastKind, Type, TypeContext, Value, oid};
 
 const BIT_OID: u32 = 1_560;

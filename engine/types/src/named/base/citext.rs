@@ -11,7 +11,8 @@
 
 use super::{BaseCast, BaseType};
 use crate::error::Result;
-use crate::{CastKind, Type, TypeContext, Value, binary, oid};
+use crate::io::binary;
+use crate::{CastKind, Type, TypeContext, Value, oid};
 
 const CITEXT_OID: u32 = 13_900;
 
@@ -26,7 +27,7 @@ pub static CITEXT: BaseType = BaseType {
     length: -1,
     needs_session: false,
     stored: Type::BPCHAR,
-    parse: |text, _| Ok(stored(crate::parse::checked(text)?)),
+    parse: |text, _| Ok(stored(crate::io::parse::checked(text)?)),
     write: |value, _, out| out.push_str(spelling(value)),
     send: |value, out| out.extend_from_slice(spelling(value).as_bytes()),
     receive: |bytes| Ok(stored(binary::utf8(bytes)?)),

@@ -10,7 +10,8 @@
 use super::{BaseCast, BaseType};
 use crate::budget::ValueBudget;
 use crate::error::{Error, Result, SqlState};
-use crate::{CastKind, Json, Text, Type, Value, binary, interrupt, oid};
+use crate::io::binary;
+use crate::{CastKind, Json, Text, Type, Value, interrupt, oid};
 use quorate_sort::IndirectSort;
 use std::borrow::Cow;
 use std::cmp::Ordering;
@@ -177,7 +178,7 @@ fn null_key() -> Error {
 
 /// Reads the text form: `key => value`, separated by commas.
 pub fn parse(text: &str) -> Result<Value> {
-    let mut reader = Reader { whole: crate::parse::checked(text)?, rest: text };
+    let mut reader = Reader { whole: crate::io::parse::checked(text)?, rest: text };
     let (mut pairs, mut budget) = (Vec::new(), ValueBudget::default());
     while !reader.is_at_end() {
         budget.grow(2 * size_of::<Cow<'_, str>>())?;

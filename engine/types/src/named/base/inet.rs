@@ -6,9 +6,10 @@
 //! ```
 
 use super::{BaseCast, BaseType};
-use crate::binary::malformed;
 use crate::error::{Error, Result, SqlState};
-use crate::{CastKind, Type, TypeContext, Value, oid, parse};
+use crate::io::binary::malformed;
+use crate::io::parse;
+use crate::{CastKind, Type, TypeContext, Value, oid};
 use std::fmt;
 use std::net::{Ipv4Addr, Ipv6Addr};
 

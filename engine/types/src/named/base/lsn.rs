@@ -6,8 +6,8 @@
 //! ```
 
 use super::BaseType;
-use crate::binary::malformed;
 use crate::error::Result;
+use crate::io::binary::malformed;
 use crate::{Type, TypeContext, Value};
 
 /// A log sequence number.
@@ -54,5 +54,5 @@ fn parse(text: &str, _: &TypeContext) -> Result<Value> {
         u64::from_str_radix(digits, 16).ok().filter(|_| is_plain)
     };
     let position = text.split_once('/').and_then(|(high, low)| Some((half(high)? << 32) | half(low)?));
-    position.map(value).ok_or_else(|| crate::parse::syntax("pg_lsn", text))
+    position.map(value).ok_or_else(|| crate::io::parse::syntax("pg_lsn", text))
 }

@@ -7,7 +7,8 @@
 
 use super::BaseType;
 use crate::error::{Error, Result, SqlState};
-use crate::{Type, Value, binary, interrupt};
+use crate::io::binary;
+use crate::{Type, Value, interrupt};
 use std::borrow::Cow;
 
 /// The most labels of a path, and the most items of a query.

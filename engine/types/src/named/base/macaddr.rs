@@ -1,9 +1,9 @@
 //! `macaddr` and `macaddr8`: hardware addresses, stored and sent as their six or eight bytes.
 
 use super::{BaseCast, BaseType};
-use crate::binary::malformed;
 use crate::error::{Error, Result, SqlState};
-use crate::parse::syntax;
+use crate::io::binary::malformed;
+use crate::io::parse::syntax;
 use crate::{CastKind, Type, TypeContext, Value};
 
 const MACADDR_OID: u32 = 829;

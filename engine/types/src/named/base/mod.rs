@@ -264,7 +264,7 @@ impl fmt::Debug for BaseType {
 #[cfg(test)]
 mod tests {
     use super::*;
-    use crate::binary;
+    use crate::io::binary;
     use proptest::prelude::*;
 
     #[test]

@@ -7,8 +7,8 @@
 //! ```
 
 use super::{BaseCast, BaseType};
-use crate::binary::malformed;
 use crate::error::{Error, Result, SqlState};
+use crate::io::binary::malformed;
 use crate::{CastKind, Numeric, Type, TypeContext, Value, oid};
 
 const MONEY_OID: u32 = 790;
@@ -76,7 +76,7 @@ fn parse(text: &str, _: &TypeContext) -> Result<Value> {
     let (number, tail) = rest.split_at(rest.find(|it| !matches!(it, '0'..='9' | ',' | '.')).unwrap_or(rest.len()));
     let (whole, fraction) = number.split_once('.').unwrap_or((number, ""));
     if fraction.contains('.') || !tail.bytes().all(|byte| byte.is_ascii_whitespace() || b")-+$".contains(&byte)) {
-        return Err(crate::parse::syntax("money", text));
+        return Err(crate::io::parse::syntax("money", text));
     }
     let mut fraction = digits(fraction).chain(std::iter::repeat(0));
     let all = digits(whole).chain(fraction.by_ref().take(SCALE));

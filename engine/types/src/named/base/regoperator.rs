@@ -2,7 +2,8 @@
 
 use super::BaseType;
 use crate::error::{Error, Result, SqlState};
-use crate::{Type, TypeContext, Value, binary};
+use crate::io::binary;
+use crate::{Type, TypeContext, Value};
 
 pub(super) static REGOPERATOR: BaseType = BaseType {
     oid: 2_204,

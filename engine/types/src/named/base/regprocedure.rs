@@ -2,7 +2,8 @@
 
 use super::{BaseCast, BaseType};
 use crate::error::{Error, Result, SqlState};
-use crate::{CastKind, Type, TypeContext, Value, binary, oid};
+use crate::io::binary;
+use crate::{CastKind, Type, TypeContext, Value, oid};
 
 const REGPROCEDURE_OID: u32 = 2_202;
 

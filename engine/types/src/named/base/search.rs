@@ -2,10 +2,11 @@
 
 use super::BaseType;
 use crate::error::{Error, Result, SqlState};
+use crate::io::binary;
 use crate::search::{
     TsConfiguration, TsQuery, UNACCENT_DICTIONARY, parse_query, parse_vector, receive_vector, write_vector,
 };
-use crate::{Type, TypeContext, Value, binary};
+use crate::{Type, TypeContext, Value};
 
 /// The words of a document.
 pub static TSVECTOR: BaseType = BaseType {

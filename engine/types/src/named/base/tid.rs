@@ -13,8 +13,8 @@
 //! Invariant: no row has the tid `(n,0)`, and all lie below `(4294967295,0)`. Readers cut a table into slices at those.
 
 use super::BaseType;
-use crate::binary::malformed;
 use crate::error::{Error, Result};
+use crate::io::binary::malformed;
 use crate::{Type, TypeContext, Value, row};
 use std::fmt::Write;
 
@@ -166,10 +166,10 @@ fn parse(text: &str, _: &TypeContext) -> Result<Value> {
         // PostgreSQL ignores the text around the parentheses, and DuckDB sends quotes there.
         let mut parts = text.split_once('(')?.1.split_once(')')?.0.splitn(3, ',').map(str::trim_start);
         let place = (parts.next()?.parse().ok()?, parts.next()?.parse().ok()?);
-        let key = parts.next().map(crate::bytea::parse_hex).transpose().ok()?.unwrap_or_default();
+        let key = parts.next().map(crate::io::bytea::parse_hex).transpose().ok()?.unwrap_or_default();
         Some(Tid { place, key: &key }).filter(Tid::is_valid).map(Tid::checked)
     };
-    read().unwrap_or_else(|| Err(crate::parse::syntax("tid", text)))
+    read().unwrap_or_else(|| Err(crate::io::parse::syntax("tid", text)))
 }
 
 #[cfg(test)]

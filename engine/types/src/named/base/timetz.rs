@@ -6,9 +6,9 @@
 //! ```
 
 use super::{BaseCast, BaseType, Modifier};
-use crate::binary::malformed;
 use crate::datetime::{self, DAY, SECOND};
 use crate::error::{Error, Result, SqlState};
+use crate::io::binary::malformed;
 use crate::{CastKind, TextStyle, Type, TypeContext, Value, Zone, oid};
 
 const TIMETZ_OID: u32 = 1_266;

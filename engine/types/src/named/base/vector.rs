@@ -4,7 +4,8 @@
 
 use super::{BaseCast, BaseType, Modifier};
 use crate::error::{Error, Result, SqlState};
-use crate::{Array, CastKind, Type, TypeContext, Value, binary, float, interrupt, oid};
+use crate::io::{binary, float};
+use crate::{Array, CastKind, Type, TypeContext, Value, interrupt, oid};
 use quorate_vector::Precision::{self, Half, Single};
 use std::sync::Arc;
 

@@ -48,5 +48,5 @@ fn from_bigint(number: &Value, _: i32, _: &TypeContext) -> Result<Value> {
 }
 
 fn parse(text: &str, _: &TypeContext) -> Result<Value> {
-    text.trim_ascii().parse().map(value).map_err(|_| crate::parse::syntax("xid8", text))
+    text.trim_ascii().parse().map(value).map_err(|_| crate::io::parse::syntax("xid8", text))
 }

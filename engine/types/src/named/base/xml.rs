@@ -4,7 +4,8 @@
 
 use super::BaseType;
 use crate::error::{Error, Result, SqlState};
-use crate::{Type, Value, binary, interrupt};
+use crate::io::binary;
+use crate::{Type, Value, interrupt};
 use std::collections::BTreeSet;
 use xmlparser::{ElementEnd, Reference, Stream, Token, Tokenizer};
 
@@ -22,7 +23,7 @@ pub static XML: BaseType = BaseType {
     length: -1,
     needs_session: false,
     stored: Type::Text,
-    parse: |text, _| checked(crate::parse::checked(text)?),
+    parse: |text, _| checked(crate::io::parse::checked(text)?),
     write: |value, _, out| write(value, out),
     send: |value, out| {
         let mut text = String::new();

@@ -304,8 +304,9 @@ pub(crate) fn next_field(ty: &Type, fields: &[Value]) -> Option<Type> {
 #[cfg(test)]
 mod tests {
     use super::*;
+    use crate::TypeContext;
+    use crate::io::binary;
     use crate::row::{decode_key, encode_key};
-    use crate::{TypeContext, binary};
 
     #[test]
     fn keys_ascend_with_the_values_and_every_form_is_read_again() {

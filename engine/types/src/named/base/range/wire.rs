@@ -6,9 +6,9 @@
 //! ```
 
 use super::{Range, RangeEdge, from_bounds, members, multirange, stored};
-use crate::binary::{self, malformed};
 use crate::budget::ListBuilder;
 use crate::error::Result;
+use crate::io::binary::{self, malformed};
 use crate::{Type, Value};
 
 const EMPTY: u8 = 1;

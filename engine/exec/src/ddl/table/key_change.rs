@@ -1,0 +1,109 @@
+//! The actions of ALTER TABLE that change how keys are enforced.
+
+use super::{alter, create, trigger_switch};
+use crate::ddl::writer::CatalogWriter;
+use crate::eval::Env;
+use quorate_planner::catalog::{Index, Table, TableId};
+use quorate_planner::plan::Ddl;
+use quorate_planner::plan::changes::ddl::{AlterAction, KeyChange};
+use quorate_planner::plan::partition::PartitionDdl;
+use quorate_types::error::{Error, Result, SqlState};
+
+/// Carries out one action.
+pub async fn apply(writer: &mut CatalogWriter<'_, '_>, id: TableId, change: &KeyChange) -> Result<()> {
+    if let Some((trigger, firing)) = change.switched() {
+        trigger_switch::set(writer, id, trigger, firing).await?;
+    }
+    let mut table = writer.table(id)?.as_ref().clone();
+    match change {
+        KeyChange::Triggers(..) => return Ok(()),
+        KeyChange::SetDeferral { name, deferral } => {
+            table.foreign_keys.iter_mut().filter(|key| key.name == *name).for_each(|key| key.deferral = *deferral);
+        }
+        KeyChange::Suspend(_) if table.foreign_keys.is_empty() && table.referenced_by.is_empty() => {}
+        KeyChange::Suspend(_) if !writer.actor().superuser => {
+            let message = format!("permission denied: the foreign keys of \"{}\" are system triggers", table.name);
+            return Err(Error::new(SqlState::INSUFFICIENT_PRIVILEGE, message)
+                .with_hint("Only superusers suspend foreign keys. Make them DEFERRABLE, and defer them."));
+        }
+        KeyChange::Suspend(suspended) => {
+            table.foreign_keys.iter_mut().for_each(|key| key.suspended = *suspended);
+            table.referenced_by.iter_mut().for_each(|reference| reference.suspended = *suspended);
+        }
+        KeyChange::Adopt(name, key) if !change.builds() => {
+            for index in table.indexes.iter_mut().filter(|index| index.name == *name) {
+                *index = Index { id: index.id, ..Index::clone(key) };
+            }
+        }
+        KeyChange::Adopt(name, key) => {
+            table.indexes.retain(|index| index.name != *name);
+            writer.put_table(table).await?;
+            return if key.primary_key {
+                add_primary_key(writer, id, key).await
+            } else {
+                create::create_index(writer, id, key).await
+            };
+        }
+    }
+    writer.put_table(table).await
+}
+
+/// Passes DISABLE or ENABLE TRIGGER ALL of a partitioned table on to the foreign keys that its partitions have from it.
+pub async fn suspend_below(writer: &mut CatalogWriter<'_, '_>, id: TableId, suspended: bool) -> Result<()> {
+    let (view, table) = (writer.view.clone(), writer.table(id)?);
+    for below in view.partition_tree(&table).iter().skip(1) {
+        let mut changed = Table::clone(below);
+        for (key, own) in below.foreign_keys.iter().zip(&mut changed.foreign_keys) {
+            if table.foreign_keys.iter().any(|whole| view.is_part_of_key((below, key), &table, &whole.name)) {
+                own.suspended = suspended;
+            }
+        }
+        if changed.foreign_keys != below.foreign_keys {
+            writer.put_table(changed).await?;
+        }
+    }
+    Ok(())
+}
+
+/// ADD PRIMARY KEY. One that cannot hold the rows becomes a secondary index.
+pub async fn add_primary_key(writer: &mut CatalogWriter<'_, '_>, id: TableId, key: &Index) -> Result<()> {
+    if key.can_hold_rows() {
+        return alter::add_primary_key(writer, id, &Index { primary_key: false, ..key.clone() }).await;
+    }
+    let key = &Index { primary_key: true, ..key.clone() };
+    for column in &key.columns {
+        alter::set_not_null(writer, id, column.column, None).await?;
+    }
+    create::create_index(writer, id, key).await
+}
+
+/// Fails if a statement would change a table that has pending deferred checks.
+pub fn refuse_with_open_checks(env: &Env, ddl: &Ddl) -> Result<()> {
+    // REINDEX of a deferrable key checks all rows itself.
+    let is_harmless = |it: &AlterAction| matches!(it, AlterAction::Reindex(_) | AlterAction::RenameConstraint { .. });
+    // The rows of a partitioned table are in its partitions, which these leave as they are.
+    let spares_partitions = |action: &AlterAction| is_harmless(action) || action.spares_partitions();
+    let (statement, tables) = match ddl {
+        Ddl::AlterTable { actions, .. } if actions.iter().all(is_harmless) => return Ok(()),
+        Ddl::AlterTable { table, .. } => ("ALTER TABLE", std::slice::from_ref(table)),
+        Ddl::CreateIndex { table, .. } => ("CREATE INDEX", std::slice::from_ref(table)),
+        Ddl::Truncate { tables, .. } => ("TRUNCATE", tables.as_slice()),
+        Ddl::Partition(change) if env.facts.deferred.has_checks() => {
+            let (statement, table) = match &**change {
+                PartitionDdl::Alter { steps, .. } if steps.iter().flat_map(|it| &it.1).all(spares_partitions) => {
+                    return Ok(());
+                }
+                PartitionDdl::Alter { steps, .. } if let Some((table, _)) = steps.first() => ("ALTER TABLE", table),
+                PartitionDdl::Index { table, .. } => ("CREATE INDEX", table),
+                _ => return Ok(()),
+            };
+            let (catalog, deferred) = (&env.facts.catalog, &env.facts.deferred);
+            return catalog
+                .partition_tree(table)
+                .iter()
+                .try_for_each(|it| deferred.refuse_change(catalog, it, statement));
+        }
+        _ => return Ok(()),
+    };
+    tables.iter().try_for_each(|table| env.facts.deferred.refuse_change(&env.facts.catalog, table, statement))
+}

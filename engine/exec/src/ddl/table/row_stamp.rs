@@ -1,0 +1,47 @@
+//! The option `xmin` of a table, which adds and drops the column of its [stamps](quorate_planner::catalog::table::row_stamp).
+
+use crate::ddl::drop;
+use crate::ddl::writer::CatalogWriter;
+use crate::dml::stamp_of;
+use quorate_planner::catalog::table::row_stamp::STAMP_COLUMN;
+use quorate_planner::catalog::{Object, Table, TableId};
+use quorate_storage::Feature;
+use quorate_types::error::{Error, Result, SqlState};
+
+/// Gives a table stamps or takes them away, and writes no row.
+pub async fn set(writer: &mut CatalogWriter<'_, '_>, id: TableId, is_wanted: bool) -> Result<()> {
+    let table = writer.table(id)?;
+    match (table.has_stamps(), is_wanted) {
+        (false, true) => {
+            let mut table = Table::clone(&table);
+            add(writer, &mut table)?;
+            writer.put_table(table).await
+        }
+        (true, false) => {
+            let dropped = drop::drop_objects(writer, &[Object::column(id.0, STAMP_COLUMN)], false).await;
+            // The usual hint names CASCADE, which an option does not have.
+            dropped.map_err(|error| match error.sqlstate() {
+                Some(SqlState::DEPENDENT_OBJECTS_STILL_EXIST) => error.with_hint("Drop those objects first."),
+                _ => error,
+            })
+        }
+        _ => Ok(()),
+    }
+}
+
+/// Adds the column. Old rows read as written by this transaction: with a constant, a row that was changed while the option was
+/// off would have the `xmin` that it had before.
+pub fn add(writer: &CatalogWriter<'_, '_>, table: &mut Table) -> Result<()> {
+    if !writer.context.client.version().has(Feature::RowStamps) {
+        let message = format!("the option xmin needs cluster version {}", Feature::RowStamps.since());
+        let error = Error::new(SqlState::OBJECT_NOT_IN_PREREQUISITE_STATE, message);
+        return Err(error.with_hint("Upgrade all nodes first."));
+    }
+    // An earlier release may have given the id to another column.
+    if table.next_column >= STAMP_COLUMN.0 {
+        let message = format!("table \"{}\" has had too many columns for the option xmin", table.name);
+        return Err(Error::new(SqlState::TOO_MANY_COLUMNS, message));
+    }
+    table.add_stamps(&stamp_of(writer.context.txn));
+    Ok(())
+}

@@ -1,0 +1,308 @@
+//! The checks and triggers that wait for the end of a transaction, and the settings of SET CONSTRAINTS.
+//!
+//! Both are logs that only grow, so a savepoint is a pair of lengths. SET CONSTRAINTS ... IMMEDIATE removes no check: it
+//! settles those before it, and they are open again if it is rolled back.
+//!
+//! Invariant: a statement adds its events as its last step, or after a checkpoint that it returns to if it fails.
+
+use crate::dml::events::{CheckCause, EventWork, KeyCheck, all_hold, verify};
+use crate::eval::Env;
+use crate::memory::{LIST_ROW_OVERHEAD, MemoryCharge};
+use parking_lot::Mutex;
+use quorate_planner::catalog::{CatalogView, Deferrability, IndexId, SchemaId, SearchPath, Table};
+use quorate_txn::Transaction;
+use quorate_types::error::{Error, Result, SqlState};
+use std::collections::BTreeSet;
+use std::sync::Arc;
+
+/// Once this many checks are pending, keys are looked up as they are written, and only those that fail for now are
+/// deferred.
+const MANY_WAITING: usize = 4_096;
+
+/// The deferred work of a session's open transaction. The lock is held for one step, inside no other.
+#[derive(Debug, Default)]
+pub struct DeferredWork {
+    log: Mutex<Log>,
+}
+
+#[derive(Debug, Default)]
+struct Log {
+    checks: Vec<Arc<EventWork>>,
+    settings: Vec<Setting>,
+    /// The positions of the triggers that a [`Round`] has taken. One of them may run SET CONSTRAINTS, which must not
+    /// fire these again.
+    taken: BTreeSet<usize>,
+    memory: Option<MemoryCharge>,
+}
+
+/// The progress of one commit or SET CONSTRAINTS ... IMMEDIATE through the log.
+struct Round {
+    deferred: Arc<DeferredWork>,
+    /// The number of entries that it has looked at.
+    done: usize,
+    taken: Vec<usize>,
+}
+
+impl Round {
+    /// The open entries of some constraints, or of all, that were added since the last call, the newest first.
+    fn next(&mut self, constraints: Option<&[u32]>) -> Vec<Arc<EventWork>> {
+        let (mut log, known) = (self.deferred.log.lock(), self.taken.len());
+        let (done, mut found) = (std::mem::replace(&mut self.done, log.checks.len()), Vec::new());
+        for (at, work) in log.open(done).filter(|(at, _)| !log.taken.contains(at)) {
+            if constraints.is_none_or(|ids| work.constraint().is_some_and(|(id, _)| ids.contains(&id))) {
+                self.taken.extend(work.as_check().is_none().then_some(at));
+                found.push(work.clone());
+            }
+        }
+        log.taken.extend(&self.taken[known..]);
+        found
+    }
+}
+
+impl Drop for Round {
+    fn drop(&mut self) {
+        let mut log = self.deferred.log.lock();
+        for at in &self.taken {
+            log.taken.remove(at);
+        }
+    }
+}
+
+/// One SET CONSTRAINTS.
+#[derive(Debug)]
+struct Setting {
+    /// The constraint ids; `None` means ALL.
+    constraints: Option<Vec<u32>>,
+    deferred: bool,
+    /// The number of checks that it has settled; `None` for DEFERRED, and until the checks have passed.
+    settled: Option<usize>,
+}
+
+/// A position in the logs.
+#[derive(Clone, Copy, Debug, Default)]
+pub struct DeferredMark {
+    checks: usize,
+    settings: usize,
+}
+
+impl Log {
+    fn memory(&mut self, env: &Env) -> &mut MemoryCharge {
+        self.memory.get_or_insert_with(|| env.facts.memory.reserve("the checks of deferred constraints"))
+    }
+
+    fn push(&mut self, env: &Env, setting: Setting) -> Result<()> {
+        self.memory(env).grow(2 * LIST_ROW_OVERHEAD + setting.constraints.as_deref().map_or(0, size_of_val))?;
+        self.settings.push(setting);
+        Ok(())
+    }
+
+    /// The entries from position `from` on that no SET CONSTRAINTS has settled, with their positions, newest first.
+    fn open(&self, from: usize) -> impl Iterator<Item = (usize, &Arc<EventWork>)> {
+        let settling = || self.settings.iter().rev().filter_map(|it| Some((&it.constraints, it.settled?)));
+        let first = settling().find(|(constraints, _)| constraints.is_none()).map_or(0, |(_, checks)| checks);
+        let (mut settings, mut settled) = (settling().peekable(), BTreeSet::<u32>::new());
+        self.checks.iter().enumerate().skip(first.max(from)).rev().filter_map(move |(at, check)| {
+            while let Some((constraints, _)) = settings.next_if(|(_, checks)| *checks > at) {
+                settled.extend(constraints.iter().flatten());
+            }
+            check.constraint().is_some_and(|(id, _)| !settled.contains(&id)).then_some((at, check))
+        })
+    }
+}
+
+impl DeferredWork {
+    /// Whether a commit has anything to check.
+    pub fn has_checks(&self) -> bool {
+        let log = self.log.lock();
+        !log.checks.is_empty() && log.open(0).next().is_some()
+    }
+
+    /// The position for a savepoint.
+    pub fn mark(&self) -> DeferredMark {
+        let log = self.log.lock();
+        DeferredMark { checks: log.checks.len(), settings: log.settings.len() }
+    }
+
+    /// Undoes all that came after `mark`.
+    pub fn rollback_to(&self, mark: DeferredMark) {
+        let mut log = self.log.lock();
+        log.checks.truncate(mark.checks);
+        log.settings.truncate(mark.settings);
+    }
+
+    /// Drops the checks when the transaction restarts without its writes. SET CONSTRAINTS is not run again, so its
+    /// settings stay.
+    pub fn forget_checks(&self) {
+        let mut log = self.log.lock();
+        (log.checks, log.memory) = (Vec::new(), None);
+        log.settings.iter_mut().for_each(|setting| setting.settled = None);
+    }
+
+    /// Clears everything at the end of the transaction.
+    pub fn clear(&self) {
+        let mut log = self.log.lock();
+        let Log { checks, settings, taken, memory } = &*log;
+        if memory.is_some() || !(checks.is_empty() && settings.is_empty() && taken.is_empty()) {
+            *log = Log::default();
+        }
+    }
+
+    /// The constraints that SET CONSTRAINTS names, each with its schema if that is given; `None` is ALL.
+    pub fn named(env: &Env, names: &[(Option<String>, String)], deferred: bool) -> Result<Option<Vec<u32>>> {
+        let mut ids = Vec::new();
+        for name in names {
+            ids.extend(deferrable_named(&env.facts.catalog, &env.facts.search_path, name, deferred)?);
+        }
+        Ok((!names.is_empty()).then_some(ids))
+    }
+
+    /// SET CONSTRAINTS; `None` is ALL. For IMMEDIATE, [`DeferredWork::verify`] and [`DeferredWork::settle`] follow: the triggers that
+    /// fire there run under the new setting.
+    pub fn set(env: &Env, constraints: Option<&[u32]>, deferred: bool) -> Result<()> {
+        let mut log = env.facts.deferred.log.lock();
+        log.push(env, Setting { constraints: constraints.map(<[u32]>::to_vec), deferred, settled: None })
+    }
+
+    /// Notes that the checks of these constraints have passed.
+    pub fn settle(env: &Env, constraints: Option<Vec<u32>>) -> Result<()> {
+        let mut log = env.facts.deferred.log.lock();
+        let settled = Some(log.checks.len());
+        log.push(env, Setting { constraints, deferred: false, settled })
+    }
+
+    /// Runs the open checks of some constraints, or of all.
+    #[crate::boxed]
+    pub async fn verify(txn: &mut Transaction, env: &mut Env, constraints: Option<&[u32]>) -> Result<()> {
+        let verified = DeferredWork::verify_in_rounds(txn, env, constraints).await;
+        verified.inspect_err(|_| crate::eval::abandon(env))
+    }
+
+    /// Deferred triggers may leave more checks, which the next round takes.
+    async fn verify_in_rounds(txn: &mut Transaction, env: &mut Env, constraints: Option<&[u32]>) -> Result<()> {
+        let state = env.facts.state.clone();
+        let mut round = Round { deferred: env.facts.deferred.clone(), done: 0, taken: Vec::new() };
+        loop {
+            let checks = round.next(constraints);
+            if checks.is_empty() {
+                return Ok(());
+            }
+            // The order of triggers and checks matters only if a constraint is violated now.
+            let all = Vec::from_iter(checks.iter().rev().filter_map(|work| work.as_check()));
+            let (are_held, mut due) = (all_hold(txn, env, &all).await?, Vec::new());
+            for work in checks.iter().rev() {
+                match &**work {
+                    EventWork::Check(check) if !are_held => due.push(check),
+                    EventWork::Trigger(queued) => {
+                        verify(txn, env, &std::mem::take(&mut due)).await?;
+                        queued.fire_deferred((&mut *txn, &state.client), env).await?;
+                    }
+                    _ => {}
+                }
+            }
+            verify(txn, env, &due).await?;
+        }
+    }
+
+    /// Whether the checks of a constraint wait for the end of the transaction.
+    pub(in crate::dml) fn defers(&self, constraint: u32, deferral: Deferrability) -> bool {
+        if !deferral.is_deferrable() {
+            return false;
+        }
+        let log = self.log.lock();
+        let covers = |setting: &&Setting| setting.constraints.as_ref().is_none_or(|ids| ids.contains(&constraint));
+        log.settings.iter().rfind(covers).map_or(deferral == Deferrability::Deferred, |setting| setting.deferred)
+    }
+
+    /// Carries the SET CONSTRAINTS mode of a key over to the index that replaces it. ROLLBACK TO may bring the old id
+    /// back.
+    pub(crate) fn renew(&self, old: IndexId, new: IndexId) {
+        let mut log = self.log.lock();
+        let lists = log.settings.iter_mut().filter_map(|setting| setting.constraints.as_mut());
+        lists.filter(|ids| ids.contains(&old.0)).for_each(|ids| ids.push(new.0));
+    }
+
+    /// Whether this many more keys can be deferred without checking them first.
+    pub(in crate::dml) fn has_room(&self, keys: usize) -> bool {
+        self.log.lock().checks.len() + keys <= MANY_WAITING
+    }
+
+    pub(in crate::dml) fn add(env: &Env, checks: Vec<EventWork>) -> Result<()> {
+        let mut log = env.facts.deferred.log.lock();
+        checks
+            .iter()
+            .map(EventWork::size)
+            .try_for_each(|(values, overhead)| log.memory(env).charge(values, overhead))?;
+        log.checks.extend(checks.into_iter().map(Arc::new));
+        Ok(())
+    }
+
+    /// Fails if writes to the table have left checks of foreign keys: their values are in its present types.
+    pub(crate) fn refuse_change(&self, catalog: &CatalogView, table: &Table, statement: &str) -> Result<()> {
+        let is_of_table = |work: &Arc<EventWork>| match &**work {
+            EventWork::Trigger(queued) => queued.table() == table.id,
+            EventWork::Check(check @ KeyCheck { cause: CheckCause::Child(_), .. }) => check.table == table.id,
+            EventWork::Check(check @ KeyCheck { cause: CheckCause::Parent, .. }) => {
+                catalog.table(check.table).is_some_and(|child| {
+                    let is_parent = |id| id == table.id || catalog.ancestors(table).any(|above| above.id == id);
+                    child.foreign_keys.iter().any(|key| key.id == check.constraint && is_parent(key.parent))
+                })
+            }
+            // A statement that rewrites the index checks all its keys.
+            EventWork::Check(KeyCheck { cause: CheckCause::Entry | CheckCause::Exclusion(_), .. })
+            | EventWork::Cascade(_) => false,
+        };
+        if !self.log.lock().open(0).any(|(_, work)| is_of_table(work)) {
+            return Ok(());
+        }
+        let message = format!("cannot {statement} \"{}\" because it has pending trigger events", table.name);
+        Err(Error::new(SqlState::OBJECT_IN_USE, message).with_hint("Run SET CONSTRAINTS ALL IMMEDIATE first."))
+    }
+}
+
+/// The ids of the deferrable constraints of a name, in the first schema that has any constraint of it.
+fn deferrable_named(
+    catalog: &CatalogView,
+    path: &SearchPath,
+    (schema, name): &(Option<String>, String),
+    deferred: bool,
+) -> Result<Vec<u32>> {
+    let schemas =
+        match schema {
+            None => catalog.path_schemas(path, true),
+            Some(schema) => vec![catalog.schema_named(path.database, schema).ok_or_else(|| {
+                Error::new(SqlState::INVALID_SCHEMA_NAME, format!("schema \"{schema}\" does not exist"))
+            })?],
+        };
+    let mut found = schemas.into_iter().map(|schema| constraints_named(catalog, schema, name));
+    let Some(found) = found.find(|found| !found.is_empty()) else {
+        return Err(Error::new(SqlState::UNDEFINED_OBJECT, format!("constraint \"{name}\" does not exist")));
+    };
+    if deferred && !found.iter().all(|(_, deferral)| deferral.is_deferrable()) {
+        return Err(Error::new(SqlState::WRONG_OBJECT_TYPE, format!("constraint \"{name}\" is not deferrable")));
+    }
+    Ok(found.into_iter().map(|(id, _)| id).collect())
+}
+
+fn constraints_named(catalog: &CatalogView, schema: SchemaId, name: &str) -> Vec<(u32, Deferrability)> {
+    let mut found = Vec::new();
+    for table in catalog.tables().filter(|table| table.schema == schema) {
+        let keys = table.all_indexes().filter(|it| it.constraint).map(|it| (&it.name, it.id.0, it.deferral));
+        let references = table.foreign_keys.iter().map(|it| (&it.name, it.id, it.deferral));
+        let checks = table.checks.iter().map(|it| (&it.name, it.id, Deferrability::Never));
+        // The parts of a key in partitions have names of their own, and the partitions may be in other schemas.
+        let keys_named = table.all_indexes().filter(|it| it.constraint && it.name == name).map(|it| it.id);
+        let mut whole = Vec::from_iter(keys_named);
+        for below in catalog.partition_tree(table).iter().skip(1) {
+            let parts = below.all_indexes().filter(|it| it.parent.is_some_and(|parent| whole.contains(&parent)));
+            let parts = Vec::from_iter(parts);
+            whole.extend(parts.iter().map(|it| it.id));
+            found.extend(parts.iter().map(|it| (it.id.0, it.deferral)));
+            let inherited = below.foreign_keys.iter().filter(|it| catalog.is_part_of_key((below, it), table, name));
+            found.extend(inherited.map(|it| (it.id, it.deferral)));
+        }
+        let triggers = table.triggers.iter().filter_map(|it| Some((&it.name, it.id, it.deferral?)));
+        let named = keys.chain(references).chain(checks).chain(triggers).filter(|(known, ..)| *known == name);
+        found.extend(named.map(|(_, id, deferral)| (id, deferral)));
+    }
+    found
+}

@@ -1,0 +1,206 @@
+//! The operator classes of inverted and vector indexes, the collations of ordered ones, and the version of the keys that these give.
+
+use super::vector;
+use crate::binder::expr::collation::nondeterministic;
+use crate::binder::scope::{name_parts, name_span};
+use crate::binder::{BindContext, Binder};
+use crate::catalog::{
+    CatalogView, DatabaseId, Index, IndexColumn, IndexMethod, OperatorClass, Relation, SearchPath, Table,
+};
+use crate::plan::changes::ddl::AlterAction;
+use crate::plan::partition::PartitionDdl;
+use crate::plan::{Ddl, Expr, RequiredPrivilege};
+use quorate_types::error::{Error, Result, SqlState};
+use quorate_types::{Collation, Type, collation, interrupt};
+use sqlparser::ast::{self, Spanned};
+use sqlparser::tokenizer::Span;
+use std::collections::BTreeSet;
+
+/// Gives the keys of a table's indexes the classes and collations that follow from new types of its columns.
+pub fn fit_indexes(catalog: &CatalogView, table: &mut Table) -> Result<()> {
+    let database = catalog.schema(table.schema).map_or(DatabaseId::default(), |schema| schema.database);
+    let path = SearchPath::new(database, Vec::new());
+    let context = BindContext { catalog, path: &path, sql: "", parameters: &[], literals: false, actor: None };
+    let (mut binder, mut indexes) = (Binder::new(context), table.indexes.clone());
+    let fit = |binder: &mut Binder<'_>| indexes.iter_mut().try_for_each(|it| binder.fit_keys(table, it, Span::empty()));
+    binder.evaluated_if(false, fit)?;
+    table.indexes = indexes;
+    Ok(())
+}
+
+impl Binder<'_> {
+    /// The OID of the class of a key of an inverted or a vector index.
+    pub(super) fn listed_class(&self, method: IndexMethod, name: Option<&str>, ty: &Type, span: Span) -> Result<u32> {
+        vector::refuse_lacking_class(method, name).map_err(|error| self.at(error, span))?;
+        let of_method = OperatorClass::all().iter().filter(|class| class.method == method);
+        let mut fitting =
+            of_method.filter(|class| name.map_or(class.is_default && class.accepts(ty), |it| class.name == it));
+        let (found, method) = (fitting.next(), method.name());
+        let missing = found.and_then(|class| class.extension).filter(|extension| !self.has_extension(extension));
+        let message = match (found, name) {
+            (Some(class), _) if missing.is_none() && class.accepts(ty) => return Ok(class.oid),
+            (Some(class), _) if missing.is_none() => {
+                let message = format!("operator class \"{}\" does not accept data type {}", class.name, ty.sql_name());
+                return self.fail(SqlState::DATATYPE_MISMATCH, message, span);
+            }
+            (_, Some(name)) => format!("operator class \"{name}\" does not exist for access method \"{method}\""),
+            (_, None) => {
+                format!("data type {} has no default operator class for access method \"{method}\"", ty.sql_name())
+            }
+        };
+        let hint = match missing {
+            Some(extension) => format!("It comes with CREATE EXTENSION {extension}."),
+            None => {
+                "You must specify an operator class for the index or define a default operator class for the data type."
+                    .into()
+            }
+        };
+        Err(self.at(Error::new(SqlState::UNDEFINED_OBJECT, message).with_hint(hint), span))
+    }
+
+    /// Notes the COLLATE of the newest key of an index, unless its value has that collation anyway.
+    pub(super) fn key_collation(&self, index: &mut Index, value: &Expr, key: &ast::IndexColumn) -> Result<()> {
+        let ast::Expr::Collate { expr: _, collation } = crate::binder::deparse::strip(&key.column.expr) else {
+            return Ok(());
+        };
+        let own = value.collated_ty().collation().unwrap_or(Collation::DEFAULT);
+        let named =
+            self.collation_for(value.ty(), collation).map_err(|error| self.at(error, key.column.expr.span()))?;
+        if let (Some(key), Some(named)) = (index.columns.last_mut(), named.filter(|named| *named != own)) {
+            *key = IndexColumn { collate: true, ..key.in_collation(Some(self.effective(named))) };
+        }
+        Ok(())
+    }
+
+    /// Fits the classes and collations of an index to the types of its keys, and records the version that its entries
+    /// will have. The indexes of constraints only test equality, for which the bytes are enough in a deterministic collation.
+    pub(in crate::binder::ddl) fn fit_keys(&mut self, table: &Table, index: &mut Index, span: Span) -> Result<()> {
+        let bound = self.bound_index(table, index)?;
+        let mut expressions = bound.keys.iter().cloned();
+        for key in &mut index.columns {
+            let column = table.place(key.column).map(|place| Expr::column(place, table.columns[place].ty.clone()));
+            let Some(value) = column.or_else(|| expressions.next()) else { continue };
+            if let Some(class) = key.operator_class().filter(|class| !class.accepts(value.ty())) {
+                let name = (!class.is_default).then_some(class.name.as_str());
+                key.class = self.listed_class(index.method, name, value.ty(), span)?;
+            }
+            if index.method.is_vector() {
+                // A domain hides the dimensions of its base from pgvector.
+                let declared = table.column(key.column).map_or(value.ty(), |column| &column.ty);
+                index.dimensions = vector::dimensions(index.method, declared)?;
+                continue;
+            }
+            let (own, is_inverted) = (self.equality_of_key(&value, span)?, index.method.is_inverted());
+            if !key.collate || !value.ty().is_collatable() {
+                let is_ordered = index.method == IndexMethod::Btree && key.class == 0 && !index.constraint;
+                let language =
+                    if is_ordered { self.language_of(&[&value], span)? } else { own.filter(|_| !is_inverted) };
+                *key = IndexColumn { collate: false, ..key.in_collation(language) };
+            }
+            key.has_own_equality = key.collate && own.map(|it| it.rules().0) != key.is_inexact().then_some(key.rules);
+            let is_inexact = key.is_inexact() || own.is_some() && !key.collate;
+            if is_inexact && !index.exclusion.is_empty() {
+                return Err(self.at(nondeterministic("exclusion constraints"), span));
+            }
+            if is_inexact && !is_inverted && key.class != 0 {
+                return Err(self.at(nondeterministic("the operator classes of patterns"), span));
+            }
+        }
+        self.check_clashes(index, span)?;
+        vector::check_options(index)?;
+        let compares = bound.keys.iter().chain(&bound.predicate).any(|it| it.any(&mut Expr::is_sort_key));
+        index.key_version = match index.method {
+            method if method.is_inverted() => quorate_function::inverted::TERMS_VERSION,
+            method if method.is_vector() => quorate_vector::INDEX_VERSION,
+            _ if compares || index.is_collated() => collation::KEY_VERSION,
+            _ => 0,
+        };
+        Ok(())
+    }
+
+    /// The nondeterministic collation of a value that is to be a key.
+    pub(in crate::binder) fn equality_of_key(&self, value: &Expr, span: Span) -> Result<Option<Collation>> {
+        if !value.ty().is_collatable() && self.compares_by_keys(&[value], span)? {
+            return Err(self.at(nondeterministic("keys that are rows"), span));
+        }
+        self.inexact_collation(&[value], span)
+    }
+
+    /// Fails if a table has an index whose entries this build would make differently.
+    pub(in crate::binder) fn refuse_stale(&self, table: &Table) -> Result<()> {
+        let Some(index) = table.indexes.iter().find(|index| index.is_stale()) else { return Ok(()) };
+        let message =
+            format!("index \"{}\" has keys of version {}, which this build cannot make", index.name, index.key_version);
+        Err(Error::new(SqlState::OBJECT_NOT_IN_PREREQUISITE_STATE, message).with_hint("REINDEX it, or drop it."))
+    }
+
+    /// REINDEX. The primary index is the table itself, and is left as it is.
+    pub(in crate::binder::ddl) fn reindex(&mut self, name: &ast::ObjectName, of_table: bool) -> Result<Ddl> {
+        self.tag = "REINDEX";
+        let relation = self.relation(name)?;
+        self.need(RequiredPrivilege::Maintain(relation.oid()));
+        let (table, only) = match relation {
+            Relation::Table(table) if of_table && table.plain_view().is_none() => (table, None),
+            Relation::Index(table, id) if !of_table => (table, Some(id)),
+            Relation::Virtual(table) if of_table && !table.is_view => {
+                self.left_undone(super::reindex_all::NO_SYSTEM_INDEXES);
+                return Ok(Ddl::Nothing);
+            }
+            _ => {
+                let kind = if of_table { "a table or materialized view" } else { "an index" };
+                let message = format!("\"{}\" is not {kind}", name_parts(name)?.join("."));
+                return self.fail(SqlState::WRONG_OBJECT_TYPE, message, name_span(name));
+            }
+        };
+        // The named index, and its parts in the partitions so far.
+        let (mut named, mut steps) = (BTreeSet::from_iter(only), Vec::new());
+        for below in self.context.catalog.partition_tree(&table) {
+            interrupt::spend(1 + below.indexes.len())?;
+            let mut actions = Vec::new();
+            for index in &below.indexes {
+                if only.is_none() || named.contains(&index.id) || index.parent.is_some_and(|id| named.contains(&id)) {
+                    let mut index = index.clone();
+                    self.fit_keys(&below, &mut index, name_span(name))?;
+                    named.insert(index.id);
+                    actions.push(AlterAction::Reindex(index));
+                }
+            }
+            steps.push((below, actions));
+        }
+        Ok(match table.partitioning {
+            Some(_) => Ddl::Partition(Box::new(PartitionDdl::Alter { steps, only: false })),
+            None => Ddl::AlterTable { table, actions: steps.into_iter().flat_map(|(_, actions)| actions).collect() },
+        })
+    }
+
+    /// Turns a REINDEX into one with CONCURRENTLY. No other session writes a temporary table, so that one stays as it is.
+    pub(in crate::binder::ddl) fn beside_writers(&mut self, reindex: Ddl, of_table: bool) -> Result<Ddl> {
+        let steps = match reindex {
+            Ddl::AlterTable { table, actions } if !self.context.catalog.is_temporary(table.schema) => {
+                vec![(table, actions)]
+            }
+            Ddl::Partition(change) => match *change {
+                PartitionDdl::Alter { steps, .. }
+                    if steps.iter().all(|(it, _)| !self.context.catalog.is_temporary(it.schema)) =>
+                {
+                    steps
+                }
+                other => return Ok(Ddl::Partition(Box::new(other))),
+            },
+            other => return Ok(other),
+        };
+        let mut indexes = Vec::new();
+        for (table, actions) in steps {
+            for action in actions {
+                let AlterAction::Reindex(index) = action else { continue };
+                let message = format!("index \"{}\" cannot be rebuilt concurrently", index.name);
+                match (index.fits_concurrent_rebuild(), of_table) {
+                    (true, _) if index.ready || !of_table => indexes.push((table.clone(), index)),
+                    (_, true) => self.notices.push((SqlState::FEATURE_NOT_SUPPORTED, format!("{message}, skipping"))),
+                    (_, false) => return Err(Error::unsupported(message, "Leave CONCURRENTLY out.")),
+                }
+            }
+        }
+        Ok(Ddl::ReindexConcurrently(indexes))
+    }
+}

@@ -1,0 +1,486 @@
+//! Access lists: the privileges on an object, with grantee, grantor and grant option.
+//!
+//! ```text
+//!   app=arw*/root     the role `app` may INSERT, SELECT and UPDATE, and grant UPDATE to others; `root` has granted it
+//!   =r/root           PUBLIC may SELECT
+//! ```
+//! The rules are PostgreSQL's: a grant belongs to its grantor, which must keep the grant option, and the owner has all of them.
+
+use crate::catalog::descriptor::RoleId;
+use bincode::{Decode, Encode};
+use quorate_types::error::{Error, Result, SqlState};
+
+/// The grantee that stands for all roles.
+pub const PUBLIC: RoleId = RoleId(0);
+
+/// A set of rights.
+#[derive(Clone, Copy, Debug, Default, PartialEq, Eq, Hash, Encode, Decode)]
+pub struct Rights(pub u16);
+
+/// Names and letters of the rights, in the order of their bits.
+const NAMES: [(&str, char); 15] = [
+    ("INSERT", 'a'),
+    ("SELECT", 'r'),
+    ("UPDATE", 'w'),
+    ("DELETE", 'd'),
+    ("TRUNCATE", 'D'),
+    ("REFERENCES", 'x'),
+    ("TRIGGER", 't'),
+    ("EXECUTE", 'X'),
+    ("USAGE", 'U'),
+    ("CREATE", 'C'),
+    ("TEMPORARY", 'T'),
+    ("CONNECT", 'c'),
+    ("SET", 's'),
+    ("ALTER SYSTEM", 'A'),
+    ("MAINTAIN", 'm'),
+];
+
+impl Rights {
+    pub const NONE: Rights = Rights(0);
+    pub const INSERT: Rights = Rights(1);
+    pub const SELECT: Rights = Rights(1 << 1);
+    pub const UPDATE: Rights = Rights(1 << 2);
+    pub const DELETE: Rights = Rights(1 << 3);
+    pub const TRUNCATE: Rights = Rights(1 << 4);
+    pub const REFERENCES: Rights = Rights(1 << 5);
+    pub const TRIGGER: Rights = Rights(1 << 6);
+    pub const EXECUTE: Rights = Rights(1 << 7);
+    pub const USAGE: Rights = Rights(1 << 8);
+    pub const CREATE: Rights = Rights(1 << 9);
+    pub const TEMPORARY: Rights = Rights(1 << 10);
+    pub const CONNECT: Rights = Rights(1 << 11);
+    /// SET, on a setting.
+    pub const SET: Rights = Rights(1 << 12);
+    /// ALTER SYSTEM, on a setting.
+    pub const ALTER_SYSTEM: Rights = Rights(1 << 13);
+    /// ANALYZE, REINDEX, REFRESH and LOCK of a table. Its owner needs no such right.
+    pub const MAINTAIN: Rights = Rights(1 << 14);
+
+    /// The union of both sets.
+    pub const fn and(self, other: Rights) -> Rights {
+        Rights(self.0 | other.0)
+    }
+
+    /// The intersection of both sets.
+    pub const fn common(self, other: Rights) -> Rights {
+        Rights(self.0 & other.0)
+    }
+
+    /// This set without another.
+    pub const fn without(self, other: Rights) -> Rights {
+        Rights(self.0 & !other.0)
+    }
+
+    /// Whether all of `other` is in it.
+    pub const fn has(self, other: Rights) -> bool {
+        self.0 & other.0 == other.0
+    }
+
+    /// Whether the set is empty.
+    pub const fn is_none(self) -> bool {
+        self.0 == 0
+    }
+
+    /// The right of this name.
+    pub fn named(name: &str) -> Option<Rights> {
+        let name = if name.eq_ignore_ascii_case("temp") { "TEMPORARY" } else { name };
+        let place = NAMES.iter().position(|(known, _)| known.eq_ignore_ascii_case(name))?;
+        Some(Rights(1 << place))
+    }
+
+    /// The single rights in it, with their names.
+    pub fn each(self) -> impl Iterator<Item = (Rights, &'static str)> {
+        let all = NAMES.iter().enumerate().map(|(place, (name, _))| (Rights(1 << place), *name));
+        all.filter(move |(right, _)| self.has(*right))
+    }
+}
+
+/// The kinds of objects that rights can be granted on.
+#[derive(Clone, Copy, Debug, PartialEq, Eq, PartialOrd, Ord, Hash)]
+pub enum ObjectClass {
+    /// A table, or a system table.
+    Table,
+    /// A column of a table.
+    Column,
+    /// A sequence.
+    Sequence,
+    /// A database.
+    Database,
+    /// A schema.
+    Schema,
+    /// A function.
+    Function,
+    /// A language of functions.
+    Language,
+    /// A type.
+    Type,
+    /// A tablespace.
+    Tablespace,
+    /// A setting.
+    Parameter,
+    /// A collation, which has an owner but no rights.
+    Collation,
+    /// A publication, likewise.
+    Publication,
+    /// A statistics object, likewise.
+    Statistics,
+}
+
+impl ObjectClass {
+    /// The name of the class in messages.
+    pub fn name(self) -> &'static str {
+        match self {
+            ObjectClass::Table => "table",
+            ObjectClass::Column => "column",
+            ObjectClass::Sequence => "sequence",
+            ObjectClass::Database => "database",
+            ObjectClass::Schema => "schema",
+            ObjectClass::Function => "function",
+            ObjectClass::Language => "language",
+            ObjectClass::Type => "type",
+            ObjectClass::Tablespace => "tablespace",
+            ObjectClass::Parameter => "parameter",
+            ObjectClass::Collation => "collation",
+            ObjectClass::Publication => "publication",
+            ObjectClass::Statistics => "statistics object",
+        }
+    }
+
+    /// All rights that exist for this class. MAINTAIN is granted only by its name: under PostgreSQL 15's meaning of ALL, it
+    /// would widen the grants of existing programs, and change the access lists that they parse.
+    pub const fn every(self) -> Rights {
+        if matches!(self, ObjectClass::Table) { self.all().and(Rights::MAINTAIN) } else { self.all() }
+    }
+
+    /// The rights that GRANT ALL gives, and that an owner begins with.
+    pub const fn all(self) -> Rights {
+        let of_columns = Rights::INSERT.and(Rights::SELECT).and(Rights::UPDATE).and(Rights::REFERENCES);
+        match self {
+            ObjectClass::Table => of_columns.and(Rights::DELETE).and(Rights::TRUNCATE).and(Rights::TRIGGER),
+            ObjectClass::Column => of_columns,
+            ObjectClass::Sequence => Rights::USAGE.and(Rights::SELECT).and(Rights::UPDATE),
+            ObjectClass::Database => Rights::CREATE.and(Rights::TEMPORARY).and(Rights::CONNECT),
+            ObjectClass::Schema => Rights::USAGE.and(Rights::CREATE),
+            ObjectClass::Function => Rights::EXECUTE,
+            ObjectClass::Language | ObjectClass::Type => Rights::USAGE,
+            ObjectClass::Collation | ObjectClass::Publication | ObjectClass::Statistics => Rights::NONE,
+            ObjectClass::Tablespace => Rights::CREATE,
+            ObjectClass::Parameter => Rights::SET.and(Rights::ALTER_SYSTEM),
+        }
+    }
+
+    /// The default privileges of PUBLIC.
+    fn public(self) -> Rights {
+        match self {
+            ObjectClass::Database => Rights::TEMPORARY.and(Rights::CONNECT),
+            ObjectClass::Function => Rights::EXECUTE,
+            ObjectClass::Language | ObjectClass::Type => Rights::USAGE,
+            _ => Rights::NONE,
+        }
+    }
+}
+
+/// The rights that one role has granted another.
+#[derive(Clone, Copy, Debug, PartialEq, Eq, Encode, Decode)]
+pub struct AclItem {
+    /// A role, or [`PUBLIC`].
+    pub grantee: RoleId,
+    pub grantor: RoleId,
+    pub rights: Rights,
+    /// The rights that the grantee may pass on.
+    pub grantable: Rights,
+}
+
+/// An access list.
+#[derive(Clone, Debug, Default, PartialEq, Eq, Encode, Decode)]
+pub struct Acl(pub Vec<AclItem>);
+
+/// GRANT or REVOKE, as far as it is the same for all objects.
+#[derive(Clone, Copy, Debug)]
+pub struct AclChange {
+    /// GRANT rather than REVOKE.
+    pub grant: bool,
+    /// WITH GRANT OPTION, or GRANT OPTION FOR: REVOKE takes only that.
+    pub option: bool,
+    /// REVOKE ... CASCADE.
+    pub cascade: bool,
+}
+
+/// The roles that a GRANT or REVOKE involves.
+#[derive(Clone, Copy, Debug)]
+pub struct GrantRoles {
+    pub grantee: RoleId,
+    pub grantor: RoleId,
+    /// The owner of the object.
+    pub owner: RoleId,
+}
+
+impl Acl {
+    /// The rights on an object before any GRANT or REVOKE.
+    pub fn default_of(class: ObjectClass, owner: RoleId) -> Acl {
+        let item = |grantee, rights| AclItem { grantee, grantor: owner, rights, grantable: Rights::NONE };
+        let of_owner = if class == ObjectClass::Column { Rights::NONE } else { class.all() };
+        let items = [item(PUBLIC, class.public()), item(owner, of_owner)];
+        Acl(items.into_iter().filter(|item| !item.rights.is_none()).collect())
+    }
+
+    /// The rights of the roles that `counts` selects, including those of PUBLIC.
+    pub fn rights_of(&self, counts: impl Fn(RoleId) -> bool) -> Rights {
+        let items = self.0.iter().filter(|item| item.grantee == PUBLIC || counts(item.grantee));
+        items.fold(Rights::NONE, |rights, item| rights.and(item.rights))
+    }
+
+    /// The rights that the roles selected by `counts` may pass on. The owner may pass on everything.
+    pub fn grantable_by(&self, owner: RoleId, counts: impl Fn(RoleId) -> bool) -> Rights {
+        if counts(owner) {
+            return Rights(u16::MAX);
+        }
+        let items = self.0.iter().filter(|item| counts(item.grantee));
+        items.fold(Rights::NONE, |rights, item| rights.and(item.grantable))
+    }
+
+    /// Applies a GRANT or REVOKE. `holds(a, b)` says whether `a` has the rights of `b`.
+    ///
+    /// # Errors
+    /// 2BP01 when others have passed on what is revoked, 0LP01 when a grant option would go in a circle.
+    pub fn change(
+        &mut self,
+        change: AclChange,
+        roles: GrantRoles,
+        rights: Rights,
+        holds: &dyn Fn(RoleId, RoleId) -> bool,
+    ) -> Result<()> {
+        let AclChange { grant, option, cascade } = change;
+        let GrantRoles { grantee, grantor, owner } = roles;
+        if grant && option && grantee == PUBLIC {
+            let message = "grant options can only be granted to roles";
+            return Err(Error::new(SqlState::INVALID_GRANT_OPERATION, message));
+        }
+        let if_set = |condition: bool| if condition { rights } else { Rights::NONE };
+        let item = AclItem { grantee, grantor, rights: if_set(grant || !option), grantable: if_set(!grant || option) };
+        if grant { self.add(item, owner, holds) } else { self.take(item, owner, cascade, holds) }
+    }
+
+    fn add(&mut self, item: AclItem, owner: RoleId, holds: &dyn Fn(RoleId, RoleId) -> bool) -> Result<()> {
+        if item.grantee != PUBLIC {
+            self.refuse_circle(item, owner, holds)?;
+        }
+        let same = |known: &&mut AclItem| known.grantee == item.grantee && known.grantor == item.grantor;
+        match self.0.iter_mut().find(same) {
+            Some(known) => {
+                known.rights = known.rights.and(item.rights);
+                known.grantable = known.grantable.and(item.grantable);
+            }
+            None => self.0.push(item),
+        }
+        Ok(())
+    }
+
+    /// Revokes rights and grant options, and the grants that were made with them.
+    fn take(
+        &mut self,
+        item: AclItem,
+        owner: RoleId,
+        cascade: bool,
+        holds: &dyn Fn(RoleId, RoleId) -> bool,
+    ) -> Result<()> {
+        let same = |known: &AclItem| known.grantee == item.grantee && known.grantor == item.grantor;
+        let Some(place) = self.0.iter().position(same) else { return Ok(()) };
+        let known = &mut self.0[place];
+        let before = known.grantable;
+        known.rights = known.rights.without(item.rights);
+        known.grantable = known.grantable.without(item.grantable);
+        let lost = before.without(known.grantable);
+        if known.rights.is_none() {
+            self.0.remove(place);
+        }
+        if lost.is_none() { Ok(()) } else { self.take_passed_on(item.grantee, lost, owner, cascade, holds) }
+    }
+
+    fn take_passed_on(
+        &mut self,
+        by: RoleId,
+        lost: Rights,
+        owner: RoleId,
+        cascade: bool,
+        holds: &dyn Fn(RoleId, RoleId) -> bool,
+    ) -> Result<()> {
+        let lost = lost.without(self.grantable_by(owner, |role| holds(by, role)));
+        let passed = |item: &&AclItem| item.grantor == by && !item.rights.common(lost).is_none();
+        while let Some(item) = self.0.iter().find(passed).copied() {
+            if !cascade {
+                return Err(Error::new(SqlState::DEPENDENT_OBJECTS_STILL_EXIST, "dependent privileges exist")
+                    .with_hint("Use CASCADE to revoke them too."));
+            }
+            self.take(AclItem { rights: lost, grantable: lost, ..item }, owner, true, holds)?;
+        }
+        Ok(())
+    }
+
+    /// A grant option must not depend on itself.
+    fn refuse_circle(&self, item: AclItem, owner: RoleId, holds: &dyn Fn(RoleId, RoleId) -> bool) -> Result<()> {
+        if item.grantor == owner || item.grantable.is_none() {
+            return Ok(());
+        }
+        let mut without = self.clone();
+        let of_grantee = |known: &&AclItem| known.grantee == item.grantee && !known.grantable.is_none();
+        while let Some(known) = without.0.iter().find(of_grantee).copied() {
+            without.take(AclItem { rights: Rights::NONE, ..known }, owner, true, holds)?;
+        }
+        if without.grantable_by(owner, |role| holds(item.grantor, role)).has(item.grantable) {
+            return Ok(());
+        }
+        let message = "grant options cannot be granted back to your own grantor";
+        Err(Error::new(SqlState::INVALID_GRANT_OPERATION, message))
+    }
+
+    /// Replaces the old owner by the new one.
+    pub fn change_owner(&mut self, old: RoleId, new: RoleId) {
+        let renamed = |role: RoleId| if role == old { new } else { role };
+        let renamed =
+            |item: AclItem| AclItem { grantee: renamed(item.grantee), grantor: renamed(item.grantor), ..item };
+        let items = Acl(std::mem::take(&mut self.0).into_iter().map(renamed).collect());
+        self.merge(&items);
+    }
+
+    /// Adds the grants of another list.
+    pub fn merge(&mut self, other: &Acl) {
+        for item in &other.0 {
+            match self.0.iter_mut().find(|known| known.grantee == item.grantee && known.grantor == item.grantor) {
+                Some(known) => {
+                    known.rights = known.rights.and(item.rights);
+                    known.grantable = known.grantable.and(item.grantable);
+                }
+                None => self.0.push(*item),
+            }
+        }
+    }
+
+    /// Whether another list says the same, in whatever order.
+    pub fn is_same(&self, other: &Acl) -> bool {
+        self.0.len() == other.0.len() && self.0.iter().all(|item| other.0.contains(item))
+    }
+
+    /// Removes roles, and the grants that they have made.
+    pub fn forget(&mut self, roles: &[RoleId]) {
+        self.0.retain(|item| !roles.contains(&item.grantee) && !roles.contains(&item.grantor));
+    }
+
+    /// Whether a role is named in it.
+    pub fn names(&self, role: RoleId) -> bool {
+        self.0.iter().any(|item| item.grantee == role || item.grantor == role)
+    }
+}
+
+impl AclItem {
+    /// As PostgreSQL writes it: `app=arw*/root`.
+    pub fn to_text(&self, name: impl Fn(RoleId) -> String) -> String {
+        let mut text = if self.grantee == PUBLIC { String::new() } else { name(self.grantee) };
+        text.push('=');
+        for (place, (_, letter)) in NAMES.iter().enumerate() {
+            let right = Rights(1 << place);
+            if self.rights.has(right) {
+                text.push(*letter);
+            }
+            if self.grantable.has(right) {
+                text.push('*');
+            }
+        }
+        text.push('/');
+        text + &name(self.grantor)
+    }
+
+    /// Reads what [`AclItem::to_text`] writes; `None` if it is something else, or names a role that `role` does not know.
+    pub fn parse(text: &str, role: impl Fn(&str) -> Option<RoleId>) -> Option<AclItem> {
+        let (grantee, rest) = split_name(text, '=')?;
+        let (letters, grantor) = rest.split_once('/')?;
+        let (grantor, _) = split_name(grantor, '\0').unwrap_or_else(|| (unquoted(grantor), ""));
+        let grantee = if grantee.is_empty() { PUBLIC } else { role(&grantee)? };
+        let mut item = AclItem { grantee, grantor: role(&grantor)?, rights: Rights::NONE, grantable: Rights::NONE };
+        let mut last = Rights::NONE;
+        for letter in letters.chars() {
+            if letter == '*' {
+                item.grantable = item.grantable.and(last);
+                continue;
+            }
+            last = Rights(1 << NAMES.iter().position(|(_, known)| *known == letter)?);
+            item.rights = item.rights.and(last);
+        }
+        Some(item)
+    }
+}
+
+/// The name before `end`, which may be quoted, and what follows.
+fn split_name(text: &str, end: char) -> Option<(String, &str)> {
+    let mut quoted = false;
+    let place = text.char_indices().find(|(_, c)| {
+        quoted ^= *c == '"';
+        *c == end && !quoted
+    })?;
+    Some((unquoted(&text[..place.0]), &text[place.0 + end.len_utf8()..]))
+}
+
+fn unquoted(name: &str) -> String {
+    match name.strip_prefix('"').and_then(|name| name.strip_suffix('"')) {
+        Some(inner) => inner.replace("\"\"", "\""),
+        None => name.to_owned(),
+    }
+}
+
+#[cfg(test)]
+mod tests {
+    use super::*;
+
+    const OWNER: RoleId = RoleId(10);
+    const A: RoleId = RoleId(1);
+    const B: RoleId = RoleId(2);
+
+    fn is_same(a: RoleId, b: RoleId) -> bool {
+        a == b
+    }
+
+    fn give(acl: &mut Acl, option: bool, grantee: RoleId, grantor: RoleId) -> Result<()> {
+        let change = AclChange { grant: true, option, cascade: false };
+        acl.change(change, GrantRoles { grantee, grantor, owner: OWNER }, Rights::SELECT, &is_same)
+    }
+
+    fn revoke(acl: &mut Acl, cascade: bool, grantee: RoleId) -> Result<()> {
+        let change = AclChange { grant: false, option: false, cascade };
+        acl.change(change, GrantRoles { grantee, grantor: OWNER, owner: OWNER }, Rights::SELECT, &is_same)
+    }
+
+    #[test]
+    fn what_was_passed_on_goes_with_cascade_only() {
+        let mut acl = Acl::default_of(ObjectClass::Table, OWNER);
+        give(&mut acl, true, A, OWNER).unwrap();
+        give(&mut acl, false, B, A).unwrap();
+        let before = acl.clone();
+        assert_eq!(revoke(&mut acl, false, A).unwrap_err().sqlstate(), Some(SqlState::DEPENDENT_OBJECTS_STILL_EXIST));
+        acl = before;
+        revoke(&mut acl, true, A).unwrap();
+        assert_eq!(acl, Acl::default_of(ObjectClass::Table, OWNER));
+    }
+
+    #[test]
+    fn grant_options_go_in_no_circle() {
+        let mut acl = Acl::default_of(ObjectClass::Table, OWNER);
+        give(&mut acl, true, A, OWNER).unwrap();
+        give(&mut acl, true, B, A).unwrap();
+        assert_eq!(give(&mut acl, true, A, B).unwrap_err().sqlstate(), Some(SqlState::INVALID_GRANT_OPERATION));
+        assert_eq!(give(&mut acl, true, PUBLIC, A).unwrap_err().sqlstate(), Some(SqlState::INVALID_GRANT_OPERATION));
+    }
+
+    #[test]
+    fn items_are_written_as_postgresql_writes_them() {
+        let role = |name: &str| ["", "a", "b=\"", "", "", "", "", "", "", "", "o"].iter().position(|it| *it == name);
+        let role = |name: &str| role(name).and_then(|id| u32::try_from(id).ok()).map(RoleId);
+        for text in ["a=r*w/o", "=r/o", "\"b=\"\"\"=a/o"] {
+            let item = AclItem::parse(text, role).unwrap();
+            let name = |id: RoleId| ["", "a", "\"b=\"\"\"", "", "", "", "", "", "", "", "o"][id.0 as usize].to_owned();
+            assert_eq!(item.to_text(name), text);
+        }
+        assert!(AclItem::parse("nobody=r/o", role).is_none());
+        assert!(AclItem::parse("a=?/o", role).is_none());
+    }
+}

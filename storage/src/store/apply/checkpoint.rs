@@ -1,0 +1,176 @@
+//! Checkpoints: the log may be truncated as far as the engine is durable. That lags behind the applied index, since the
+//! engine flushes on its own schedule.
+//!
+//! ```text
+//!   begin ........ durable applied ........ applied ........ last
+//!          ^ truncated up to: min(durable applied, what live followers and snapshots in flight still need)
+//! ```
+//! The entry at the new beginning stays in the log, so that its term is known after a restart.
+//!
+//! Checkpoints are triggered by the bytes logged. A quiet store makes a few more after large writes, whose log files
+//! would otherwise stay, and while the engine has garbage: the end of a large commit frees much with a few small
+//! entries. The bytes are counted from each start, so a store that opens a long log makes a checkpoint at once: otherwise a
+//! node that crashes often would never make one.
+//!
+//! Invariant: the log is never truncated beyond what the engine holds durably.
+
+use crate::log::{GroupAppend, LogBatch};
+use crate::range::local::RaftPosition;
+use crate::store::Store;
+use crate::store::event::ApplyTask;
+use crate::store::replica::peer::{Peer, raft_last};
+use crate::{Error, RangeId, invariant};
+
+/// A truncation that gains fewer entries is not worth its write, unless the range is idle or pins old files.
+const MIN_GAIN: u64 = 64;
+/// A store is quiet if it has logged fewer than so many bytes in so many ticks.
+const QUIET_THRESHOLD: (u64, u64) = (16 << 10, 30);
+/// Bytes logged since a store was last tidied that make it worth another flush.
+const WORTH_TIDYING: u64 = 4 << 20;
+/// The number of checkpoints that tidy a store: they note the memtable, flush it, truncate the log, and remove its
+/// files.
+const TIDYING: u8 = 4;
+
+/// Decides when checkpoints are due.
+#[derive(Default)]
+pub(in crate::store) struct CheckpointSchedule {
+    /// Bytes appended to the log since the store was opened.
+    pub(in crate::store) logged: u64,
+    /// The value of `logged` at the last checkpoint, at the last check for quiet, and when tidying last began.
+    at_checkpoint: u64,
+    at_check: u64,
+    at_tidying: u64,
+    tidying_left: u8,
+    is_wanted: bool,
+    is_running: bool,
+}
+
+impl CheckpointSchedule {
+    /// For a store that is opened with so many bytes of state.
+    pub(in crate::store) fn new(state: u64, has_long_log: bool) -> CheckpointSchedule {
+        let tidying_left = if state >= WORTH_TIDYING || has_long_log { TIDYING } else { 0 };
+        CheckpointSchedule { tidying_left, is_wanted: has_long_log, ..CheckpointSchedule::default() }
+    }
+
+    pub(in crate::store) fn tick(&mut self, ticks: u64, has_garbage: impl FnOnce() -> bool) {
+        if !ticks.is_multiple_of(QUIET_THRESHOLD.1)
+            || self.logged - std::mem::replace(&mut self.at_check, self.logged) >= QUIET_THRESHOLD.0
+        {
+            return;
+        }
+        if self.logged - self.at_tidying >= WORTH_TIDYING || self.tidying_left == 0 && has_garbage() {
+            (self.at_tidying, self.tidying_left) = (self.logged, TIDYING);
+        }
+        if self.tidying_left > 0 && !self.is_running {
+            self.tidying_left -= 1;
+            self.is_wanted = true;
+        }
+    }
+
+    /// Whether a checkpoint begins now; one is due after `every` bytes.
+    fn begin(&mut self, every: u64) -> bool {
+        let is_due = !self.is_running && (self.is_wanted || self.logged - self.at_checkpoint >= every);
+        if is_due {
+            (self.at_checkpoint, self.is_wanted, self.is_running) = (self.logged, false, true);
+        }
+        is_due
+    }
+}
+
+impl Store {
+    pub(in crate::store) fn maybe_checkpoint(&mut self) {
+        if self.checkpoints.begin(self.settings.checkpoint_bytes) {
+            self.tasks.push(ApplyTask::Checkpoint);
+        }
+    }
+
+    pub(in crate::store) fn on_checkpointed(
+        &mut self,
+        durable: Vec<(RangeId, u64)>,
+        pinned: &[RangeId],
+    ) -> Result<(), Error> {
+        self.checkpoints.is_running = false;
+        let mut batch = LogBatch::default();
+        for (range, index) in durable {
+            let keep = if pinned.contains(&range) { 0 } else { self.settings.keep_entries };
+            let budget = self.settings.follower_budget;
+            let Some(peer) = self.peers.get_mut(&range).filter(|peer| !peer.is_installing()) else {
+                continue;
+            };
+            let Some(position) = truncate_at(peer, index, keep, budget) else {
+                continue;
+            };
+            invariant!(position.index <= index, "the log of {range} is truncated beyond its durable state");
+            batch.groups.push(GroupAppend { truncate_to: Some(position.index), ..GroupAppend::new(range) });
+            peer.node.mut_store().truncated(position);
+        }
+        if batch.groups.is_empty() { Ok(()) } else { self.log.append(batch, false) }
+    }
+}
+
+/// Where a group's log may begin now; `None` if not much would be gained.
+fn truncate_at(peer: &Peer, durable: u64, keep: u64, budget: u64) -> Option<RaftPosition> {
+    let raft = &peer.node.raft;
+    let mut index = durable.min(raft.raft_log.applied);
+    if peer.lead.is_some() {
+        let last = raft_last(&peer.node);
+        for (id, progress) in raft.prs().iter() {
+            // Keep the log for an absent follower, which may be back at once, unless the log is pinning old files.
+            let waited_for = progress.recent_active || keep > 0;
+            let needed = *id != peer.replica.0 && waited_for && progress.matched + budget >= last;
+            if needed {
+                index = index.min(progress.matched);
+            }
+        }
+        index = peer.snapshots.values().fold(index, |index, pin| index.min(pin.index));
+    } else if !peer.votes_alone() {
+        index = index.saturating_sub(keep);
+    }
+    let window = peer.node.store();
+    // A few entries of a load are many megabytes, and no more may follow them.
+    let gain = if keep == 0 || index == window.last() { 1 } else { MIN_GAIN };
+    if index < window.begin().index + gain || index > window.last() {
+        return None;
+    }
+    Some(RaftPosition { index, term: window.term_at(index)? })
+}
+
+#[cfg(test)]
+mod tests {
+    use super::*;
+
+    /// A tick of the sixth period.
+    const GARBAGE_AT: u64 = 2700;
+
+    /// The checkpoints in each period, given the bytes that it logs for each tick.
+    fn checkpoints<const N: usize>(mut schedule: CheckpointSchedule, periods: [u64; N]) -> [u8; N] {
+        let mut ticks = 1..;
+        periods.map(|bytes_per_tick| {
+            let begins = |tick: &u64| {
+                schedule.logged += bytes_per_tick;
+                schedule.is_running = false;
+                schedule.tick(*tick, || *tick == GARBAGE_AT);
+                schedule.begin(64 << 20)
+            };
+            ticks.by_ref().take(500).filter(begins).count() as u8
+        })
+    }
+
+    #[test]
+    fn a_quiet_store_is_tidied_after_large_writes_and_for_garbage() {
+        assert_eq!(
+            checkpoints(CheckpointSchedule::new(0, false), [100, 0, 200 << 10, 100, 0, 0]),
+            [0, 0, 1, TIDYING, 0, TIDYING]
+        );
+    }
+
+    #[test]
+    fn a_large_store_is_tidied_once_after_its_start() {
+        assert_eq!(checkpoints(CheckpointSchedule::new(80 << 20, false), [100, 0, 0]), [TIDYING, 0, 0]);
+    }
+
+    #[test]
+    fn a_long_log_gets_a_checkpoint_at_the_start_and_is_tidied_when_the_store_is_quiet() {
+        assert_eq!(checkpoints(CheckpointSchedule::new(0, true), [1 << 10, 0, 0]), [1, TIDYING, 0]);
+    }
+}

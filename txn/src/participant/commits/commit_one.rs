@@ -1,0 +1,285 @@
+//! Path ONE: a transaction that writes in one range commits in one entry, with its marker.
+//!
+//! ```text
+//!   admitted at C                              ─► evaluate ─► propose
+//!   C below a read already ─► latch for an ID to be drawn ─► C' := oracle ─► record reads at C' ─► evaluate ─► propose
+//!                              readers up to the greatest ID seen pass, later ones wait: C' is above all that passed
+//! ```
+//! A gateway sends C = 0 to save a round trip if this node leads the oracle too.
+//!
+//! A commit is pushed at most once, however many readers there are. It holds latches while it asks the oracle, so it
+//! waits for no other transaction then: instead it answers [`Reply::NeedHigherId`], and the gateway retries.
+//!
+//! **A contended row** is not held until the entry is applied. Once the entry is proposed, the next waiter is granted
+//! the lock, reads the proposed version, and commits on top of it, so that many commits of one row share an fsync:
+//!
+//! ```text
+//!   A   evaluate ─► log ──────────────────────── fsync ─► applied ─► told
+//!   B        lock granted ─► evaluate ─► log ──────┴────► applied ─► told       guard: A's version is there
+//!   C                             lock granted ─► ...
+//! ```
+//! That is controlled lock violation (Graefe, Lillibridge, Kuno, Tucek, Veitch, SIGMOD 2013); the order of the log
+//! replaces tracked dependencies. If A fails, the guards of B and of all later commits fail too. A refusal caused by A
+//! is not permanent, so it is not returned: B waits until A is applied, and is evaluated again.
+
+use super::registers::{latch_key, outcome_of};
+use crate::api::{BaseVersion, HeldLocks, PrepareRequest, RecordKey, RegisterState, Reply, Write};
+use crate::commit::RegisterCore;
+use crate::lock::{BLOCK_KEYS, SpanChange};
+use crate::mvcc::{self, EntryBatch};
+use crate::oracle::CommitIds;
+use crate::participant::admit::WriteBase;
+use crate::participant::propose::{AppliedEntry, LatchGuard, PendingEntry};
+use crate::participant::service::{EarlyReply, Participant};
+use crate::record::{self, RecordHeader};
+use crate::{Attempt, TxnId};
+use bytes::Bytes;
+use quorate_storage::mutation::planted;
+use quorate_storage::store::ReplicaView;
+use quorate_storage::{GuardCondition, Keyspace};
+use std::sync::Arc;
+use std::time::Duration;
+
+/// How long latches are held while a commit ID is drawn, beyond two round trips.
+const ID_TIMEOUT: Duration = Duration::from_millis(250);
+/// Maximum bytes of versions that one entry may replace. They are not in the entry, but the applier moves them in one
+/// step.
+const MAX_MOVED: usize = 32 << 20;
+
+impl Participant {
+    /// Validates and commits at `prepare.commit_id`, if the transaction still has the locks that it names. A replay is answered
+    /// with the outcome.
+    pub(in crate::participant) async fn commit_one(
+        self: &Arc<Self>,
+        view: &ReplicaView,
+        prepare: PrepareRequest,
+        holding: Option<&HeldLocks>,
+    ) -> Result<Reply, EarlyReply> {
+        let record = RecordKey { part_key: prepare.part_key.clone(), attempt: prepare.meta.attempt };
+        // Columns may change back, so a late copy that draws a higher ID could find these reads valid.
+        let may_recover = prepare.catalog_id.is_some() && prepare.reads.iter().any(|read| read.columns.is_some());
+        match self.try_commit_one(view, &record, prepare, holding).await {
+            Err(halt)
+                if matches!(*halt, Reply::ReadInvalid { .. }) && may_recover && !planted("invalid-read-unsettled") =>
+            {
+                self.refuse(view, &record, halt).await
+            }
+            Err(halt) if is_refusal(&halt) => self.refuse_one(view, &record, halt).await,
+            other => other,
+        }
+    }
+
+    async fn try_commit_one(
+        self: &Arc<Self>,
+        view: &ReplicaView,
+        record: &RecordKey,
+        mut prepare: PrepareRequest,
+        holding: Option<&HeldLocks>,
+    ) -> Result<Reply, EarlyReply> {
+        let (latched, changes) = self.admit_one(view, record, &mut prepare).await?;
+        // If a speculatively read version is lost, so is the row's lock: either check detects it.
+        if !planted("speculation-unchecked") {
+            self.still_has(holding)?;
+        }
+        let (commit_id, committer) = (prepare.commit_id, prepare.meta.owner());
+        self.unchanged(&prepare.reads, changes, (prepare.meta.read_id, commit_id))?;
+        let (mut batch, attempt) = (EntryBatch::with_capacity(prepare.writes.len()), record.attempt);
+        self.mark(&mut batch, record, &prepare)?;
+        self.versions(&mut batch, prepare.writes, attempt, commit_id)?;
+        // No proposed version replaces the latch of a key in a block.
+        let open = (self.draw_ahead(attempt, commit_id) && latched.has_keys()).then(|| (attempt, batch.newest()));
+        let (latched, wrote) = (Some(latched), Some(commit_id));
+        let entry = PendingEntry { latched, wrote, open, ..PendingEntry::new(view.descriptor.generation, batch) };
+        let applied = self
+            .propose(entry, move |state| {
+                state.saw(commit_id);
+                state.unlock_committed(committer);
+            })
+            .await?;
+        match applied {
+            AppliedEntry::Yes(index) => Ok(Reply::Committed { commit_id, index }),
+            AppliedEntry::Guard(_) => self.after_failed_guard(record),
+        }
+    }
+
+    /// Latches the commit at its ID, or at a higher one if that is too low and the gateway leaves it to this participant.
+    async fn admit_one(
+        self: &Arc<Self>,
+        view: &ReplicaView,
+        record: &RecordKey,
+        prepare: &mut PrepareRequest,
+    ) -> Result<(LatchGuard, Vec<SpanChange>), EarlyReply> {
+        let latch = latch_key(record);
+        let mut over = WriteBase::Proposed;
+        loop {
+            match self.admit(view, record.attempt, |state| state.admit_commit(prepare, &latch, over)).await {
+                Ok(changes) => return Ok((self.latched(latch, prepare), changes)),
+                Err(halt) if over == WriteBase::Committed || !matches!(*halt, Reply::NeedHigherId { .. }) => {
+                    return Err(ended_durably(halt));
+                }
+                Err(_) => {}
+            }
+            if let Some(admitted) = self.admit_drawn(view, record, prepare).await? {
+                return Ok(admitted);
+            }
+            over = WriteBase::Committed;
+        }
+    }
+
+    /// Latches the commit first, and draws its ID then; `None` if the gateway has to draw one.
+    async fn admit_drawn(
+        self: &Arc<Self>,
+        view: &ReplicaView,
+        record: &RecordKey,
+        prepare: &mut PrepareRequest,
+    ) -> Result<Option<(LatchGuard, Vec<SpanChange>)>, EarlyReply> {
+        let Some(catalog_id) = prepare.catalog_id else { return Ok(None) };
+        let latch = latch_key(record);
+        let claimed = self.admit(view, record.attempt, |state| state.admit_claim(prepare, &latch)).await;
+        let above = claimed.map_err(ended_durably)?;
+        let latched = self.latched(latch, prepare);
+        let Some(drawn) = self.draw(above).await.filter(|drawn| drawn.catalog_id <= catalog_id) else {
+            return Ok(None);
+        };
+        self.current(view.descriptor.generation)?;
+        let too_low = std::mem::replace(&mut prepare.commit_id, drawn.commit_id);
+        match self.admit(view, record.attempt, |state| state.admit_claimed(prepare)).await {
+            Ok(changes) => Ok(Some((latched, changes))),
+            Err(halt) if matches!(*halt, Reply::NeedHigherId { .. }) => {
+                prepare.commit_id = too_low;
+                Ok(None)
+            }
+            Err(halt) => Err(ended_durably(halt)),
+        }
+    }
+
+    /// Takes over the latches of an admitted commit.
+    pub(in crate::participant) fn latched(self: &Arc<Self>, latch: Vec<u8>, prepare: &PrepareRequest) -> LatchGuard {
+        if prepare.writes.len() >= BLOCK_KEYS && self.state.lock().latches.has_block(&latch) {
+            return LatchGuard::new(self, latch, Vec::new());
+        }
+        LatchGuard::new(self, latch, prepare.writes.iter().map(|write| write.key.clone()).collect())
+    }
+
+    /// A commit ID above `above`, if the oracle gives one soon.
+    pub(in crate::participant) async fn draw(&self, above: TxnId) -> Option<CommitIds> {
+        let ids = self.seams.ids.get().and_then(std::sync::Weak::upgrade)?;
+        let drawn = self.runtime.timeout(ID_TIMEOUT + 2 * self.seams.round_trip(), ids.commit_ids(above)).await??;
+        (drawn.commit_id > above).then_some(drawn)
+    }
+
+    /// Adds the marker, guarded by its absence.
+    pub(super) fn mark(
+        &self,
+        batch: &mut EntryBatch,
+        record: &RecordKey,
+        prepare: &PrepareRequest,
+    ) -> Result<(), EarlyReply> {
+        let marker = record::header_key(record);
+        batch.guard(Keyspace::Record, marker.clone(), GuardCondition::Absent);
+        let core =
+            RegisterCore { state: RegisterState::Committed, commit_id: prepare.commit_id, ..RegisterCore::default() };
+        batch.put(Keyspace::Record, marker, RecordHeader::decided(1, core).encode());
+        self.name_newest(batch, prepare)
+    }
+
+    /// Adds the versions, guarded by what was validated.
+    pub(in crate::participant) fn versions(
+        &self,
+        batch: &mut EntryBatch,
+        writes: Vec<Write>,
+        attempt: Attempt,
+        commit_id: TxnId,
+    ) -> Result<(), EarlyReply> {
+        // A write that leaves these tables meanwhile is either in the engine or has failed.
+        let (mut proposed, committed) = {
+            let state = self.state.lock();
+            (state.latches.proposed_under(&writes), state.committed_under(&writes))
+        };
+        let mut moved = 0;
+        for Write { key, value, base } in writes {
+            let stored = match proposed.remove(&key) {
+                None => self.replaced(&key, committed.as_deref())?,
+                proposed => proposed,
+            };
+            // An intent that deletes an absent key leaves no version that a guard could ask for.
+            let may_be_held = committed.as_ref().is_some_and(|committed| committed.span().contains(&key));
+            if may_be_held && !planted("early-commit-unguarded") {
+                batch.guard(Keyspace::Lock, key.clone(), GuardCondition::Absent);
+            }
+            let newest = self.validate(&key, base, stored.as_ref())?;
+            if newest >= commit_id {
+                return Err(Box::new(Reply::NeedHigherId { above: newest }));
+            }
+            moved += stored.as_ref().map_or(0, Bytes::len);
+            if moved > MAX_MOVED {
+                return Err(Box::new(Reply::TooMuch));
+            }
+            if value.is_none() && stored.is_none() {
+                self.deletes_nothing(&key, commit_id, attempt);
+            }
+            batch.version(key, commit_id, value.as_deref(), stored.as_ref()).map_err(|error| self.failed(error))?;
+        }
+        Ok(())
+    }
+
+    /// Answers a refused commit, with its outcome if it has one. An ABORTED answer is first made durable, since others
+    /// read the record; the other refusals are permanent anyway.
+    async fn refuse_one(
+        self: &Arc<Self>,
+        view: &ReplicaView,
+        record: &RecordKey,
+        halt: EarlyReply,
+    ) -> Result<Reply, EarlyReply> {
+        if matches!(*halt, Reply::Aborted | Reply::LocksLost) {
+            return self.refuse(view, record, halt).await;
+        }
+        match self.header(record).map_err(|error| self.failed(error))? {
+            Some(header) if !planted("replay-refused") => Ok(outcome_of(&header)),
+            _ => Err(self.refusal(record.attempt, halt)),
+        }
+    }
+
+    /// Handles a failed guard: a marker appeared between evaluation and apply. The latches keep the other guards true.
+    fn after_failed_guard(&self, record: &RecordKey) -> Result<Reply, EarlyReply> {
+        match self.header(record).map_err(|error| self.failed(error))? {
+            Some(header) => Ok(outcome_of(&header)),
+            None => Err(Box::new(Reply::NotReady)),
+        }
+    }
+
+    /// Checks a write's base against the version that it replaces; returns that version's ID.
+    pub(super) fn validate(&self, key: &[u8], base: BaseVersion, stored: Option<&Bytes>) -> Result<TxnId, EarlyReply> {
+        let newest = match stored {
+            None => TxnId(0),
+            Some(stored) => mvcc::newest_id(stored).map_err(|error| self.failed(error))?,
+        };
+        let unchecked =
+            planted(if matches!(base, BaseVersion::Is(_)) { "speculation-unchecked" } else { "base-unchecked" });
+        match base {
+            _ if base.accepts(newest) || unchecked => Ok(newest),
+            // A late copy of the entry that was read speculatively may still write that version.
+            BaseVersion::Is(read) if newest < read => Err(Box::new(Reply::Aborted)),
+            _ => Err(Box::new(Reply::WriteConflict { key: key.to_vec(), newest })),
+        }
+    }
+}
+
+/// Turns a refusal caused by a held key into a durable abort. The holder may leave, and a late copy of the commit could
+/// then be accepted.
+fn ended_durably(halt: EarlyReply) -> EarlyReply {
+    if matches!(*halt, Reply::WriteConflict { .. }) { Box::new(Reply::Aborted) } else { halt }
+}
+
+fn is_refusal(reply: &Reply) -> bool {
+    matches!(
+        reply,
+        Reply::Aborted
+            | Reply::LocksLost
+            | Reply::WriteConflict { .. }
+            | Reply::ReadInvalid { .. }
+            | Reply::NeedHigherId { .. }
+            | Reply::TooOld { .. }
+            | Reply::Forgotten
+    )
+}

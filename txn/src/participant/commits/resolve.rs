@@ -1,0 +1,337 @@
+//! Resolves the intents of a decided attempt: they become versions, or are removed.
+//!
+//! ```text
+//!   few keys    one entry: the decision, and the versions; a commit counts *early*, from the moment that it is queued
+//!   many        one entry: the decision ─► readers apply it themselves, and the sender is answered
+//!                   └► a task, beside other work: versions, entry by entry; first those of keys that a writer waits for
+//!   reserved    the same, but the task only releases the keys, after an abort it undoes their rows first (`reserve.rs`)
+//! ```
+//! So no request waits for the whole resolution, however large the transaction was. This is correct because:
+//!
+//! - A reader is admitted once every intent here that could commit at or below its ID is decided, and it applies those
+//!   decisions itself: [`crate::mvcc::UnresolvedAttempts`]. It gets the same result whether it runs before or after the
+//!   entries.
+//! - The recent writes track changes per key only for few keys. For many, they forget everything up to the commit ID at
+//!   the moment when readers begin to pass. Validation then reads the versions, and the intents that stand for
+//!   versions.
+//! - A writer waits until its key is resolved, so it finds the engine as if everything had been resolved at once.
+//! - Every entry is evaluated and applied under the latch of the record. A later attempt of the same transaction takes
+//!   that latch too before it replaces these intents with its own.
+//! - The log always holds a state that any new leader can continue from: a decided record, and its remaining intents.
+//!
+//! **An early commit** needs no fsync of its own. DoCommit is sent only when the outcome is durable in the registers, so the
+//! leader acts on it at once: locks are released, readers take the intents for versions, and writers are evaluated on top of them.
+//! The entry waits in the batcher for the next one of this node.
+//!
+//! ```text
+//!   A   vote │fsync│ DoCommit ─► queued ─────────────────────┐
+//!   B                    └─► lock granted ─► read ─► vote ───┴─► A's versions, B's intents │fsync│
+//! ```
+//! If the entry is lost, the guards of such writers fail, because the intent is still there. This leader then proposes it again;
+//! a new one learns the same outcome from the coordinator or by recovery.
+//!
+//! Invariant: an intent of a decided attempt is removed by the entry that writes its version, and by no other.
+
+use super::registers::latch_key;
+use crate::api::{RecordKey, RegisterState, Reply};
+use crate::commit::{MAX_ACCEPTORS, RegisterMessage};
+use crate::lock::LockOwner;
+use crate::mvcc::{self, EntryBatch, UnresolvedAttempts, Versions};
+use crate::participant::propose::{AppliedEntry, LatchGuard, PendingEntry};
+use crate::participant::service::{EarlyReply, Participant};
+use crate::record::{self, Intent, RecordHeader, RecordPlan};
+use crate::{Attempt, TxnId};
+use bytes::Bytes;
+use quorate_storage::mutation::planted;
+use quorate_storage::{Error, Keyspace, Span, invariant};
+use std::sync::Arc;
+
+/// Bytes of versions and keys after which an entry ends; the rest follows in further entries.
+const ENTRY_BYTES: usize = 512 << 10;
+const ENTRY_KEYS: usize = 2048;
+/// Keys per background entry. Bounded, because other entries and writers of the next keys wait until it is applied.
+const PIECE_KEYS: usize = 1024;
+/// Bytes of replaced versions after which an entry ends too: they are not in the entry, but the applier moves them.
+const MOVED_BYTES: usize = 8 << 20;
+
+impl Participant {
+    /// Writes a register's decision, and resolves its intents: in the same entry if they fit, else in later ones.
+    pub(in crate::participant) async fn finish(
+        self: &Arc<Self>,
+        generation: u64,
+        record: &RecordKey,
+        before: Option<&RecordHeader>,
+        header: &RecordHeader,
+    ) -> Result<AppliedEntry, EarlyReply> {
+        let (keys, all) = self.state.lock().intents.next(record, ENTRY_KEYS);
+        let mut batch = decision(record, before, header);
+        let whole = all && self.resolve_some(&mut batch, record, header, &keys)? == keys.len();
+        let decided = header.core.state;
+        // The outcome of a wide attempt travels in waves, each of which waits for the one before.
+        let mut is_wide = false;
+        match before {
+            _ if !whole => batch = decision(record, before, header),
+            // The plan of a FAST vote already holds nothing but the participants' names.
+            Some(before) if before.core.is_fast() && decided == RegisterState::Committed => {}
+            Some(_) => {
+                let plan = self.plan(record).map_err(|error| self.failed(error))?;
+                is_wide = plan.acceptors.len() == MAX_ACCEPTORS;
+                leave_names(&mut batch, record, header, plan);
+            }
+            None => {}
+        }
+        self.drop_prepared_locks(&mut batch, record);
+        let wrote = (decided == RegisterState::Committed).then_some(header.core.commit_id);
+        let commits = wrote.filter(|_| whole).map(|commit_id| (record.clone(), commit_id));
+        let can_wait = commits.is_some() && !is_wide;
+        let entry = PendingEntry { commits, can_wait, ..PendingEntry::new(generation, batch) };
+        let (of, start) = (record.clone(), header.start);
+        let applied = self.propose(entry, move |state| {
+            if whole {
+                state.resolved(&of);
+            } else {
+                state.decided(&of, decided, wrote);
+            }
+            // After an abort the gateway may continue with another attempt and keep its locks.
+            if wrote.is_some() {
+                state.unlock_committed(LockOwner { attempt: of.attempt, start });
+            }
+        });
+        let applied = applied.await?;
+        if !whole {
+            self.resolve_soon(record);
+        }
+        Ok(applied)
+    }
+
+    /// Starts resolving the remaining intents of a decided attempt, unless that is already running.
+    pub(in crate::participant) fn resolve_soon(self: &Arc<Self>, record: &RecordKey) {
+        let mut state = self.state.lock();
+        let is_queued = state.intents.get(record).is_some_and(|holder| holder.is_early)
+            && state.latches.is_held(&latch_key(record));
+        if is_queued || !state.resolving.insert(record.clone()) {
+            return;
+        }
+        drop(state);
+        let (participant, record) = (self.clone(), record.clone());
+        self.runtime.spawn(async move {
+            if let Err(halt) = participant.resolve_rest(&record).await {
+                let (range, attempt) = (participant.range, record.attempt);
+                tracing::debug!(%range, %attempt, ?halt, "resolving will be tried again");
+            }
+            participant.state.lock().resolving.remove(&record);
+        });
+    }
+
+    /// Resolves the remaining intents, entry by entry. After each entry it pauses for as long as that took, to leave
+    /// time for other work, unless a request waits for this attempt.
+    async fn resolve_rest(self: &Arc<Self>, record: &RecordKey) -> Result<(), EarlyReply> {
+        loop {
+            let began = self.runtime.now();
+            if self.resolve_next(record).await? {
+                return Ok(());
+            }
+            let took = self.runtime.now().saturating_duration_since(began);
+            let wanted = self.wanted.notified();
+            if !self.is_waited_for(record) {
+                self.runtime.timeout(took, wanted).await;
+            }
+        }
+    }
+
+    /// Resolves as many intents as fit into an entry. Returns whether none is left.
+    async fn resolve_next(self: &Arc<Self>, record: &RecordKey) -> Result<bool, EarlyReply> {
+        let Some(view) = self.store.view(self.range) else { return Ok(true) };
+        let generation = view.descriptor.generation;
+        self.current(generation)?;
+        let latch = latch_key(record);
+        self.admit(&view, record.attempt, |state| state.admit_resolution(record.attempt, &latch)).await?;
+        let latched = LatchGuard::new(self, latch, Vec::new());
+        let header = self.header(record).map_err(|error| self.failed(error))?;
+        let Some(header) = header.filter(|header| header.core.state.is_decided()) else {
+            // The entry of an early commit was lost.
+            drop(latched);
+            let early = self
+                .state
+                .lock()
+                .intents
+                .get(record)
+                .filter(|holder| holder.is_early)
+                .and_then(|holder| holder.commit_id);
+            let Some(commit_id) = early else { return Ok(true) };
+            return self.transition(&view, record, RegisterMessage::DoCommit { commit_id }).await.map(|_| false);
+        };
+        if self.state.lock().intents.get(record).is_some_and(|holder| !holder.keys.blocks().is_empty()) {
+            return self.release_next(generation, record, &header).await;
+        }
+        let (mut keys, all) = self.state.lock().intents.next(record, PIECE_KEYS);
+        if keys.is_empty() {
+            return Ok(true);
+        }
+        let mut batch = EntryBatch::with_capacity(keys.len());
+        batch.guard(Keyspace::Record, record::header_key(record), RecordHeader::guard(Some(&header)));
+        let taken = self.resolve_some(&mut batch, record, &header, &keys)?;
+        let last = all && taken == keys.len();
+        if last {
+            self.leave_participants(&mut batch, record, &header).map_err(|error| self.failed(error))?;
+        }
+        keys.truncate(taken);
+        let entry = PendingEntry { latched: Some(latched), ..PendingEntry::new(generation, batch) };
+        let of = record.clone();
+        let applied = self.propose(entry, move |state| {
+            if last {
+                state.resolved(&of);
+            } else {
+                state.resolved_some(&of, &keys);
+            }
+        });
+        match applied.await? {
+            AppliedEntry::Yes(_) => Ok(last),
+            AppliedEntry::Guard(_) => Err(Box::new(Reply::NotReady)),
+        }
+    }
+
+    /// Resolves the intents in a reserved span, under the latch of its record. Returns whether there were any.
+    pub(super) async fn resolve_span(
+        self: &Arc<Self>,
+        generation: u64,
+        record: &RecordKey,
+        header: &RecordHeader,
+        span: Span,
+    ) -> Result<bool, EarlyReply> {
+        // The first key holds the reservation itself.
+        let mut rest = Span::new(Span::point(&span.start).end, span.end);
+        let mut has_any = false;
+        while rest.start < rest.end {
+            let keys = self.first_intents(&rest).map_err(|error| self.failed(error))?;
+            let mut batch = EntryBatch::with_capacity(keys.len());
+            let taken = self.resolve_some(&mut batch, record, header, &keys)?;
+            let Some(last) = keys[..taken].last() else { break };
+            if let AppliedEntry::Guard(_) = self.propose(PendingEntry::new(generation, batch), |_| {}).await? {
+                return Err(Box::new(Reply::NotReady));
+            }
+            rest.start = Span::point(last).end;
+            has_any = true;
+        }
+        Ok(has_any)
+    }
+
+    /// The keys of as many intents of `span` as one entry resolves.
+    fn first_intents(&self, span: &Span) -> Result<Vec<Vec<u8>>, Error> {
+        let (mut keys, mut bytes) = (Vec::new(), 0);
+        for pair in self.engine.scan(Keyspace::Lock, span).take(PIECE_KEYS) {
+            let (key, stored) = pair?;
+            keys.push(key.to_vec());
+            bytes += key.len() + stored.len();
+            if bytes >= ENTRY_BYTES {
+                break;
+            }
+        }
+        Ok(keys)
+    }
+
+    /// Adds the resolution of the intents on `keys` until the entry is full; returns how many were added.
+    fn resolve_some(
+        &self,
+        batch: &mut EntryBatch,
+        record: &RecordKey,
+        header: &RecordHeader,
+        keys: &[Vec<u8>],
+    ) -> Result<usize, EarlyReply> {
+        invariant!(header.core.state.is_decided(), "the intents of an undecided attempt are resolved");
+        let (mut bytes, mut moved, commits) = (0, 0, header.core.state == RegisterState::Committed);
+        for (done, key) in keys.iter().enumerate() {
+            // Read before the intent: if another entry resolves the intent meanwhile, its version is not mistaken for
+            // the replaced one.
+            let replaced = if commits { self.engine.get(Keyspace::Data, key) } else { Ok(None) };
+            let replaced = replaced.map_err(|error| self.failed(error))?;
+            let stored = self.engine.get(Keyspace::Lock, key).map_err(|error| self.failed(error))?;
+            let size = key.len() + stored.as_ref().map_or(0, Bytes::len);
+            if moved >= MOVED_BYTES || bytes > 0 && bytes + size > ENTRY_BYTES {
+                return Ok(done);
+            }
+            let intent =
+                stored.map(|stored| Intent::decode(&stored)).transpose().map_err(|error| self.failed(error))?;
+            let Some(intent) = intent.filter(|intent| intent.attempt == record.attempt) else { continue };
+            bytes += size;
+            batch.delete(Keyspace::Lock, key.clone());
+            if commits {
+                moved += replaced.as_ref().map_or(0, Bytes::len);
+                if intent.value.is_none() && replaced.is_none() {
+                    self.deletes_nothing(key, header.core.commit_id, record.attempt);
+                }
+                let written =
+                    batch.version(key.clone(), header.core.commit_id, intent.value.as_deref(), replaced.as_ref());
+                written.map_err(|error| self.failed(error))?;
+            }
+        }
+        Ok(keys.len())
+    }
+
+    /// Deleting an absent key leaves no version. Still, later writes at a smaller ID must be refused: a blind write,
+    /// such as that of an index build, would undo the deletion. Only this leader remembers the deletion: the next one
+    /// starts with a floor above every ID given out before.
+    pub(in crate::participant) fn deletes_nothing(&self, key: &[u8], commit_id: TxnId, attempt: Attempt) {
+        if !planted("deletion-unrecorded") {
+            self.state.lock().cache.record_key(key, commit_id, attempt);
+        }
+    }
+
+    /// Drops the plan once the range has nothing left to do. For a commit over several ranges it keeps the names of the
+    /// other members, arbiters included, because garbage collection asks them before it deletes the record.
+    pub(super) fn leave_participants(
+        &self,
+        batch: &mut EntryBatch,
+        record: &RecordKey,
+        header: &RecordHeader,
+    ) -> Result<(), Error> {
+        leave_names(batch, record, header, self.plan(record)?);
+        Ok(())
+    }
+
+    /// The Data value of `key` once the intents of `committed` are resolved.
+    pub(in crate::participant) fn replaced(
+        &self,
+        key: &[u8],
+        committed: Option<&UnresolvedAttempts>,
+    ) -> Result<Option<Bytes>, EarlyReply> {
+        let stored = if committed.is_some_and(|committed| committed.span().contains(key)) {
+            let newest = Versions::new(self.engine.as_ref(), committed).newest(key);
+            newest.map(|newest| newest.map(|newest| mvcc::encode_newest(newest.id, newest.value.as_deref()).into()))
+        } else {
+            self.engine.get(Keyspace::Data, key)
+        };
+        stored.map_err(|error| self.failed(error))
+    }
+
+    /// Whether a request waits for the intents or the locks of a record's attempt.
+    fn is_waited_for(&self, record: &RecordKey) -> bool {
+        let state = self.state.lock();
+        state.locks.waiting_for(record.attempt) > 0 || !state.waited_for(record).is_empty()
+    }
+}
+
+/// See [`Participant::leave_participants`].
+fn leave_names(
+    batch: &mut EntryBatch,
+    record: &RecordKey,
+    header: &RecordHeader,
+    RecordPlan { mut participants, acceptors, .. }: RecordPlan,
+) {
+    let plan_key = record::plan_key(record);
+    let arbiters: Vec<_> = acceptors.into_iter().filter(|acceptor| !participants.contains(acceptor)).collect();
+    participants.extend(arbiters);
+    if header.core.state == RegisterState::Committed && participants.len() > 1 {
+        batch.put(Keyspace::Record, plan_key, RecordPlan { participants, ..RecordPlan::default() }.encode());
+    } else {
+        batch.delete(Keyspace::Record, plan_key);
+    }
+}
+
+/// An entry with only the decision.
+fn decision(record: &RecordKey, before: Option<&RecordHeader>, header: &RecordHeader) -> EntryBatch {
+    let (mut batch, key) = (EntryBatch::default(), record::header_key(record));
+    batch.guard(Keyspace::Record, key.clone(), RecordHeader::guard(before));
+    batch.put(Keyspace::Record, key, header.encode());
+    batch
+}

@@ -1,0 +1,181 @@
+//! Plain reads: calls of this node's gateway that are answered at once, or not at all.
+//!
+//! ```text
+//!   term, generation, bounds ─► read at S allowed? ─► mutex: blocked? lock free? enter timestamp cache ─► engine ─► history, term
+//! ```
+//! These are the steps of `read.rs` and `locked_read.rs`, by the same functions. Where those would wait, refuse or return a state
+//! above S, a plain read declines with `None`, and the gateway sends a request. So a plain read counts as load only once it is
+//! answered.
+//!
+//! Invariant: a plain read that declines has waited in no queue, and keeps no lock that it could release.
+
+use super::read::{NEWEST, SCAN_BYTES, limits_of};
+use crate::TxnId;
+use crate::api::{HeldLocks, KeepLocks, RangeRequest, Read, ReadResult, Request, TxnMeta};
+use crate::mvcc::{ScanResult, UnresolvedAttempts, Versions};
+use crate::participant::admit::{PendingRead, ReadTarget};
+use crate::participant::locks::lock_request::LockRequest;
+use crate::participant::service::Participant;
+use bytes::Bytes;
+use quorate_storage::mutation::planted;
+use quorate_storage::store::ReplicaView;
+use quorate_storage::{Error, Span};
+use std::collections::BTreeSet;
+use std::sync::Arc;
+
+/// A plain read skips no key.
+static NO_KEYS: BTreeSet<Vec<u8>> = BTreeSet::new();
+
+impl Participant {
+    /// The value of `key` at S.
+    pub(crate) fn get_now(&self, generation: u64, meta: &TxnMeta, key: &[u8]) -> Option<Option<Bytes>> {
+        let view = self.view_holding(generation, key)?;
+        let value = self.read_admitted(&view, meta, &[key], |versions| versions.read_at(key, meta.read_id))?;
+        self.count_gets(meta, &[key]);
+        Some(value)
+    }
+
+    /// The values at S of the first of `keys`, up to the one that uses up `room` bytes.
+    pub(crate) fn get_part_now(
+        &self,
+        generation: u64,
+        meta: &TxnMeta,
+        keys: &[&[u8]],
+        mut room: usize,
+    ) -> Option<Vec<Option<Bytes>>> {
+        let view = self.view_holding(generation, keys.first()?)?;
+        if !keys.iter().all(|key| view.descriptor.span.contains(key)) {
+            return None;
+        }
+        let values = self.read_admitted(&view, meta, keys, |versions| {
+            let mut gets = versions.gets(keys.iter().copied(), meta.read_id);
+            let mut values = Vec::with_capacity(keys.len());
+            while let Some(key) = keys.get(values.len()).filter(|_| room > 0) {
+                let value = gets.version(key)?.and_then(|version| version.value);
+                room = room.saturating_sub(value.as_ref().map_or(0, Bytes::len));
+                values.push(value);
+            }
+            Ok(values)
+        })?;
+        self.count_gets(meta, keys);
+        Some(values)
+    }
+
+    /// The first pairs of `span` at S, as a [`Read::Scan`] would give them.
+    pub(crate) fn scan_now(
+        &self,
+        generation: u64,
+        meta: &TxnMeta,
+        span: &Span,
+        limit: u64,
+        reverse: bool,
+    ) -> Option<ScanResult> {
+        let view = self.ready_view(generation).ok().filter(|view| view.descriptor.span.covers(span))?;
+        let scan = |versions: Versions<'_>| versions.scan_at(span, meta.read_id, reverse, limits_of(limit, SCAN_BYTES));
+        let scanned = self.read_admitted(&view, meta, &[span], scan)?;
+        self.count_plain(meta, || vec![Read::Scan { span: span.clone(), limit, reverse }]);
+        Some(scanned)
+    }
+
+    /// The results of a [`Request::Read`] without locks.
+    pub(crate) fn read_now(&self, request: &RangeRequest) -> Option<Vec<ReadResult>> {
+        let Request::Read { meta, reads, lock: None, .. } = &request.request else { return None };
+        let view = self.check(request).ok()?;
+        let read =
+            self.read_admitted(&view, meta, reads, |versions| self.evaluate_reads(reads, meta.read_id, versions))?;
+        self.count(&request.request);
+        Some(read.results)
+    }
+
+    /// Locks `key` and returns its value, if the lock is free and the key has no version above S.
+    pub(crate) fn lock_now(&self, generation: u64, request: &mut LockRequest, key: &[u8]) -> Option<Option<Bytes>> {
+        let view = self.view_holding(generation, key)?;
+        let is_supported = matches!(request.lock.terms.keep, KeepLocks::All | KeepLocks::Absent);
+        if !is_supported || !self.may_serve_now(&view, request.meta.read_id) {
+            return None;
+        }
+        let unresolved = self.admit_with_lock(request, key)?;
+        let found = self.read_under_lock(&view, request, key, unresolved.as_deref());
+        match found {
+            Some(_) => self.count_gets(&request.meta, &[key]),
+            // The next request takes the lock under its own order, and may have to give it back.
+            None => request.release(&mut self.state.lock(), &[key]),
+        }
+        found
+    }
+
+    fn view_holding(&self, generation: u64, key: &[u8]) -> Option<ReplicaView> {
+        self.ready_view(generation).ok().filter(|view| view.descriptor.span.contains(key))
+    }
+
+    /// Records `reads` at S, and runs `read` on the engine.
+    fn read_admitted<T>(
+        &self,
+        view: &ReplicaView,
+        meta: &TxnMeta,
+        reads: &[impl ReadTarget],
+        read: impl FnOnce(Versions<'_>) -> Result<T, Error>,
+    ) -> Option<T> {
+        let at = meta.read_id;
+        if !self.may_serve_now(view, at) {
+            return None;
+        }
+        let reading = PendingRead { attempt: meta.attempt, reads, at, settled: at, skipped: &NO_KEYS };
+        let unresolved = self.state.lock().admit_read(&reading).ok()?;
+        self.checked(view, at, read(Versions::new(self.engine.as_ref(), unresolved.as_deref())))
+    }
+
+    /// The result of a read of the engine, unless its versions were collected or the leadership has ended meanwhile.
+    fn checked<T>(&self, view: &ReplicaView, at: TxnId, read: Result<T, Error>) -> Option<T> {
+        let read = read.map_err(|error| self.failed(error)).ok()?;
+        self.still_whole(at).ok()?;
+        self.current(view.descriptor.generation).ok()?;
+        Some(read)
+    }
+
+    /// Takes the lock and records the read at S, both or neither: a read timestamp without the lock would push its holder's commit.
+    /// Returns the intents that the read must treat as versions.
+    fn admit_with_lock(&self, request: &mut LockRequest, key: &[u8]) -> Option<Option<Arc<UnresolvedAttempts>>> {
+        let (owner, at) = (request.meta.owner(), request.meta.read_id);
+        let reading = PendingRead { attempt: owner.attempt, reads: &[key], at, settled: NEWEST, skipped: &NO_KEYS };
+        let mut state = self.state.lock();
+        if request.grant.is_some_and(|grant| !state.locks.has(&HeldLocks { owner: owner.attempt, grant })) {
+            return None;
+        }
+        state.may_read(&reading).ok()?;
+        if !state.locks.try_request(key, owner, request.lock, request.order) {
+            return None;
+        }
+        self.watch(&mut state);
+        request.got(&mut state, key).ok()?;
+        Some(state.record_read(&reading))
+    }
+
+    /// The newest value of a key that the request has locked; `None` if the transaction has to move its S for it.
+    fn read_under_lock(
+        &self,
+        view: &ReplicaView,
+        request: &LockRequest,
+        key: &[u8],
+        unresolved: Option<&UnresolvedAttempts>,
+    ) -> Option<Option<Bytes>> {
+        let at = request.meta.read_id;
+        if request.after > at {
+            return None;
+        }
+        let newest = self.checked(view, at, Versions::new(self.engine.as_ref(), unresolved).newest(key))?;
+        if newest.as_ref().is_some_and(|version| version.id > at) && !planted("plain-lock-overtaken") {
+            return None;
+        }
+        let value = newest.and_then(|version| version.value);
+        if request.lock.terms.keep == KeepLocks::Absent {
+            let mut state = self.state.lock();
+            if value.is_some() {
+                request.release(&mut state, &[key]);
+            } else if !request.keep_free(&mut state, key) {
+                return None;
+            }
+        }
+        Some(value)
+    }
+}

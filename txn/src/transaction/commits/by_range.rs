@@ -1,0 +1,261 @@
+//! Groups a transaction's writes and reads by range.
+//!
+//! ```text
+//!   writes of one range    how they travel
+//!   fit into a proposal    with the vote
+//!   more                   keys are reserved, rows are written in place (`large.rs`)
+//!                          where that cannot be: as chunks of intents before the vote
+//! ```
+
+use super::path::PROPOSAL_BYTES;
+use super::reserver::KeyReserver;
+use crate::api::{BaseVersion, HeldLocks, PrepareRequest, TxnMeta, Write};
+use crate::error::{Error, Result};
+use crate::lock::{Reservation, is_of_table};
+use crate::mvcc::piece;
+use crate::router::Route;
+use crate::transaction::handle::Transaction;
+use crate::transaction::options::Isolation;
+use crate::transaction::reads::read::check_key;
+use crate::transaction::recording::PIECE_BYTES;
+use crate::transaction::writes::overlay::WriteRef;
+use crate::{Attempt, ReadSpan, TxnId};
+use quorate_storage::range::MAX_COMMAND_BYTES;
+use quorate_storage::{Feature, Span, invariant};
+use std::sync::Arc;
+
+/// Maximum bytes of one key and its value. The rest of a proposal is left for the key's copies in guards, and for the
+/// plan.
+pub const MAX_WRITE_BYTES: usize = MAX_COMMAND_BYTES - (1 << 20);
+/// Bytes counted for every write in addition to key and value.
+pub(in crate::transaction) const WRITE_OVERHEAD: usize = 32;
+/// Maximum bytes of writes in all votes of a commit, which are sent at once. Parts beyond that count as large.
+const MAX_VOTED_BYTES: usize = 16 << 20;
+/// Bytes of writes after which the grouping lets other tasks run.
+const TURN_BYTES: usize = 2 << 20;
+/// Maximum number of ranges that one transaction may write in, and maximum bytes of their part keys in an acceptor's
+/// record.
+const MAX_PARTS: usize = 10_000;
+const MAX_PART_KEY_BYTES: usize = 4 << 20;
+
+/// A transaction's writes, reads and locks in one range.
+pub(in crate::transaction) struct RangePart {
+    pub route: Arc<Route>,
+    /// The least key written.
+    pub part_key: Vec<u8>,
+    /// Empty if the part is large.
+    writes: Vec<Write>,
+    /// For a large part: the keys whose rows are written in place, and spans over intents.
+    pub reserved: Vec<Reservation>,
+    pub keys_in_place: usize,
+    pub is_large: bool,
+    pub keys: usize,
+    pub bytes: usize,
+    reads: Vec<ReadSpan>,
+    /// See [`PrepareRequest::token`].
+    token: Option<Attempt>,
+    /// See [`PrepareRequest::supersedes`].
+    pub supersedes: Option<Attempt>,
+    /// Locks of the transaction in the range.
+    pub holding: Option<HeldLocks>,
+}
+
+impl RangePart {
+    fn new(route: Arc<Route>, part_key: Vec<u8>, token: Option<Attempt>) -> RangePart {
+        let (writes, reserved, reads, supersedes, holding) = Default::default();
+        RangePart {
+            route,
+            part_key,
+            writes,
+            reserved,
+            keys_in_place: 0,
+            is_large: false,
+            keys: 0,
+            bytes: 0,
+            reads,
+            token,
+            supersedes,
+            holding,
+        }
+    }
+
+    pub fn part_key(&self) -> Vec<u8> {
+        self.part_key.clone()
+    }
+
+    pub fn prepare(self, meta: TxnMeta, commit_id: TxnId, foreign_reads: bool) -> (Arc<Route>, PrepareRequest) {
+        let prepare = PrepareRequest {
+            meta,
+            participants: vec![self.part_key.clone()],
+            acceptors: vec![self.part_key.clone()],
+            part_key: self.part_key,
+            commit_id,
+            writes: self.writes,
+            reads: self.reads,
+            foreign_reads,
+            catalog_id: None,
+            token: self.token,
+            supersedes: self.supersedes,
+            detached: None,
+            siblings: None,
+        };
+        (self.route, prepare)
+    }
+}
+
+impl Transaction {
+    /// Whether all of its writes are in `span`.
+    pub fn writes_only_in(&self, span: &Span) -> bool {
+        let is_inside = |reverse| {
+            let mut writes = self.overlay.iter(&Span::all(), reverse);
+            writes.advance().is_ok_and(|outermost| outermost.is_none_or(|write| span.contains(write.key)))
+        };
+        is_inside(false) && is_inside(true)
+    }
+
+    /// Groups writes and reads by range. Reads in ranges without writes are returned separately.
+    pub(in crate::transaction) async fn cut(&mut self) -> Result<(Vec<RangePart>, Vec<ReadSpan>)> {
+        invariant!(!self.is_deferred(), "a transaction commits before its S is chosen");
+        self.bound_reads();
+        // One lookup by hash for each key that is read and written saves sorting it, and searching for it.
+        self.reads.drop_guarded(|key| self.overlay.set_base(key, BaseVersion::NotAfter(self.read_id)));
+        self.reads.settle();
+        if !self.overlay.spilled.is_empty() {
+            Box::pin(self.split_ahead()).await?;
+        }
+        let mut parts = self.cut_writes().await?;
+        let mut reads = if self.options.isolation == Isolation::Serializable {
+            self.unwritten_reads(&parts)
+        } else {
+            self.validated_spans()
+        };
+        if self.changes_catalog {
+            reads = self.outside_private(reads);
+            reads.extend(self.relied());
+        }
+        let mut outside = Vec::new();
+        for (route, read) in self.client.router().cut(reads).await? {
+            let at = parts.partition_point(|part| part.part_key < route.descriptor.span.start);
+            match parts.get_mut(at).filter(|part| part.route.descriptor.id == route.descriptor.id) {
+                Some(part) => part.reads.push(read),
+                None => outside.push(read),
+            }
+        }
+        Ok((parts, outside))
+    }
+
+    /// The reads that no write of `parts` checks. The read set must be settled.
+    fn unwritten_reads(&self, parts: &[RangePart]) -> Vec<ReadSpan> {
+        if parts.iter().any(|part| part.is_large) {
+            // If the disk cannot be read, the read stays in the set, which is safe.
+            return self.reads.spans(|key| self.overlay.has(key));
+        }
+        // Both lists ascend, so one pass replaces a search for each key.
+        let mut writes = parts.iter().flat_map(|part| &part.writes).peekable();
+        self.reads.spans(|key| {
+            while writes.next_if(|write| *write.key < *key).is_some() {}
+            writes.peek().is_some_and(|write| write.key == key)
+        })
+    }
+
+    /// The spans of the row locks that a detached transaction keeps.
+    pub(super) fn spans_to_keep(&self) -> Vec<ReadSpan> {
+        let spans =
+            self.holdings().map(|(span, _)| span).filter(|span| is_of_table(&span.start) && self.has_lock_rules());
+        spans.cloned().map(ReadSpan::from).collect()
+    }
+
+    /// Adds a part without writes for each further range in which a detached transaction keeps locks.
+    pub(super) async fn add_locked_parts(&self, parts: &mut Vec<RangePart>) -> Result<()> {
+        for (route, locked) in self.client.router().cut(self.spans_to_keep()).await? {
+            let at = parts.partition_point(|part| part.part_key < route.descriptor.span.start);
+            if !parts.get(at).is_some_and(|part| route.descriptor.span.contains(&part.part_key)) {
+                parts.insert(at, RangePart::new(route, locked.span.start, None));
+            }
+        }
+        check_width(parts)
+    }
+
+    async fn cut_writes(&self) -> Result<Vec<RangePart>> {
+        let (mut parts, mut room, mut reserver) = (Vec::new(), MAX_VOTED_BYTES, None);
+        let mut writes = self.overlay.iter(&Span::all(), false);
+        let mut next = writes.advance()?;
+        while let Some(WriteRef { key: first, .. }) = next {
+            check_key(first)?;
+            // The first part is that of the anchor.
+            let token = Some(self.first).filter(|first| parts.is_empty() && *first != self.attempt);
+            let mut part = RangePart::new(self.client.router().locate(first).await?, first.to_vec(), token);
+            while let Some(write) = next.filter(|write| *write.key < *part.route.descriptor.span.end) {
+                let turn = part.bytes / TURN_BYTES;
+                part.bytes += checked_size(write)? + WRITE_OVERHEAD + part.part_key.len();
+                part.keys += 1;
+                part.is_large = part.bytes > PROPOSAL_BYTES.min(room);
+                if part.is_large {
+                    let earlier = std::mem::take(&mut part.writes);
+                    let reserver = reserver.get_or_insert_with(|| self.reserver());
+                    for key in earlier.iter().map(|write| write.key.as_slice()).chain([write.key]) {
+                        if self.goes_in_place(key) {
+                            part.keys_in_place += 1;
+                            reserver.push(key);
+                        } else if self.may_reserve(key) {
+                            reserver.push_intent(key);
+                        } else {
+                            reserver.skip();
+                        }
+                    }
+                } else {
+                    part.writes.push(self.to_write(write));
+                }
+                if part.bytes / TURN_BYTES > turn {
+                    tokio::task::yield_now().await;
+                }
+                next = writes.advance()?;
+            }
+            if let Some(reserver) = &mut reserver {
+                part.reserved = reserver.finish();
+            }
+            room -= if part.is_large { 0 } else { part.bytes };
+            parts.push(part);
+        }
+        check_width(&parts).map(|()| parts)
+    }
+
+    fn reserver(&self) -> Box<KeyReserver> {
+        let has_spans = self.client.version().has(Feature::ReservedSpans);
+        Box::new(KeyReserver::new(self.memory.room_beside_spans().filter(|_| has_spans)))
+    }
+
+    /// Converts a buffered write for its range. The read set must be settled.
+    pub(super) fn to_write(&self, write: WriteRef<'_>) -> Write {
+        Write { key: write.key.to_vec(), base: self.base_of(write), value: write.value.map(<[u8]>::to_vec) }
+    }
+
+    pub(super) fn base_of(&self, WriteRef { key, base, .. }: WriteRef<'_>) -> BaseVersion {
+        match &self.speculated {
+            Some(speculated) if speculated.key == key => BaseVersion::Is(speculated.id),
+            _ if let Some(base) = self.base_for_lock(key) => base,
+            _ if self.options.isolation == Isolation::Serializable && self.reads.was_read(key) => {
+                BaseVersion::NotAfter(self.read_id)
+            }
+            _ => base,
+        }
+    }
+}
+
+/// The size of a key with its value, or an error if a range cannot store them.
+fn checked_size(WriteRef { key, value, .. }: WriteRef<'_>) -> Result<usize> {
+    check_key(key)?;
+    let (size, limit) = (key.len() + value.map_or(0, <[u8]>::len), MAX_WRITE_BYTES);
+    // A piece may hold a value of that size.
+    let fits = size <= limit || size <= limit + PIECE_BYTES && value.is_some_and(piece::is_piece);
+    if fits { Ok(size) } else { Err(Error::TooLarge { what: "a key with its value", size, limit }) }
+}
+
+fn check_width(parts: &[RangePart]) -> Result<()> {
+    let (size, limit) = (parts.iter().map(|part| part.part_key.len()).sum(), MAX_PART_KEY_BYTES);
+    match parts.len() {
+        ranges if ranges > MAX_PARTS => Err(Error::TooManyRanges { ranges, limit: MAX_PARTS }),
+        _ if size > limit => Err(Error::TooLarge { what: "the list of a transaction's ranges", size, limit }),
+        _ => Ok(()),
+    }
+}

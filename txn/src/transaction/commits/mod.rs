@@ -1,0 +1,16 @@
+//! The gateway's steps of a commit.
+//!
+//! ```text
+//!   every commit   commit.rs   by_range.rs (writes and reads of each range)   path.rs (one entry, one round or three phases)
+//!   large ones     large.rs   reserver.rs   window.rs   progress.rs
+//!   prepared ones  detached.rs
+//! ```
+
+pub(super) mod by_range;
+pub(super) mod commit;
+pub(super) mod detached;
+pub(super) mod large;
+pub(super) mod path;
+pub(super) mod progress;
+pub(super) mod reserver;
+pub(super) mod window;

@@ -1,0 +1,236 @@
+//! The locks of constraints. They decide who waits and who fails; the validation of reads at the commit keeps the data right.
+//!
+//! ```text
+//!   READ COMMITTED            takes firm locks, and waits for the writers of the rows that it depends on
+//!   stricter, first attempt   takes none: its reads imply them, and its commit yields to the holder of a firm lock
+//!   stricter, run again       takes them, so that it waits for such a holder
+//!   any, with very many       takes no more, since a load would need memory for each row
+//! ```
+
+use crate::api::{KeepLocks, LockClass, LockExtent, LockMode, LockTerms, LockWait, ReadResult};
+use crate::columns::FILTER;
+use crate::error::{Error, Result};
+use crate::transaction::handle::Transaction;
+use crate::transaction::options::Isolation;
+use crate::transaction::reads::get_many::FetchedValues;
+use crate::transaction::reads::large_values::is_wide;
+use crate::transaction::reads::read::{check_key, misfit};
+use crate::transaction::request::RequestedLock;
+use crate::{ImpliedLock, UsedColumns};
+use bytes::Bytes;
+use quorate_storage::{Feature, Span};
+use std::ops::{Deref, DerefMut};
+
+/// The values of some keys once their locks were granted.
+#[derive(Debug)]
+pub struct NewestValues {
+    pub values: Vec<Option<Bytes>>,
+    /// Whether one of the keys may have been written since S.
+    pub is_newer: bool,
+}
+
+/// A transaction that locks on other terms until this is dropped.
+struct WithTerms<'t> {
+    txn: &'t mut Transaction,
+    before: LockTerms,
+}
+
+impl Deref for WithTerms<'_> {
+    type Target = Transaction;
+
+    fn deref(&self) -> &Transaction {
+        self.txn
+    }
+}
+
+impl DerefMut for WithTerms<'_> {
+    fn deref_mut(&mut self) -> &mut Transaction {
+        self.txn
+    }
+}
+
+impl Drop for WithTerms<'_> {
+    fn drop(&mut self) {
+        self.txn.terms = self.before;
+    }
+}
+
+impl Transaction {
+    /// Whether all nodes know the terms of locks, implied locks and filters.
+    pub fn has_lock_rules(&self) -> bool {
+        self.client.version().has(Feature::LockRules)
+    }
+
+    /// Whether its locks are [firm](LockClass::Firm).
+    pub fn has_firm_locks(&self) -> bool {
+        matches!(self.options.isolation, Isolation::ReadCommitted) && self.has_lock_rules()
+    }
+
+    fn with_terms(&mut self, terms: LockTerms) -> WithTerms<'_> {
+        let before = std::mem::replace(&mut self.terms, terms);
+        WithTerms { txn: self, before }
+    }
+
+    /// The transaction, for reads of keys that it is about to insert: those that have a value do not stay locked.
+    pub fn inserter(&mut self) -> impl DerefMut<Target = Transaction> + Send {
+        let keep = if self.has_firm_locks() { KeepLocks::Absent } else { KeepLocks::All };
+        self.with_terms(LockTerms { keep, ..LockTerms::ORDINARY })
+    }
+
+    /// Waits for locks on `keys`, and returns an empty value for each that exists then, under the transaction's own writes. S stays,
+    /// and the commit does not validate these reads.
+    ///
+    /// # Errors
+    /// As [`Transaction::get`].
+    #[crate::boxed]
+    pub async fn lock_newest(&mut self, keys: &[Vec<u8>], mode: LockMode, keep: KeepLocks) -> Result<NewestValues> {
+        self.lock_unwritten(keys, mode, LockTerms { keep, ..LockTerms::ORDINARY }, FetchedValues::PRESENCE).await
+    }
+
+    /// Like [`Transaction::lock_newest`], but returns the values, and keeps no lock.
+    ///
+    /// # Errors
+    /// As [`Transaction::get`].
+    #[crate::boxed]
+    pub async fn read_newest(&mut self, keys: &[Vec<u8>]) -> Result<NewestValues> {
+        let terms = LockTerms { keep: KeepLocks::Nothing, ..LockTerms::ORDINARY };
+        let mut newest = self.lock_unwritten(keys, LockMode::KeyShare, terms, FetchedValues::All).await?;
+        if newest.values.iter().flatten().any(is_wide) {
+            self.attach_to_rows(keys, &mut newest.values, &None, FetchedValues::All).await?;
+        }
+        Ok(newest)
+    }
+
+    async fn lock_unwritten(
+        &mut self,
+        keys: &[Vec<u8>],
+        mode: LockMode,
+        terms: LockTerms,
+        shown: FetchedValues,
+    ) -> Result<NewestValues> {
+        let own = keys.iter().map(|key| Ok(self.overlay.get_before(key, self.sees)?.map(|value| shown.of(value))));
+        let own = own.collect::<Result<Vec<_>>>()?;
+        let unwritten = (0..keys.len()).filter(|at| own[*at].is_none()).collect();
+        let NewestValues { values, is_newer } =
+            self.with_terms(terms).lock_stored(keys, unwritten, Some((mode, LockWait::Wait)), shown).await?;
+        let values = own.into_iter().zip(values).map(|(own, stored)| own.unwrap_or(stored)).collect();
+        Ok(NewestValues { values, is_newer })
+    }
+
+    /// Locks and reads the keys at the indexes `wanted`.
+    #[crate::boxed]
+    async fn lock_stored(
+        &mut self,
+        keys: &[Vec<u8>],
+        mut wanted: Vec<usize>,
+        lock: RequestedLock,
+        shown: FetchedValues,
+    ) -> Result<NewestValues> {
+        self.check_open()?;
+        keys.iter().try_for_each(|key| check_key(key))?;
+        let mut newest = NewestValues { values: vec![None; keys.len()], is_newer: false };
+        while !wanted.is_empty() {
+            let round = self.get_from_ranges(keys, &wanted, lock).await?;
+            wanted = round.missing;
+            for (asked, rows) in round.found {
+                self.granted(&rows, lock, asked.iter().map(|at| keys[*at].as_slice()))?;
+                // The transaction commits after the writers that it has waited for.
+                self.drawn.take_if(|drawn| rows.newest >= Some(drawn.commit_id));
+                newest.is_newer |= rows.newest.is_some();
+                if self.terms.keep != KeepLocks::Nothing {
+                    self.count_locks(asked.iter().map(|at| keys[*at].as_slice()), lock);
+                }
+                for (at, result) in asked.into_iter().zip(rows.results) {
+                    let ReadResult::Value(value) = result else { return Err(misfit(Some(&result))) };
+                    newest.values[at] = shown.of(value.map(Bytes::from));
+                }
+            }
+        }
+        Ok(newest)
+    }
+
+    /// Whether `lock` may be stronger than the one under which the transaction has written a row.
+    pub(in crate::transaction) fn needs_upgrade(&self, lock: RequestedLock) -> bool {
+        matches!(lock, Some((LockMode::Update, _))) && self.has_writes() && self.has_firm_locks()
+    }
+
+    /// Takes `lock` on those of the rows that the transaction has written, which no read asks their range for. Returns the indexes
+    /// of those that it has skipped. An inserted row keeps the weaker lock of its key, which stops no check of a foreign key.
+    #[crate::boxed]
+    pub(in crate::transaction) async fn upgrade_written(
+        &mut self,
+        keys: &[Vec<u8>],
+        lock: RequestedLock,
+    ) -> Result<Vec<usize>> {
+        let is_written = |at: &usize| self.overlay.has(&keys[*at]) && !self.is_private(&keys[*at]);
+        let mut written = Vec::from_iter((0..keys.len()).filter(is_written));
+        let terms = LockTerms { keep: KeepLocks::Present, ..self.terms };
+        let locked =
+            self.with_terms(terms).lock_stored(keys, written.clone(), lock, FetchedValues::PRESENCE).await?.values;
+        // Both a skipped row and an inserted one show as absent.
+        written.retain(|at| locked[*at].is_none() && matches!(lock, Some((_, LockWait::SkipLocked))));
+        let stored = self.lock_stored(keys, written.clone(), None, FetchedValues::PRESENCE).await?.values;
+        written.retain(|at| stored[*at].is_some());
+        Ok(written)
+    }
+
+    /// The columns of a read of a key's existence, which implies `lock` unless the transaction takes that itself.
+    pub fn implying(&self, lock: ImpliedLock) -> UsedColumns {
+        // A schema change keeps writers out by the gates of its tables.
+        let implies =
+            self.options.isolation != Isolation::ReadCommitted && !self.changes_catalog && self.has_lock_rules();
+        if implies { lock.to_columns() } else { Some([].into()) }
+    }
+
+    /// Makes the commit validate `key` as if these columns had been read, at every isolation level.
+    pub fn depend_on(&mut self, key: &[u8], columns: &UsedColumns) {
+        if self.notes_reads() {
+            self.bound_reads();
+            self.reads.add_point(key, columns);
+        } else {
+            self.must_stay_valid(Span::point(key), columns);
+        }
+    }
+
+    /// Takes the locks on parent rows that an earlier attempt has only implied.
+    ///
+    /// # Errors
+    /// As [`Transaction::get`].
+    #[crate::boxed]
+    pub async fn lock_implied_parents(&mut self, rows: &[Vec<u8>]) -> Result<()> {
+        if self.has_lock_rules() && !self.changes_catalog && self.has_room_for_locks() {
+            let terms = LockTerms { class: LockClass::Implied, ..LockTerms::ORDINARY };
+            self.lock_unwritten(rows, LockMode::KeyShare, terms, FetchedValues::PRESENCE).await?;
+        }
+        Ok(())
+    }
+
+    /// Takes or implies the locks of [`ImpliedLock::Guard`].
+    ///
+    /// # Errors
+    /// As [`Transaction::get`].
+    #[crate::boxed]
+    pub async fn guard_entries(&mut self, guards: &[Vec<u8>], extent: LockExtent) -> Result<()> {
+        if (self.options.isolation == Isolation::ReadCommitted || self.is_again()) && self.has_room_for_locks() {
+            let terms = LockTerms { extent, ..LockTerms::ORDINARY };
+            self.lock_unwritten(guards, LockMode::NoKeyUpdate, terms, FetchedValues::PRESENCE).await?;
+        } else if self.has_lock_rules() {
+            let columns = self.implying(ImpliedLock::Guard(extent));
+            guards.iter().for_each(|guard| self.depend_on(guard, &columns));
+        }
+        Ok(())
+    }
+
+    /// Checks that a statement at READ COMMITTED sees all that the former holders of the transaction's locks have committed.
+    ///
+    /// # Errors
+    /// [`Error::RestartStatement`] if it does not.
+    pub fn check_former_holders(&self) -> Result<()> {
+        if self.has_firm_locks() && self.former_holder > self.read_id { Err(Error::RestartStatement) } else { Ok(()) }
+    }
+
+    /// The columns of a read that depends only on no further value passing `filter`; see [`crate::ValueComparator::passes`].
+    pub fn filtering(&self, filter: &[u32]) -> UsedColumns {
+        self.has_lock_rules().then(|| [FILTER].iter().chain(filter).copied().collect())
+    }
+}

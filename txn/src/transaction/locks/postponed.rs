@@ -1,0 +1,213 @@
+//! Postponed locks: a lone call far from its data runs on the gateway's own replicas, and locks nothing on the way.
+//!
+//! ```text
+//!   a lock by key, with waiting    the row is read without it, and the lock is noted
+//!   anything that could wait       the noted locks are taken first, and later ones as usual
+//!   commit, key written            the participant refuses the write if another transaction has a conflicting lock
+//!   commit, key not written        the lock is taken
+//! ```
+//! No postponed lock is waited for. If one is not free, or its row has changed, the attempt fails, and the next one locks as usual.
+//! So a transaction postpones only if it is retried without its client or the client has asked for it, and only at SERIALIZABLE,
+//! which validates all its reads.
+//!
+//! Invariant: a transaction that commits could have had all its locks at its commit ID.
+//! Invariant: S does not move while a lock is postponed, since a statement may be about to write the row that it has read.
+
+use crate::api::{BaseVersion, LockMode, LockWait};
+use crate::error::{Error, Result, RetryReason};
+use crate::router::Route;
+use crate::transaction::client::Client;
+use crate::transaction::handle::Transaction;
+use crate::transaction::named::SessionLocks;
+use crate::transaction::options::{Isolation, TxnOptions};
+use crate::transaction::reads::get_many::FetchedValues;
+use crate::transaction::request::RequestedLock;
+use quorate_storage::RangeId;
+use quorate_storage::keys::USER_PREFIX;
+use quorate_storage::mutation::planted;
+use std::collections::{BTreeMap, BTreeSet};
+use std::sync::Arc;
+
+/// Maximum number of postponed locks.
+const MAX_LOCKS: usize = 1_024;
+/// The transactions of a session that lock as usual after one with postponed locks has failed.
+const ABSTAINING: u8 = 2;
+
+/// The locks that a transaction has not taken yet.
+#[derive(Debug, Default)]
+pub(in crate::transaction) struct PostponedLocks {
+    locks: BTreeMap<Vec<u8>, LockMode>,
+    /// The ranges of those locks.
+    ranges: BTreeSet<RangeId>,
+}
+
+/// A session's experience with its last calls.
+#[derive(Debug, Default)]
+pub(in crate::transaction) struct CallHistory {
+    /// A key of the distant range that the last one has read first.
+    key: Option<Vec<u8>>,
+    /// The number of transactions that shall not postpone.
+    abstains: u8,
+}
+
+impl Client {
+    /// Begins the transaction of a statement that calls a routine, and that the caller retries without showing anything of a failed
+    /// attempt.
+    ///
+    /// # Errors
+    /// As [`Client::begin`].
+    #[crate::boxed]
+    pub async fn begin_call(&self, session: &SessionLocks, options: TxnOptions) -> Result<Transaction> {
+        if !self.reads_nearby() || options.isolation == Isolation::ReadCommitted {
+            return self.begin(options).await;
+        }
+        let key = session.habit().key.take();
+        let mut txn = self.begin_near(options, key.as_deref()).await?;
+        txn.is_call = true;
+        txn.postpone_locks(session);
+        Ok(txn)
+    }
+}
+
+impl Transaction {
+    /// Lets a new transaction postpone its locks, unless it is a retry or the session has just failed that way.
+    pub fn postpone_locks(&mut self, session: &SessionLocks) {
+        let TxnOptions { isolation, read_only, start, .. } = self.options;
+        if isolation == Isolation::Serializable && !read_only && start.is_none() && self.client.reads_nearby() {
+            let abstains = &mut session.habit().abstains;
+            self.postponed = (*abstains == 0).then(Box::default);
+            *abstains = abstains.saturating_sub(1);
+        }
+    }
+
+    /// Notes a read of a distant range, where the session's next call is likely to begin too.
+    pub(in crate::transaction) fn note_habit(&self, route: &Route) {
+        if let Some(session) = self.session().filter(|_| self.is_call) {
+            session.habit().key.get_or_insert_with(|| route.descriptor.span.start.clone());
+        }
+    }
+
+    fn abstain(&self, transactions: u8) {
+        if let Some(session) = self.session() {
+            session.habit().abstains = transactions;
+        }
+    }
+
+    /// The lock that a read of `keys` has to request now: none if `lock` is postponed.
+    #[crate::boxed]
+    pub(in crate::transaction) async fn postpone(
+        &mut self,
+        keys: &[Vec<u8>],
+        lock: RequestedLock,
+    ) -> Result<RequestedLock> {
+        let (Some(postponed), Some((mode, wait))) = (&mut self.postponed, lock) else { return Ok(lock) };
+        let (router, mut ranges) = (self.client.router(), BTreeSet::new());
+        let mut pays = wait == LockWait::Wait && postponed.locks.len() + keys.len() <= MAX_LOCKS;
+        for key in keys {
+            // The holders of locks on the catalog rely on having waited.
+            pays &= key.first() >= Some(&USER_PREFIX);
+            if !pays {
+                break;
+            }
+            let route = router.locate(key).await?;
+            let range = route.descriptor.id;
+            pays = match router.distant_leader(&route) {
+                // The first read there brings the closed timestamp, unless the leader declines.
+                Some(_) => !postponed.ranges.contains(&range) || router.is_closed(&route, self.read_id),
+                None => router.is_local(range) && !postponed.locks.is_empty(),
+            };
+            ranges.insert(range);
+        }
+        if !pays {
+            return self.take_postponed().await.map(|()| lock);
+        }
+        postponed.ranges.extend(ranges);
+        for key in keys {
+            postponed.locks.entry(key.clone()).and_modify(|known| *known = mode.max(*known)).or_insert(mode);
+        }
+        self.abstain(ABSTAINING);
+        Ok(None)
+    }
+
+    /// Whether [`Transaction::take_postponed`] has anything to do.
+    pub fn is_postponing(&self) -> bool {
+        self.postponed.is_some()
+    }
+
+    pub(in crate::transaction) fn has_postponed(&self) -> bool {
+        self.postponed.as_ref().is_some_and(|postponed| !postponed.locks.is_empty())
+    }
+
+    /// Fails if an earlier try to take the postponed locks has not succeeded.
+    pub(in crate::transaction) fn check_owed_locks(&self) -> Result<()> {
+        if self.owes_locks && !planted("postponed-locks-dropped") {
+            return Err(Error::Retry(RetryReason::ReadConflict));
+        }
+        Ok(())
+    }
+
+    /// Takes the postponed locks, and postpones no more. Call it before the transaction waits, or shows anything.
+    ///
+    /// # Errors
+    /// [`Error::Retry`] if a lock is not free, or its row has changed.
+    pub async fn take_postponed(&mut self) -> Result<()> {
+        match self.postponed.take() {
+            Some(postponed) if !postponed.locks.is_empty() => self.take_locks(postponed.locks).await,
+            _ => Ok(()),
+        }
+    }
+
+    /// Takes the postponed locks that the commit will not check.
+    #[crate::boxed]
+    pub(in crate::transaction) async fn take_unwritten(&mut self) -> Result<()> {
+        let Some(mut postponed) = self.postponed.take() else { return Ok(()) };
+        let unwritten = postponed.locks.extract_if(.., |key, _| !self.overlay.has(key)).collect();
+        let taken = if planted("postponed-locks-untaken") { Ok(()) } else { self.take_locks(unwritten).await };
+        self.postponed = Some(postponed);
+        taken
+    }
+
+    #[crate::boxed]
+    async fn take_locks(&mut self, locks: BTreeMap<Vec<u8>, LockMode>) -> Result<()> {
+        let mut by_mode: BTreeMap<LockMode, Vec<Vec<u8>>> = BTreeMap::new();
+        locks.into_iter().for_each(|(key, mode)| by_mode.entry(mode).or_default().push(key));
+        // The locks are no longer listed, so the transaction must not commit if this fails or is cancelled.
+        let owed_before = std::mem::replace(&mut self.owes_locks, true);
+        let (read_id, sees, mut taken) = (self.read_id, self.sees, Ok(()));
+        let mut reader = self.reader(None);
+        // A key that the transaction sees its own write of would not be locked.
+        reader.sees = 0;
+        for (mode, keys) in by_mode {
+            if taken.is_ok() {
+                let no_columns = Some(Arc::from([]));
+                let lock = Some((mode, LockWait::NoWait));
+                taken = reader.read_many(&keys, lock, &no_columns, false, FetchedValues::PRESENCE).await.map(drop);
+            }
+        }
+        drop(reader);
+        (self.sees, self.kept_locks) = (sees, self.lock_requests);
+        match taken {
+            Ok(()) if self.read_id == read_id => {
+                self.owes_locks = owed_before;
+                Ok(())
+            }
+            Ok(()) | Err(Error::LockNotAvailable { .. } | Error::LockTimeout) => {
+                Err(Error::Retry(RetryReason::ReadConflict))
+            }
+            Err(error) => Err(error),
+        }
+    }
+
+    /// The base of a write that stands in for a postponed lock, if that is stronger than the check of any write.
+    pub(in crate::transaction) fn base_for_lock(&self, key: &[u8]) -> Option<BaseVersion> {
+        let mode = *self.postponed.as_ref()?.locks.get(key)?;
+        (mode == LockMode::Update && !planted("postponed-lock-weakened")).then_some(BaseVersion::Unshared(self.read_id))
+    }
+
+    /// Notes that the transaction has committed.
+    pub(in crate::transaction) fn keep_postponing(&self) {
+        if self.has_postponed() {
+            self.abstain(0);
+        }
+    }
+}

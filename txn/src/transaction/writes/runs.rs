@@ -1,0 +1,243 @@
+//! Sorted runs of a transaction's writes, in memory or on disk, and their merges.
+//!
+//! A piece joins the first run in which it overlaps nothing, so an ascending load stays one run. Runs of similar size are
+//! merged when there are many, so their number grows with the logarithm of the writes. A merge concatenates the values of a key.
+
+use super::batch::common_prefix;
+use super::overlay::NEWEST;
+use crate::transaction::recording::buffered_keys;
+use bytes::Bytes;
+use quorate_storage::scratch::{KeyHash, Segment, SegmentFile};
+use quorate_storage::sorted::{BlockBuilder, BlockCursor, BlockIter, DisjointBlocks, KeyBounds, SortedBlock, directed};
+use quorate_storage::{Error, Span};
+use std::sync::{Arc, Weak};
+
+/// Size at which a block is full. On disk it is half of that, since a lookup reads a whole block.
+pub(in crate::transaction) const BLOCK_BYTES: usize = 32 << 10;
+/// Size at which a segment is full. Each takes about 300 bytes of memory.
+const SEGMENT_BYTES: usize = 1 << 20;
+/// The memory of a piece beside its keys and its block.
+const PIECE_OVERHEAD: usize = 192;
+/// The number of keys from which a piece ends before a wide gap, and the number of leading bytes by which that gap must
+/// be wider than the piece.
+const KEYS_BEFORE_GAP: usize = 64;
+const GAP_BYTES: usize = 3;
+/// Maximum number of gaps at which a merge ends a piece. Some keys have a wide gap after every few.
+const MAX_GAPS: usize = 4;
+/// The number of runs of one tier that are merged, and the factor between the sizes of two tiers.
+const FAN_OUT: usize = 16;
+
+/// A block in memory or a segment on disk, with a summary that needs no read.
+#[derive(Debug)]
+pub(in crate::transaction) struct RunPiece {
+    first: Vec<u8>,
+    last: Vec<u8>,
+    pub bytes: usize,
+    /// A lower bound of the positions of its writes.
+    pub oldest: u64,
+    content: Content,
+}
+
+#[derive(Debug)]
+enum Content {
+    Memory(SortedBlock),
+    Disk(Segment),
+}
+
+/// Disjoint pieces, which are all in memory or all on disk.
+#[derive(Clone, Debug, Default)]
+pub(in crate::transaction) struct WriteRun {
+    pub pieces: Arc<DisjointBlocks<Arc<RunPiece>>>,
+    bytes: usize,
+    /// The memory of the summaries of segments.
+    summary_bytes: usize,
+}
+
+/// A set of runs. Cheap to clone.
+#[derive(Clone, Debug, Default)]
+pub(in crate::transaction) struct WriteRuns(pub Vec<WriteRun>);
+
+/// The output of a merge on another thread.
+pub(in crate::transaction) struct MergeTarget {
+    /// Without a file, the output stays in memory.
+    pub file: Option<SegmentFile>,
+    /// The merge is cancelled once this is gone.
+    pub wanted: Weak<()>,
+}
+
+impl WriteRuns {
+    /// Bytes of the blocks in memory.
+    pub fn resident(&self) -> u64 {
+        self.0.iter().filter(|run| run.is_resident()).map(|run| run.bytes as u64).sum()
+    }
+
+    /// Bytes of memory for the segments on disk.
+    pub fn summary_bytes(&self) -> u64 {
+        self.0.iter().map(|run| run.summary_bytes as u64).sum()
+    }
+
+    /// The blocks in memory.
+    pub fn blocks(&self) -> impl Iterator<Item = &SortedBlock> {
+        self.0.iter().flat_map(|run| run.pieces.iter()).filter_map(|piece| match &piece.content {
+            Content::Memory(block) => Some(block),
+            Content::Disk(_) => None,
+        })
+    }
+
+    pub fn add_block(&mut self, block: SortedBlock, oldest: u64) {
+        self.place(RunPiece::new(std::slice::from_ref(&block), oldest, Content::Memory(block.clone())));
+    }
+
+    fn place(&mut self, piece: Arc<RunPiece>) {
+        let at = self.0.iter().position(|run| run.pieces.has_room_for(&piece)).unwrap_or_else(|| {
+            self.0.push(WriteRun::default());
+            self.0.len() - 1
+        });
+        self.0[at].insert(piece);
+    }
+
+    /// Drops the pieces that have no write before a position.
+    pub fn keep_before(&mut self, position: u64) {
+        for run in self.0.iter_mut().filter(|run| run.pieces.iter().any(|piece| piece.oldest >= position)) {
+            for piece in std::mem::take(run).pieces.iter().filter(|piece| piece.oldest < position) {
+                run.insert(Arc::clone(piece));
+            }
+        }
+        self.0.retain(|run| !run.pieces.is_empty());
+    }
+
+    /// A tier whose runs should be merged.
+    pub fn crowded(&self) -> Option<u32> {
+        let tiers = (self.0.len() >= FAN_OUT).then(|| self.0.iter().map(WriteRun::tier))?;
+        tiers.clone().find(|tier| tiers.clone().filter(|other| other == tier).count() >= FAN_OUT)
+    }
+
+    /// Returns the same writes with crowded tiers merged, and all on disk if the target is a file. Blocks the thread.
+    pub fn compacted(mut self, target: &MergeTarget) -> Result<WriteRuns, Error> {
+        if target.file.is_some() {
+            self.merge(&WriteRun::is_resident, target)?;
+        }
+        while let Some(tier) = self.crowded() {
+            self.merge(&|run| run.tier() == tier, target)?;
+        }
+        Ok(self)
+    }
+
+    fn merge(&mut self, is_input: &dyn Fn(&WriteRun) -> bool, target: &MergeTarget) -> Result<(), Error> {
+        let runs: Vec<WriteRun> = self.0.extract_if(.., |run| is_input(run)).collect();
+        let oldest = runs.iter().flat_map(|run| run.pieces.iter()).map(|piece| piece.oldest).min().unwrap_or(0);
+        let (block_bytes, piece_bytes) =
+            if target.file.is_some() { (BLOCK_BYTES / 2, SEGMENT_BYTES) } else { (BLOCK_BYTES, BLOCK_BYTES) };
+        let mut pairs = cursor(runs.iter(), &buffered_keys(), false, NEWEST);
+        let (mut builder, mut blocks) = (BlockBuilder::default(), Vec::new());
+        let (mut first, mut last, mut values) = (Vec::new(), Vec::new(), Vec::new());
+        let (mut keys, mut bytes, mut gaps) = (0, 0, 0);
+        let mut goes_on = pairs.advance()?;
+        while goes_on {
+            pairs.key().clone_into(&mut last);
+            if keys == 0 {
+                first.clone_from(&last);
+            }
+            values.clear();
+            pairs.values().for_each(|more| values.extend_from_slice(more));
+            builder.push(&last, &[&values]);
+            keys += 1;
+            goes_on = pairs.advance()?;
+            let is_at_gap = !goes_on || gaps < MAX_GAPS && ends_before(&first, &last, keys, pairs.key());
+            gaps += usize::from(is_at_gap);
+            if builder.size() >= block_bytes || is_at_gap {
+                bytes += builder.size();
+                blocks.extend(builder.finish());
+            }
+            if bytes >= piece_bytes || is_at_gap {
+                self.add_merged(std::mem::take(&mut blocks), oldest, target)?;
+                (keys, bytes) = (0, 0);
+            }
+        }
+        Ok(())
+    }
+
+    fn add_merged(&mut self, blocks: Vec<SortedBlock>, oldest: u64, target: &MergeTarget) -> Result<(), Error> {
+        if target.wanted.strong_count() == 0 {
+            return Err(Error::io("merging a transaction's writes", std::io::ErrorKind::Interrupted.into()));
+        }
+        let Some(file) = &target.file else {
+            blocks.into_iter().for_each(|block| self.add_block(block, oldest));
+            return Ok(());
+        };
+        if let Some(segment) = file.write(&blocks)? {
+            self.place(RunPiece::new(&blocks, oldest, Content::Disk(segment)));
+        }
+        Ok(())
+    }
+}
+
+/// Whether a piece of `count` keys from `first` to `last` ends before `next`, because the gap is wide.
+/// A piece that reached from one index into the next would be searched for every later key of an ascending load.
+pub(super) fn ends_before(first: &[u8], last: &[u8], count: usize, next: &[u8]) -> bool {
+    count >= KEYS_BEFORE_GAP && common_prefix(last, next) + GAP_BYTES <= common_prefix(first, last)
+}
+
+/// The keys of `span`, each with its values of all runs. Pieces with no write before a position are left out.
+pub(super) fn cursor<'a>(
+    runs: impl Iterator<Item = &'a WriteRun>,
+    span: &Span,
+    reverse: bool,
+    before: u64,
+) -> BlockCursor<'a> {
+    let shared = Arc::new(span.clone());
+    let blocks = |pieces: &'a [Arc<RunPiece>]| -> BlockIter<'a> {
+        let span = Arc::clone(&shared);
+        let pieces = directed(pieces.iter(), reverse).filter(move |piece| piece.oldest < before);
+        Box::new(pieces.flat_map(move |piece| match &piece.content {
+            Content::Memory(block) => either::Left(std::iter::once(Ok(block.clone()))),
+            Content::Disk(segment) => either::Right(segment.blocks(&span, reverse)),
+        }))
+    };
+    let overlapping = runs.map(|run| run.pieces.overlapping(span)).filter(|pieces| !pieces.is_empty());
+    BlockCursor::new(overlapping.map(blocks), span.clone(), reverse)
+}
+
+impl WriteRun {
+    fn tier(&self) -> u32 {
+        (self.bytes / (2 * BLOCK_BYTES)).max(1).ilog(FAN_OUT)
+    }
+
+    fn is_resident(&self) -> bool {
+        self.summary_bytes == 0
+    }
+
+    fn insert(&mut self, piece: Arc<RunPiece>) {
+        self.bytes += piece.bytes;
+        if let Content::Disk(_) = piece.content {
+            self.summary_bytes += piece.first.len() + piece.last.len() + PIECE_OVERHEAD;
+        }
+        Arc::make_mut(&mut self.pieces).insert(piece);
+    }
+}
+
+impl RunPiece {
+    /// The piece of one or more blocks.
+    fn new(blocks: &[SortedBlock], oldest: u64, content: Content) -> Arc<RunPiece> {
+        let (first, last) = (blocks[0].first_key().to_vec(), blocks[blocks.len() - 1].last_key().to_vec());
+        let bytes = blocks.iter().map(|block| block.bytes().len()).sum();
+        Arc::new(RunPiece { first, last, bytes, oldest, content })
+    }
+
+    pub fn get(&self, key: &[u8], hash: KeyHash) -> Result<Option<Bytes>, Error> {
+        match &self.content {
+            Content::Memory(block) => Ok(block.find(key).map(|place| block.pair(place).1)),
+            Content::Disk(segment) => segment.get(key, hash),
+        }
+    }
+}
+
+impl KeyBounds for RunPiece {
+    fn first_key(&self) -> &[u8] {
+        &self.first
+    }
+
+    fn last_key(&self) -> &[u8] {
+        &self.last
+    }
+}

@@ -1,0 +1,421 @@
+//! The bulk of a large transaction's writes: sorted blocks, in memory or on disk, of which any part can be undone.
+//!
+//! ```text
+//!   run 0     [a=1 @0   b=2 @1, 3 @2]   [d=6 @5]       each write with its position in the journal
+//!   run 1     [b=4 @3   c=5 @4]                        a block joins the first run in which it overlaps nothing
+//!   undone    [2, 4)                                   so b is 2 again
+//!   seen       a=1      b=2     c=5      d=6
+//! ```
+//! Undoing notes positions only, which takes no disk and cannot fail. The value of a key is the list of its [`Version`]s.
+//!
+//! A flush moves the runs in memory to disk (`runs.rs`), while the transaction goes on writing. From the first flush on, one
+//! filter of a fixed size has all keys, so that the check of a new unique key seldom reads the filters on disk.
+//!
+//! Invariant: merges and flushes work on a copy, so a statement that is cancelled meanwhile loses nothing.
+
+use super::batch::WriteBatch;
+use super::overlay::{NEWEST, WriteRef};
+use super::runs::{self, BLOCK_BYTES, MergeTarget, WriteRun, WriteRuns, ends_before};
+use crate::api::BaseVersion;
+use crate::transaction::recording::buffered_keys;
+use bytes::Bytes;
+use quorate_net::runtime::Runtime;
+use quorate_storage::scratch::{KeyFilter, KeyHash, ScratchDirectory, SegmentFile};
+use quorate_storage::sorted::{BlockBuilder, BlockCursor, KeyBounds, SortedBlock};
+use quorate_storage::{Error, Span};
+use std::ops::Range;
+use std::sync::Arc;
+use tokio::task::JoinHandle;
+
+/// Maximum number of vacant spans; every lookup checks them.
+const MAX_VACANT: usize = 4;
+/// Stored instead of a value's length, for a deletion.
+const TOMBSTONE_LENGTH: u32 = u32::MAX;
+
+/// The runs of a transaction.
+#[derive(Debug, Default)]
+pub(in crate::transaction) struct SpilledWrites {
+    /// The runs since the last flush began.
+    runs: WriteRuns,
+    disk: Option<Box<Disk>>,
+    /// The undone positions, ascending and disjoint.
+    undone: Vec<Range<u64>>,
+    end: u64,
+    /// Spans without writes that follow the newest blocks. The next keys of an ascending load lie there.
+    vacant: Vec<Span>,
+}
+
+/// The state of a transaction that has outgrown memory.
+#[derive(Debug)]
+struct Disk {
+    file: SegmentFile,
+    /// The runs that are on disk, or on their way there.
+    runs: WriteRuns,
+    filter: KeyFilter,
+    flush: Option<Flush>,
+}
+
+/// A running flush, whose result replaces [`Disk::runs`]. Dropping it cancels the work.
+#[derive(Debug)]
+struct Flush {
+    task: JoinHandle<Option<Result<WriteRuns, Error>>>,
+    _wanted: Arc<()>,
+}
+
+/// The memory of sorted writes, in bytes.
+#[derive(Clone, Copy, Debug, Default, PartialEq, Eq)]
+pub(in crate::transaction) struct ResidentBytes {
+    pub blocks: u64,
+    pub filter: u64,
+    /// The summaries of segments, which no flush frees.
+    pub summaries: u64,
+}
+
+impl SpilledWrites {
+    /// Whether it holds no writes.
+    pub fn is_empty(&self) -> bool {
+        self.end == 0 || self.all_runs().next().is_none()
+    }
+
+    fn all_runs(&self) -> impl Iterator<Item = &WriteRun> {
+        self.runs.0.iter().chain(self.disk.as_ref().map_or(&[][..], |disk| &disk.runs.0))
+    }
+
+    /// Whether it may have a write in `span`. Reads nothing.
+    pub fn may_overlap(&self, span: &Span) -> bool {
+        self.all_runs().any(|run| !run.pieces.overlapping(span).is_empty())
+    }
+
+    /// The position after its last write.
+    pub fn end(&self) -> u64 {
+        self.end
+    }
+
+    /// The number of writes that are not undone.
+    pub fn writes(&self) -> u64 {
+        self.end - self.undone.iter().map(|undone| undone.end - undone.start).sum::<u64>()
+    }
+
+    pub fn resident(&self) -> ResidentBytes {
+        let blocks = self.runs.resident();
+        let Some(disk) = &self.disk else { return ResidentBytes { blocks, ..ResidentBytes::default() } };
+        let filter = disk.filter.bytes() as u64;
+        ResidentBytes { blocks: blocks + disk.runs.resident(), filter, summaries: disk.runs.summary_bytes() }
+    }
+
+    /// First key and bytes of every piece, ascending.
+    pub fn sizes(&self) -> Vec<(&[u8], usize)> {
+        let pieces = self.all_runs().flat_map(|run| run.pieces.iter());
+        let mut sizes: Vec<_> = pieces.map(|piece| (piece.first_key(), piece.bytes)).collect();
+        sizes.sort_unstable();
+        sizes
+    }
+
+    /// Adds writes at the positions from [`SpilledWrites::end`] on; `base` gives each write's base by its index in the batch.
+    pub fn add(&mut self, batch: &WriteBatch, base: impl Fn(usize) -> BaseVersion) {
+        let (mut builder, mut versions) = (BlockBuilder::default(), Vec::new());
+        let order = batch.order();
+        let mut keys = order.chunk_by(|one, other| batch.get(*one).0 == batch.get(*other).0).peekable();
+        let (mut first, mut count): (&[u8], usize) = (&[], 0);
+        let mut ends = Vec::new();
+        while let Some(places) = keys.next() {
+            let key = batch.get(places[0]).0;
+            (first, count) = (if count == 0 { key } else { first }, count + 1);
+            versions.clear();
+            for &place in places {
+                Version { position: self.end + place as u64, base: base(place), value: batch.get(place).1 }
+                    .encode(&mut versions);
+            }
+            builder.push(key, &[&versions]);
+            let is_at_gap = keys.peek().is_none_or(|next| ends_before(first, key, count, batch.get(next[0]).0));
+            if is_at_gap && ends.len() < MAX_VACANT {
+                ends.push(key);
+            }
+            if (builder.size() >= BLOCK_BYTES || is_at_gap)
+                && let Some(block) = builder.finish()
+            {
+                count = 0;
+                self.runs.add_block(block, self.end);
+            }
+        }
+        if let Some(disk) = &mut self.disk {
+            batch.keys().for_each(|key| disk.filter.insert(key));
+        }
+        self.end += batch.count() as u64;
+        self.vacant = ends.into_iter().map(|key| self.vacancy_after(key)).filter(|it| it.start < it.end).collect();
+    }
+
+    /// The span from after `key` to the next block; it is empty if a block covers its start.
+    fn vacancy_after(&self, key: &[u8]) -> Span {
+        let rest = Span { start: Span::point(key).end, ..buffered_keys() };
+        let next = self.all_runs().filter_map(|run| Some(run.pieces.overlapping(&rest).first()?.first_key())).min();
+        Span { end: next.map_or(rest.end, <[u8]>::to_vec), start: rest.start }
+    }
+
+    /// Whether [`SpilledWrites::merge`] is due.
+    pub fn is_crowded(&self) -> bool {
+        self.runs.crowded().is_some()
+    }
+
+    /// Merges runs in memory, if there are many.
+    pub async fn merge(&mut self, runtime: &Runtime) -> crate::error::Result<()> {
+        if self.is_crowded() {
+            let (runs, wanted) = (self.runs.clone(), Arc::new(()));
+            let target = MergeTarget { file: None, wanted: Arc::downgrade(&wanted) };
+            self.runs = outcome(runtime.blocking(move || runs.compacted(&target)).await)?;
+        }
+        Ok(())
+    }
+
+    /// Begins to move all runs to disk, after the end of the previous flush. The filter keeps at most `filter_bytes`.
+    pub async fn begin_flush(
+        &mut self,
+        runtime: &Runtime,
+        scratch: &Arc<ScratchDirectory>,
+        filter_bytes: usize,
+    ) -> crate::error::Result<()> {
+        self.finish_flush().await?;
+        let disk = match &mut self.disk {
+            Some(disk) => disk,
+            none => {
+                let (runs, scratch) = (self.runs.clone(), Arc::clone(scratch));
+                none.insert(outcome(runtime.blocking(move || Disk::create(&scratch, &runs, filter_bytes)).await)?)
+            }
+        };
+        disk.filter.shrink_to(filter_bytes);
+        disk.runs.0.append(&mut self.runs.0);
+        let (runs, wanted, pool) = (disk.runs.clone(), Arc::new(()), runtime.clone());
+        let target = MergeTarget { file: Some(disk.file.clone()), wanted: Arc::downgrade(&wanted) };
+        let task = runtime.spawn(async move { pool.blocking(move || runs.compacted(&target)).await });
+        disk.flush = Some(Flush { task, _wanted: wanted });
+        // A new task stays on this thread until the current one yields.
+        tokio::task::yield_now().await;
+        Ok(())
+    }
+
+    /// Waits for the running flush, if there is one. After an error, the next flush takes its runs too.
+    pub async fn finish_flush(&mut self) -> crate::error::Result<()> {
+        let Some(disk) = &mut self.disk else { return Ok(()) };
+        let Some(flush) = &mut disk.flush else { return Ok(()) };
+        let flushed = (&mut flush.task).await;
+        disk.flush = None;
+        disk.runs = outcome(flushed.ok().flatten())?;
+        Ok(())
+    }
+
+    /// Whether it has outgrown memory, and has more than `bytes` for a flush that can begin at once.
+    pub fn can_flush_ahead(&self, bytes: u64) -> bool {
+        let is_idle = |disk: &Disk| disk.flush.as_ref().is_none_or(|flush| flush.task.is_finished());
+        self.disk.as_deref().is_some_and(is_idle) && self.runs.resident() > bytes
+    }
+
+    /// Undoes the writes from position `mark` on.
+    pub fn undo(&mut self, mark: u64) {
+        let mut start = mark;
+        while let Some(last) = self.undone.pop_if(|last| last.end >= mark) {
+            start = start.min(last.start);
+        }
+        self.undone.push(start..self.end);
+        self.runs.keep_before(start);
+        if let Some(disk) = &mut self.disk {
+            disk.flush = None;
+            disk.runs.keep_before(start);
+        }
+    }
+
+    /// The last write of `key` before a position: a value, or that it is deleted.
+    pub fn get(&self, key: &[u8], before: u64) -> Result<Option<Option<Bytes>>, Error> {
+        let lists = self.lists(key, before)?;
+        let write = self.newest(key, lists.iter().map(Bytes::as_ref), before);
+        Ok(write.map(|write| write.value.map(Bytes::copy_from_slice)))
+    }
+
+    /// The position of the first write of `key` from a position on.
+    pub fn first_write(&self, key: &[u8], from: u64) -> Result<Option<u64>, Error> {
+        let lists = self.lists(key, NEWEST)?;
+        let versions =
+            lists.iter().map(Bytes::as_ref).flat_map(|mut list| std::iter::from_fn(move || Version::decode(&mut list)));
+        Ok(versions.map(|version| version.position).filter(|at| *at >= from && !self.is_undone(*at)).min())
+    }
+
+    /// The lists of the versions of `key`, in the blocks that may have any before a position.
+    fn lists(&self, key: &[u8], before: u64) -> Result<Vec<Bytes>, Error> {
+        let mut lists = Vec::new();
+        if self.vacant.iter().any(|span| span.contains(key)) {
+            return Ok(lists);
+        }
+        let hash = KeyHash::of(key);
+        if self.disk.as_ref().is_some_and(|disk| !disk.filter.may_have(hash)) {
+            return Ok(lists);
+        }
+        for piece in self.all_runs().filter_map(|run| run.pieces.around(key)).filter(|piece| piece.oldest < before) {
+            lists.extend(piece.get(key, hash)?);
+        }
+        Ok(lists)
+    }
+
+    /// The writes in `span` before a position.
+    pub fn cursor(&self, span: &Span, reverse: bool, before: u64) -> SpilledCursor<'_> {
+        SpilledCursor { spilled: self, keys: runs::cursor(self.all_runs(), span, reverse, before), before }
+    }
+
+    /// Combines the versions in `lists` that precede a position and are not undone: the newest one's value with the
+    /// oldest one's base.
+    #[inline]
+    fn newest<'a>(&self, key: &'a [u8], lists: impl Iterator<Item = &'a [u8]>, before: u64) -> Option<WriteRef<'a>> {
+        let (mut write, mut positions) =
+            (WriteRef { key, value: None, base: BaseVersion::Any }, Range { start: u64::MAX, end: 0 });
+        for mut list in lists {
+            while let Some(Version { position, base, value }) = Version::decode(&mut list) {
+                if position >= before || self.is_undone(position) {
+                    continue;
+                }
+                if position < positions.start {
+                    (positions.start, write.base) = (position, base);
+                }
+                if position >= positions.end {
+                    (positions.end, write.value) = (position + 1, value);
+                }
+            }
+        }
+        (!positions.is_empty()).then_some(write)
+    }
+
+    #[inline]
+    fn is_undone(&self, position: u64) -> bool {
+        let later = self.undone.partition_point(|range| range.start <= position);
+        later.checked_sub(1).is_some_and(|at| self.undone[at].contains(&position))
+    }
+}
+
+/// A cursor over the keys that have a write that is not undone.
+pub(in crate::transaction) struct SpilledCursor<'a> {
+    spilled: &'a SpilledWrites,
+    keys: BlockCursor<'a>,
+    before: u64,
+}
+
+impl SpilledCursor<'_> {
+    /// See [`BlockCursor::advance`].
+    #[inline]
+    pub fn advance(&mut self) -> Result<bool, Error> {
+        while self.keys.advance()? {
+            if self.spilled.undone.is_empty() && self.before >= self.spilled.end || self.current().is_some() {
+                return Ok(true);
+            }
+        }
+        Ok(false)
+    }
+
+    pub fn key(&self) -> &[u8] {
+        self.keys.key()
+    }
+
+    #[inline]
+    pub fn current(&self) -> Option<WriteRef<'_>> {
+        self.spilled.newest(self.keys.key(), self.keys.values(), self.before)
+    }
+}
+
+impl Disk {
+    /// An empty file, and a filter with the keys of `runs`.
+    fn create(scratch: &ScratchDirectory, runs: &WriteRuns, filter_bytes: usize) -> Result<Box<Disk>, Error> {
+        let mut filter = KeyFilter::new(filter_bytes);
+        runs.blocks().flat_map(SortedBlock::keys).for_each(|key| filter.insert(key));
+        Ok(Box::new(Disk { file: scratch.segment_file()?, runs: WriteRuns::default(), filter, flush: None }))
+    }
+}
+
+/// The result of work on another thread.
+fn outcome<T>(result: Option<Result<T, Error>>) -> crate::error::Result<T> {
+    Ok(result.ok_or_else(|| crate::Error::Stopped("sorting a transaction's writes panicked".into()))??)
+}
+
+/// One write of a key: position (8), limit of the base (8), length of the value (4), value.
+#[derive(Clone, Copy)]
+struct Version<'a> {
+    position: u64,
+    base: BaseVersion,
+    value: Option<&'a [u8]>,
+}
+
+impl<'a> Version<'a> {
+    fn encode(self, out: &mut Vec<u8>) {
+        out.extend_from_slice(&self.position.to_le_bytes());
+        out.extend_from_slice(&self.base.limit().to_le_bytes());
+        out.extend_from_slice(&self.value.map_or(TOMBSTONE_LENGTH, |value| value.len() as u32).to_le_bytes());
+        out.extend_from_slice(self.value.unwrap_or_default());
+    }
+
+    /// Takes the first version off `bytes`.
+    #[inline]
+    fn decode(bytes: &mut &'a [u8]) -> Option<Version<'a>> {
+        let (position, rest) = bytes.split_first_chunk()?;
+        let (limit, rest) = rest.split_first_chunk()?;
+        let (length, rest) = rest.split_first_chunk()?;
+        *bytes = rest;
+        let value = match u32::from_le_bytes(*length) {
+            TOMBSTONE_LENGTH => None,
+            length => Some(bytes.split_off(..length as usize)?),
+        };
+        Some(Version {
+            position: u64::from_le_bytes(*position),
+            base: BaseVersion::up_to(u64::from_le_bytes(*limit)),
+            value,
+        })
+    }
+}
+
+#[cfg(test)]
+mod tests {
+    use super::*;
+
+    #[tokio::test(start_paused = true)]
+    async fn an_ascending_load_is_not_searched_for_its_next_keys() {
+        let (row, entry) =
+            (|n: u32| [&[1; 4][..], &n.to_be_bytes()].concat(), |n: u32| [2, 2, 2, 2, n as u8, (n >> 8) as u8]);
+        let mut spilled = SpilledWrites::default();
+        for start in (0..4_000).step_by(100) {
+            let mut batch = WriteBatch::default();
+            for n in start..start + 100 {
+                batch.push(&row(n), Some(b"row"));
+                batch.push(&entry(n), Some(b""));
+            }
+            spilled.add(&batch, |_| BaseVersion::Any);
+            spilled.merge(&Runtime::seeded(1)).await.unwrap();
+            assert!(spilled.vacant.iter().any(|span| span.contains(&row(start + 100))), "{start}");
+            for n in [0, start, start + 99, start + 100] {
+                let found = [&row(n)[..], &entry(n)].map(|key| spilled.get(key, NEWEST).unwrap().is_some());
+                assert_eq!(found, [n < start + 100; 2], "{start} {n}");
+            }
+        }
+    }
+
+    #[tokio::test(start_paused = true)]
+    async fn scattered_writes_are_found_during_and_after_flushes_and_leave_little_in_memory() {
+        let place = tempfile::tempdir().unwrap();
+        let scratch = Arc::new(ScratchDirectory::open(place.path().join("scratch")).unwrap());
+        let (mut spilled, runtime) = (SpilledWrites::default(), Runtime::seeded(1));
+        let key = |n: u32| n.wrapping_mul(0x9e37_79b1).to_be_bytes();
+        for start in (0..10_000).step_by(500) {
+            let mut batch = WriteBatch::default();
+            (start..start + 500).for_each(|n| batch.push(&key(n), Some(&[n as u8; 500])));
+            spilled.add(&batch, |_| BaseVersion::Any);
+            assert_eq!(spilled.can_flush_ahead(0), start > 0);
+            spilled.begin_flush(&runtime, &scratch, 20_000 - 2 * start as usize).await.unwrap();
+            for n in (0..10_000).step_by(97) {
+                let found = spilled.get(&key(n), NEWEST).unwrap().flatten();
+                assert_eq!(found.map(|value| value[0]), (n < start + 500).then_some(n as u8));
+            }
+        }
+        spilled.finish_flush().await.unwrap();
+        assert_eq!(spilled.all_runs().count(), 5);
+        assert!(matches!(spilled.resident(), ResidentBytes { blocks: 0, filter: ..1_000, summaries: 1..2_500 }));
+        let span = Span::new([0x31], [0xc7]);
+        for reverse in [false, true] {
+            let mut cursor = spilled.cursor(&span, reverse, NEWEST);
+            let seen = std::iter::from_fn(|| cursor.advance().unwrap().then_some(())).count();
+            assert_eq!(seen, (0..10_000).filter(|n| span.contains(&key(*n))).count());
+        }
+    }
+}
