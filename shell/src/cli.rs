@@ -11,7 +11,7 @@ use std::process::ExitCode;
 
 const EXAMPLES: &str = "\
 Examples:
-  quorate demo                              three nodes in this process and a shell
+  quorate demo                              three nodes in this process, sample data and a shell
   quorate sql ./bank -e 'SELECT 1'          a durable database in a directory
   quorate start ./n1                        a server; prints how others join it";
 
@@ -170,6 +170,18 @@ mod tests {
     #[test]
     fn the_command_tree_is_sound() {
         command().debug_assert();
+    }
+
+    fn assert_grouped(command: &clap::Command) {
+        let own = command.get_arguments().filter(|arg| !arg.is_positional());
+        let loose = own.filter(|arg| arg.get_help_heading().is_none()).count();
+        assert!(loose <= 7, "{} has {loose} flags without a heading", command.get_name());
+        command.get_subcommands().for_each(assert_grouped);
+    }
+
+    #[test]
+    fn a_command_with_many_flags_groups_them() {
+        assert_grouped(&command());
     }
 
     #[test]

@@ -40,28 +40,28 @@ pub struct ChangesArgs {
     #[arg(env = "QUORATE_URL", hide_env_values = true)]
     target: String,
     /// Begin after this commit ID; now if left out
-    #[arg(long, value_name = "ID")]
+    #[arg(long, value_name = "ID", help_heading = "Reading")]
     after: Option<u64>,
     /// Begin at a named cursor, and advance it
-    #[arg(long, value_name = "NAME", group = "action", conflicts_with = "after")]
+    #[arg(long, value_name = "NAME", group = "action", conflicts_with = "after", help_heading = "Reading")]
     cursor: Option<String>,
     /// Only the changes of this table
-    #[arg(long, value_name = "NAME")]
+    #[arg(long, value_name = "NAME", help_heading = "Reading")]
     table: Option<String>,
     /// Exit once the feed has caught up
-    #[arg(long)]
+    #[arg(long, help_heading = "Reading")]
     once: bool,
-    /// Make a cursor, at --after or now
-    #[arg(long, value_name = "NAME", group = "action")]
+    /// Create a cursor: a named position in the feed, at --after or now
+    #[arg(long, value_name = "NAME", group = "action", help_heading = "Cursors")]
     create_cursor: Option<String>,
     /// Move a cursor forward to --after
-    #[arg(long, value_name = "NAME", group = "action", requires = "after")]
+    #[arg(long, value_name = "NAME", group = "action", requires = "after", help_heading = "Cursors")]
     advance_cursor: Option<String>,
     /// Drop a cursor
-    #[arg(long, value_name = "NAME", group = "action")]
+    #[arg(long, value_name = "NAME", group = "action", help_heading = "Cursors")]
     drop_cursor: Option<String>,
     /// List the cursors
-    #[arg(long, group = "action")]
+    #[arg(long, group = "action", help_heading = "Cursors")]
     list_cursors: bool,
 }
 

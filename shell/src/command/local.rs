@@ -145,36 +145,41 @@ pub struct LocalCluster {
     /// Held only briefly, never while a node starts or stops.
     slots: Mutex<Vec<Slot>>,
     keep: DataLocation,
-    listens: bool,
+    /// The port that the first node prefers for SQL clients; `None` if no node accepts any.
+    sql_port: Option<u16>,
     relay: Option<DelayRelay>,
     /// The node, from 0, that sessions were sent to last.
     current: AtomicUsize,
 }
 
 impl LocalCluster {
-    /// Starts `count` nodes; with `listens`, each accepts SQL clients on a free loopback port (the first on 7432 if it
-    /// can).
-    pub async fn start(count: usize, keep: &DataLocation, listens: bool) -> Result<LocalCluster> {
-        LocalCluster::start_with(count, keep, listens, None).await
+    /// Starts `count` nodes; with `sql_port`, each accepts SQL clients on a free loopback port (the first on that port
+    /// if it can).
+    pub async fn start(count: usize, keep: &DataLocation, sql_port: Option<u16>) -> Result<LocalCluster> {
+        LocalCluster::start_with(count, keep, sql_port, None).await
     }
 
     /// Like [`LocalCluster::start`], in memory, with nodes that are far apart.
-    pub async fn start_spread(count: usize, listens: bool, geography: Arc<dyn NodeGeography>) -> Result<LocalCluster> {
+    pub async fn start_spread(
+        count: usize,
+        sql_port: Option<u16>,
+        geography: Arc<dyn NodeGeography>,
+    ) -> Result<LocalCluster> {
         let relay = DelayRelay::new(geography);
         (0..count).try_for_each(|at| relay.place(at).map(drop))?;
-        LocalCluster::start_with(count, &DataLocation::Memory, listens, Some(relay)).await
+        LocalCluster::start_with(count, &DataLocation::Memory, sql_port, Some(relay)).await
     }
 
     async fn start_with(
         count: usize,
         keep: &DataLocation,
-        listens: bool,
+        sql_port: Option<u16>,
         relay: Option<DelayRelay>,
     ) -> Result<LocalCluster> {
         let cluster = LocalCluster {
             slots: Mutex::new((0..count).map(|at| slot(at, keep)).collect()),
             keep: keep.clone(),
-            listens,
+            sql_port,
             relay,
             current: AtomicUsize::new(0),
         };
@@ -211,7 +216,10 @@ impl LocalCluster {
             }
         }
         let node = Node::start(options).await?;
-        let listener = if self.listens { Some(listen(&node, at).await?) } else { None };
+        let listener = match self.sql_port {
+            Some(port) => Some(listen(&node, at, port).await?),
+            None => None,
+        };
         let sql = listener.as_ref().map(|listener| listener.local_addr().to_string());
         if let Ok(announced) = tokio::time::timeout(ANNOUNCE_TIMEOUT, node.announce(sql)).await {
             announced?;
@@ -386,11 +394,11 @@ fn apply_faults(slots: &[Slot], at: usize) {
     node.delay_fsyncs(faults.fsync_delay);
 }
 
-/// The first node takes the usual port if it is free.
-async fn listen(node: &Node, at: usize) -> Result<Listener> {
+/// The first node takes `first_port` if it is free.
+async fn listen(node: &Node, at: usize, first_port: u16) -> Result<Listener> {
     let local = |port| SocketAddr::from((Ipv4Addr::LOCALHOST, port));
     if at == 0
-        && let Ok(listener) = Listener::bind(local(7432), node.gateway(), ServerOptions::default()).await
+        && let Ok(listener) = Listener::bind(local(first_port), node.gateway(), ServerOptions::default()).await
     {
         return Ok(listener);
     }

@@ -14,6 +14,7 @@ mod local;
 pub mod manpages;
 pub(crate) mod migrate;
 mod playground;
+mod ports;
 mod relay;
 mod signals;
 pub mod sql;

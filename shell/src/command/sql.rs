@@ -33,31 +33,37 @@ pub struct SqlArgs {
     #[arg(env = "QUORATE_URL", hide_env_values = true)]
     target: Option<String>,
     /// Run a statement or meta-command and exit (repeatable; before files)
-    #[arg(short = 'e', long = "execute", visible_short_alias = 'c', value_name = "SQL")]
+    #[arg(short = 'e', long = "execute", visible_short_alias = 'c', value_name = "SQL", help_heading = "Scripts")]
     execute: Vec<String>,
     /// Run the statements of a file and exit (repeatable; - is standard input)
-    #[arg(short = 'f', long = "file", value_name = "FILE")]
+    #[arg(short = 'f', long = "file", value_name = "FILE", help_heading = "Scripts")]
     file: Vec<PathBuf>,
     /// Format of results; box on a terminal, else table
-    #[arg(long, value_enum, env = "QUORATE_FORMAT")]
+    #[arg(long, value_enum, env = "QUORATE_FORMAT", help_heading = "Session")]
     format: Option<Format>,
     /// Set a variable, for :NAME and :'NAME' (repeatable)
-    #[arg(long = "set", alias = "variable", value_name = "NAME=VALUE", value_parser = assignment)]
+    #[arg(
+        long = "set",
+        alias = "variable",
+        value_name = "NAME=VALUE",
+        value_parser = assignment,
+        help_heading = "Scripts"
+    )]
     variables: Vec<(String, String)>,
     /// Encoding of files that do not declare one: utf8, win1252, latin1
-    #[arg(long, value_name = "NAME", value_parser = encoding)]
+    #[arg(long, value_name = "NAME", value_parser = encoding, help_heading = "Scripts")]
     encoding: Option<Encoding>,
-    /// Go on after errors; still exits with 1
-    #[arg(long)]
+    /// Continue after errors; the exit code is still 1
+    #[arg(long, help_heading = "Scripts")]
     keep_going: bool,
     /// Refuse statements that write
-    #[arg(long)]
+    #[arg(long, help_heading = "Session")]
     read_only: bool,
     /// Do not run $XDG_CONFIG_HOME/quorate/sqlrc
-    #[arg(long)]
+    #[arg(long, help_heading = "Session")]
     no_init: bool,
-    /// Cancel statements that run longer
-    #[arg(long, value_name = "TIME", value_parser = units::duration, env = "QUORATE_TIMEOUT")]
+    /// Cancel statements that run longer than this
+    #[arg(long, value_name = "TIME", value_parser = units::duration, env = "QUORATE_TIMEOUT", help_heading = "Session")]
     timeout: Option<Duration>,
 }
 

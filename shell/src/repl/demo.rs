@@ -15,6 +15,6 @@ pub struct DemoReply {
 /// Stops and restarts the demo's nodes.
 #[async_trait]
 pub trait DemoControl: Send + Sync {
-    /// Runs the words after `\demo` as a command. `None` if there is no such command.
-    async fn control(&self, words: &[&str]) -> Result<Option<DemoReply>, SqlError>;
+    /// Runs the words after `\demo` as a command.
+    async fn control(&self, words: &[&str]) -> Result<DemoReply, SqlError>;
 }

@@ -27,7 +27,7 @@ use tokio::time::Instant;
 const EXAMPLES: &str = "\
 Examples:
   quorate backup ./bank ./saved                            full at first, then incremental
-  quorate backup ./n1 s3://bucket/bank --every 10s --keep 14d      goes on in the cluster
+  quorate backup ./n1 s3://bucket/bank --every 10s --keep 14d      continuous
   quorate backup list ./saved";
 
 /// Back a cluster or a database up, once or continuously.
@@ -44,25 +44,37 @@ pub struct BackupArgs {
     #[arg(required = true)]
     dest: Option<String>,
     /// Only this database
-    #[arg(long, value_name = "NAME")]
+    #[arg(long, value_name = "NAME", help_heading = "What to save")]
     database: Option<String>,
     /// A full backup, even if an incremental one would do
-    #[arg(long)]
+    #[arg(long, help_heading = "What to save")]
     full: bool,
     /// Back up a past state: -10m, a time, or an ID
-    #[arg(long, value_name = "WHEN", allow_hyphen_values = true, conflicts_with = "every")]
+    #[arg(
+        long,
+        value_name = "WHEN",
+        allow_hyphen_values = true,
+        conflicts_with = "every",
+        help_heading = "What to save"
+    )]
     as_of: Option<String>,
     /// Back up continuously, at this interval
-    #[arg(long, value_name = "TIME", value_parser = units::duration)]
+    #[arg(long, value_name = "TIME", value_parser = units::duration, help_heading = "Continuous backup")]
     every: Option<Duration>,
     /// With --every: keep this period restorable
-    #[arg(long, value_name = "TIME", value_parser = units::duration, requires = "every")]
+    #[arg(
+        long,
+        value_name = "TIME",
+        value_parser = units::duration,
+        requires = "every",
+        help_heading = "Continuous backup"
+    )]
     keep: Option<Duration>,
     /// End the continuous backup
-    #[arg(long, conflicts_with_all = ["every", "full", "as_of"])]
+    #[arg(long, conflicts_with_all = ["every", "full", "as_of"], help_heading = "Continuous backup")]
     stop: bool,
     /// All nodes see the directory, so any of them may write to it
-    #[arg(long, hide_short_help = true)]
+    #[arg(long, hide_short_help = true, help_heading = "Backup store")]
     shared: bool,
     #[command(flatten)]
     store: StoreFlags,

@@ -25,22 +25,22 @@ pub struct RestoreArgs {
     /// Data directory, which is created if need be, or URL of a server
     target: String,
     /// An earlier state: -10m, a time (UTC by default), or an ID
-    #[arg(long, value_name = "WHEN", allow_hyphen_values = true)]
+    #[arg(long, value_name = "WHEN", allow_hyphen_values = true, help_heading = "What to restore")]
     as_of: Option<String>,
     /// Only this database; with --table, the one that has the table
-    #[arg(long, value_name = "NAME")]
+    #[arg(long, value_name = "NAME", help_heading = "What to restore")]
     database: Option<String>,
     /// Only this table
-    #[arg(long, value_name = "NAME")]
+    #[arg(long, value_name = "NAME", help_heading = "What to restore")]
     table: Option<String>,
     /// Another name for the database or table
-    #[arg(long = "as", value_name = "NAME")]
+    #[arg(long = "as", value_name = "NAME", help_heading = "What to restore")]
     rename: Option<String>,
     /// One of the sources that `backup list` shows
-    #[arg(long, value_name = "NAME")]
+    #[arg(long, value_name = "NAME", help_heading = "What to restore")]
     source: Option<String>,
     /// All nodes see the directory, so any of them may read it
-    #[arg(long, hide_short_help = true)]
+    #[arg(long, hide_short_help = true, help_heading = "Backup store")]
     shared: bool,
     #[command(flatten)]
     store: StoreFlags,

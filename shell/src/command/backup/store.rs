@@ -11,20 +11,27 @@ use std::path::{Path, PathBuf};
 #[derive(Debug, Args)]
 pub(super) struct StoreFlags {
     /// File with the password that encrypts the backups
-    #[arg(long, value_name = "FILE")]
+    #[arg(long, value_name = "FILE", help_heading = "Backup store")]
     key_file: Option<PathBuf>,
     /// Address of an S3 service; or AWS_ENDPOINT_URL_S3, AWS_ENDPOINT_URL
-    #[arg(long, value_name = "URL")]
+    #[arg(long, value_name = "URL", help_heading = "Backup store")]
     endpoint: Option<String>,
     /// Region of the bucket; or AWS_REGION
-    #[arg(long, value_name = "NAME", hide_short_help = true)]
+    #[arg(long, value_name = "NAME", hide_short_help = true, help_heading = "Backup store")]
     region: Option<String>,
     /// CA certificates for the S3 service, instead of the system's; or AWS_CA_BUNDLE
-    #[arg(long, value_name = "FILE", hide_short_help = true)]
+    #[arg(long, value_name = "FILE", hide_short_help = true, help_heading = "Backup store")]
     ca_file: Option<PathBuf>,
     /// Ask the machine's metadata service for credentials, instead of taking AWS_ACCESS_KEY_ID and
     /// AWS_SECRET_ACCESS_KEY
-    #[arg(long, value_name = "URL", num_args = 0..=1, require_equals = true, hide_short_help = true)]
+    #[arg(
+        long,
+        value_name = "URL",
+        num_args = 0..=1,
+        require_equals = true,
+        hide_short_help = true,
+        help_heading = "Backup store"
+    )]
     instance_credentials: Option<Option<String>>,
 }
 

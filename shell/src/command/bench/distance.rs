@@ -60,7 +60,7 @@ pub(super) fn run(context: &CommandContext, args: &DistanceArgs) -> Result<(), F
     }
     runtime()?.block_on(async {
         say(context, &format!("starting 3 nodes in memory, {} ms apart", args.round_trip.as_millis()));
-        let started = LocalCluster::start_spread(3, false, Arc::new(Triangle(args.round_trip))).await;
+        let started = LocalCluster::start_spread(3, None, Arc::new(Triangle(args.round_trip))).await;
         let cluster = started.map_err(|error| Failure::of_start(&error))?;
         let measured = measure(&cluster, args).await;
         measured.and(cluster.shutdown().await.map_err(|error| Failure::of_start(&error)))

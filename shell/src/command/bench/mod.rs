@@ -66,58 +66,75 @@ struct TpccArgs {
     #[arg(value_enum)]
     step: Option<Step>,
     /// Servers, separated by commas; nodes in this process if left out
-    #[arg(long, value_delimiter = ',', env = "QUORATE_URL", hide_env_values = true)]
+    #[arg(long, value_delimiter = ',', env = "QUORATE_URL", hide_env_values = true, help_heading = "Database")]
     url: Vec<String>,
     /// Nodes in this process
-    #[arg(long, default_value_t = 3, value_parser = clap::value_parser!(u64).range(1..=9))]
+    #[arg(long, default_value_t = 3, value_parser = clap::value_parser!(u64).range(1..=9), help_heading = "Database")]
     nodes: u64,
     /// Keep their data here; in a temporary directory if left out
-    #[arg(long)]
+    #[arg(long, help_heading = "Database")]
     dir: Option<PathBuf>,
     /// Keep their data in memory: nothing is synced
-    #[arg(long, conflicts_with = "dir")]
+    #[arg(long, conflicts_with = "dir", help_heading = "Database")]
     memory: bool,
-    #[arg(short, long, default_value_t = 1, value_parser = clap::value_parser!(i64).range(1..=100_000))]
+    /// Number of warehouses, which sets the size of the data
+    #[arg(
+        short,
+        long,
+        value_name = "N",
+        default_value_t = 1,
+        value_parser = clap::value_parser!(i64).range(1..=100_000),
+        help_heading = "Workload"
+    )]
     warehouses: i64,
-    /// Terminals that work at the same time
-    #[arg(long, default_value_t = 8)]
+    /// Clients that work at the same time
+    #[arg(long, value_name = "N", default_value_t = 8, help_heading = "Workload")]
     clients: usize,
-    #[arg(long, value_name = "TIME", default_value = "20s", value_parser = units::duration)]
+    /// Time of the measurement
+    #[arg(long, value_name = "TIME", default_value = "20s", value_parser = units::duration, help_heading = "Workload")]
     duration: Duration,
-    /// Time before the measurement
-    #[arg(long, value_name = "TIME", default_value = "2s", value_parser = units::duration)]
+    /// Warm-up time before the measurement
+    #[arg(
+        long,
+        value_name = "TIME",
+        default_value = "2s",
+        value_parser = units::duration,
+        help_heading = "Workload",
+        hide_short_help = true
+    )]
     ramp: Duration,
     /// none, spec, or a factor of the specification's keying and think times
-    #[arg(long, default_value = "none", value_parser = pace)]
+    #[arg(long, default_value = "none", value_parser = pace, help_heading = "Workload", hide_short_help = true)]
     pace: TerminalPacing,
     /// serializable, repeatable-read or read-committed
-    #[arg(long, default_value = "serializable")]
+    #[arg(long, value_name = "LEVEL", default_value = "serializable", help_heading = "Workload")]
     isolation: Isolation,
     /// prepared, extended or simple (with --url)
-    #[arg(long, default_value = "prepared")]
+    #[arg(long, default_value = "prepared", help_heading = "Workload", hide_short_help = true)]
     protocol: QueryProtocol,
-    #[arg(long, default_value_t = 1)]
+    /// Seed of the random numbers
+    #[arg(long, default_value_t = 1, help_heading = "Workload", hide_short_help = true)]
     seed: u64,
-    /// Connections that load
-    #[arg(long, default_value_t = 4)]
+    /// Connections that load the data
+    #[arg(long, default_value_t = 4, help_heading = "Workload", hide_short_help = true)]
     load_threads: usize,
     /// Partition every table but item by its warehouse
-    #[arg(long)]
+    #[arg(long, help_heading = "Workload")]
     partitioned: bool,
     /// Add the foreign keys
-    #[arg(long)]
+    #[arg(long, help_heading = "Workload")]
     fks: bool,
     /// Run each transaction as one call of a PL/pgSQL procedure
-    #[arg(long)]
+    #[arg(long, help_heading = "Workload")]
     procedures: bool,
     /// Retry limit of a transaction
-    #[arg(long, default_value_t = 100)]
+    #[arg(long, default_value_t = 100, help_heading = "Workload", hide_short_help = true)]
     retry_budget: u32,
     /// The report as a JSON object
-    #[arg(long)]
+    #[arg(long, help_heading = "Report")]
     json: bool,
     /// The report also as a page with charts
-    #[arg(long, value_name = "FILE")]
+    #[arg(long, value_name = "FILE", help_heading = "Report")]
     html: Option<PathBuf>,
 }
 

@@ -45,7 +45,7 @@ impl PreparedTarget {
             None => DataLocation::Memory,
         };
         let count = usize::try_from(args.nodes).unwrap_or(1);
-        let started = runtime.block_on(LocalCluster::start(count, &keep, false));
+        let started = runtime.block_on(LocalCluster::start(count, &keep, None));
         let cluster = started.map_err(|error| Failure::of_start(&error))?;
         let settled = runtime.block_on(settle(context, &cluster));
         let target = Arc::new(EmbeddedTarget::new(&cluster.nodes(), description(count, args)));

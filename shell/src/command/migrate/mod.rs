@@ -78,28 +78,28 @@ pub(crate) struct MigrateArgs {
     #[arg(required_unless_present = "abandon")]
     target: Option<String>,
     /// Only report what will not carry over
-    #[arg(long, group = "step")]
+    #[arg(long, group = "step", help_heading = "Checking and starting")]
     check: bool,
     /// List every object in the report, which otherwise fits a screen
-    #[arg(long, conflicts_with_all = ["finish", "abandon"])]
+    #[arg(long, conflicts_with_all = ["finish", "abandon"], help_heading = "Checking and starting")]
     all: bool,
     /// Begin or finish although the report lists losses
-    #[arg(long, conflicts_with = "abandon")]
+    #[arg(long, conflicts_with = "abandon", help_heading = "Checking and starting")]
     accept_losses: bool,
-    /// The source as the nodes reach it, if that differs
-    #[arg(long, value_name = "URL", conflicts_with_all = ["finish", "abandon"])]
+    /// Address of the source for the nodes, if it differs from SOURCE
+    #[arg(long, value_name = "URL", conflicts_with_all = ["finish", "abandon"], help_heading = "Checking and starting")]
     source_for_nodes: Option<String>,
     /// Wait for the last commit, set the sequences, compare, clean up
-    #[arg(long, group = "step")]
+    #[arg(long, group = "step", help_heading = "Ending")]
     finish: bool,
     /// Finish although the source's schema has changed
-    #[arg(long, requires = "finish")]
+    #[arg(long, requires = "finish", help_heading = "Ending")]
     accept_ddl: bool,
-    /// Keep the target's changes for a subscriber at the source
-    #[arg(long, requires = "finish")]
+    /// Keep later changes, so that PostgreSQL can subscribe to them
+    #[arg(long, requires = "finish", help_heading = "Ending")]
     way_back: bool,
-    /// Give the move up; without TARGET, clean only the source
-    #[arg(long, group = "step")]
+    /// Cancel the migration; without TARGET, clean up only the source
+    #[arg(long, group = "step", help_heading = "Ending")]
     abandon: bool,
 }
 

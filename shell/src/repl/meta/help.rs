@@ -30,6 +30,6 @@ mod tests {
         let text = list();
         assert!(text.lines().all(|line| line.len() <= 110), "{text}");
         assert!(text.lines().count() <= 40);
-        assert!(text.contains("\\demo ls|kill N|stop N|start N"));
+        assert!(text.contains("\\demo [COMMAND]"));
     }
 }

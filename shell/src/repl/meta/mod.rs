@@ -89,13 +89,7 @@ pub(super) const COMMANDS: &[MetaCommand] = &[
     meta("\\echo", "TEXT", "write a line"),
     meta("\\h", "[NAME]", "syntax of a statement"),
     meta("\\err", "CODE", "what an SQLSTATE means and what to do"),
-    meta(
-        "\\demo",
-        "ls|kill N|stop N|start N",
-        "break the nodes of `quorate demo`; \\demo console logs in to its console",
-    ),
-    meta("\\demo", "cut N M|slow N|heal", "cut the link between two nodes, slow the disk of one, or end both"),
-    meta("\\demo", "pause pre-commit|resume", "hold a commit between two ranges; then try \\demo kill coordinator"),
+    meta("\\demo", "[COMMAND]", "in `quorate demo`: kill nodes, cut links; \\demo alone lists its commands"),
     meta("\\?", "", ""),
     meta("\\q", "", "leave (or exit, quit); \\? or help shows this list"),
 ];
@@ -208,9 +202,8 @@ fn unrestrict(shell: &mut Shell, text: &str) -> Result<(), SqlError> {
 }
 
 fn unknown(name: &str) -> SqlError {
-    let forms: Vec<&str> = COMMANDS.iter().filter(|known| known.name == name).map(|known| known.args).collect();
-    if !forms.is_empty() {
-        return SqlError::usage(format!("{name} needs: {name} {}", forms.join("|")));
+    if let Some(known) = COMMANDS.iter().find(|known| known.name == name) {
+        return SqlError::usage(format!("{name} needs: {name} {}", known.args));
     }
     let names = COMMANDS.iter().map(|known| known.name).chain(DOTS.iter().map(|(dot, _)| *dot));
     let error = SqlError::usage(format!("there is no command {name}"));
@@ -253,7 +246,7 @@ fn demo(shell: &mut Shell, args: &[&str]) -> Result<(), SqlError> {
         return Err(SqlError::usage("\\demo works in `quorate demo` only"));
     };
     let runtime = shell.runtime.clone();
-    let Some(told) = runtime.block_on(demo.control(args))? else { return Err(unknown("\\demo")) };
+    let told = runtime.block_on(demo.control(args))?;
     shell.say(&told.text)?;
     if told.session_lost {
         // Reconnect now, so that `\demo pause` knows which node the shell uses.
@@ -277,6 +270,5 @@ mod tests {
     fn slips_are_noticed() {
         assert_eq!(unknown("\\timign").hint.as_deref(), Some("Did you mean \\timing?  \\? lists all."));
         assert_eq!(unknown("\\err").message, "\\err needs: \\err CODE");
-        assert!(unknown("\\demo").message.ends_with("start N|cut N M|slow N|heal|pause pre-commit|resume"));
     }
 }

@@ -38,49 +38,88 @@ Examples:
 #[command(before_help = EXAMPLES)]
 pub(super) struct ScaleArgs {
     /// Sizes of the clusters to start on this machine; the first is the baseline
-    #[arg(long, value_name = "N,...", value_delimiter = ',', default_value = "1,3,9", value_parser = clap::value_parser!(u8).range(1..=30))]
+    #[arg(
+        long,
+        value_name = "N,...",
+        value_delimiter = ',',
+        default_value = "1,3,9",
+        value_parser = clap::value_parser!(u8).range(1..=30),
+        help_heading = "Clusters"
+    )]
     nodes: Vec<u8>,
     /// A running cluster instead: one URL for each node; repeat it for more clusters
     ///
     /// The benchmark works in a database of its own, which it drops. The role needs CREATEDB and pg_monitor. The load is as heavy as
     /// the cluster allows, and draws leaders and replicas after it.
-    #[arg(long, value_name = "URL,...", conflicts_with_all = ["nodes", "program", "baseline", "dir"])]
+    #[arg(
+        long,
+        value_name = "URL,...",
+        conflicts_with_all = ["nodes", "program", "baseline", "dir"],
+        help_heading = "Clusters"
+    )]
     url: Vec<String>,
     /// Take one node of this program as the baseline
-    #[arg(long, value_name = "FILE")]
+    #[arg(long, value_name = "FILE", help_heading = "Clusters", hide_short_help = true)]
     baseline: Option<PathBuf>,
     /// Start the nodes with this program [default: this one]
-    #[arg(long, value_name = "FILE")]
+    #[arg(long, value_name = "FILE", help_heading = "Clusters", hide_short_help = true)]
     program: Option<PathBuf>,
     /// Keep their data below this directory while they run [default: the temporary one]
-    #[arg(long)]
+    #[arg(long, help_heading = "Clusters")]
     dir: Option<PathBuf>,
     /// Only these workloads
-    #[arg(long, value_name = "NAME,...", value_enum, value_delimiter = ',')]
+    #[arg(long, value_name = "NAME,...", value_enum, value_delimiter = ',', help_heading = "Workload")]
     only: Vec<Named>,
     /// How many times smaller the tables are than TPC-C's, and than 4 million rows
-    #[arg(long, value_name = "FACTOR", default_value_t = 20, value_parser = clap::value_parser!(u32).range(1..=1_000))]
+    #[arg(
+        long,
+        value_name = "FACTOR",
+        default_value_t = 20,
+        value_parser = clap::value_parser!(u32).range(1..=1_000),
+        help_heading = "Workload"
+    )]
     shrink: u32,
     /// Clients on each node [default: 16; 4 for new orders]
-    #[arg(long, value_parser = clap::value_parser!(u16).range(1..=900))]
+    #[arg(long, value_parser = clap::value_parser!(u16).range(1..=900), help_heading = "Workload")]
     clients: Option<u16>,
     /// Order lines that another warehouse supplies
-    #[arg(long, value_name = "PERCENT", default_value_t = 1, value_parser = clap::value_parser!(u8).range(0..=100))]
+    #[arg(
+        long,
+        value_name = "PERCENT",
+        default_value_t = 1,
+        value_parser = clap::value_parser!(u8).range(0..=100),
+        help_heading = "Workload",
+        hide_short_help = true
+    )]
     remote_stock: u8,
     /// Measurements of each workload on each cluster; the medians are printed
-    #[arg(long, default_value_t = 3, value_parser = clap::value_parser!(u8).range(1..))]
+    #[arg(long, default_value_t = 3, value_parser = clap::value_parser!(u8).range(1..), help_heading = "Measurement")]
     runs: u8,
     /// The time of one measurement
-    #[arg(long, value_name = "TIME", default_value = "10s", value_parser = positive)]
+    #[arg(long, value_name = "TIME", default_value = "10s", value_parser = positive, help_heading = "Measurement")]
     duration: Duration,
     /// The time without a move after which the ranges count as placed
-    #[arg(long, value_name = "TIME", default_value = "25s", value_parser = units::duration)]
+    #[arg(
+        long,
+        value_name = "TIME",
+        default_value = "25s",
+        value_parser = units::duration,
+        help_heading = "Measurement",
+        hide_short_help = true
+    )]
     calm: Duration,
     /// Measure although ranges still move after this time
-    #[arg(long, value_name = "TIME", default_value = "3m", value_parser = units::duration)]
+    #[arg(
+        long,
+        value_name = "TIME",
+        default_value = "3m",
+        value_parser = units::duration,
+        help_heading = "Measurement",
+        hide_short_help = true
+    )]
     settle: Duration,
     /// The report as a JSON object
-    #[arg(long)]
+    #[arg(long, help_heading = "Measurement")]
     json: bool,
 }
 

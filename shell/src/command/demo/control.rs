@@ -1,182 +1,46 @@
-//! `quorate demo`: a cluster in this process, a shell on it, and ways to break it.
+//! The `\demo` commands, which stop nodes, cut links and pause commits.
 
-use super::local::{DataLocation, InjectedFaults, LocalCluster, NodeState};
-use super::playground::Playground;
-use super::relay::NodeGeography;
-use super::sql::{converse, run_scripts};
-use super::web::USUAL_PORT;
-use super::{CommandContext, runtime};
 use crate::client::SqlError;
-use crate::exit::{Exit, Failure};
-use crate::render::Format;
-use crate::repl::{DemoControl, DemoReply, Shell, ShellOptions};
+use crate::command::local::{InjectedFaults, LocalCluster, NodeState};
+use crate::repl::{DemoControl, DemoReply};
 use async_trait::async_trait;
-use clap::Args;
-use quorate::http::{ConsoleKey, HttpListener};
+use quorate::http::ConsoleKey;
 use quorate::node::Node;
 use quorate_bench::target::{Connection, EmbeddedTarget, Row, Target as _, TargetError};
-use std::path::PathBuf;
 use std::sync::{Arc, Mutex, MutexGuard, OnceLock, PoisonError};
 use std::time::Duration;
 use tokio::task::JoinHandle;
 use tokio::time::Instant;
 
-const EXAMPLES: &str = "\
-Examples:
-  quorate demo                              then: \\demo kill 2, a query, \\demo start 2
-  quorate demo                              then: \\demo pause pre-commit, \\demo kill coordinator
-  quorate demo                              then: \\demo cut 1 2, \\demo slow 3, \\demo heal
-  quorate demo --regions                    then: a query, \\demo kill 1, the query again
-  quorate demo -n 5 --dir ./demo            five nodes whose data survive
-  quorate demo --no-shell -e 'SHOW NODES'";
+/// The commands of `\demo`.
+const COMMANDS: &str = "  \\demo ls                 list the nodes and their addresses
+  \\demo kill N             end node N as a crash would
+  \\demo stop N             shut node N down cleanly
+  \\demo start N            start node N again
+  \\demo cut N M            cut the link between nodes N and M
+  \\demo slow N             slow down the disk of node N
+  \\demo heal               repair all links and disks
+  \\demo pause pre-commit   begin a transfer between two ranges, and pause it in the middle of its commit
+  \\demo resume             let the paused transfer finish
+  \\demo kill coordinator   kill the node that runs the paused transfer, and watch the recovery
+  \\demo console            print an address that logs in to the web console";
 
 /// Time limit for watching a recovery.
 const RECOVERY_TIMEOUT: Duration = Duration::from_secs(15);
 /// Interval at which the recovery is polled.
 const SETTLE_STEP: Duration = Duration::from_millis(20);
-pub(super) const MAX_NODES: u64 = 9;
 /// Time limit for the other nodes to get all replicas before a node is stopped.
 const SETTLE_TIMEOUT: Duration = Duration::from_secs(5);
 /// The time that `\demo slow` adds to each fsync.
 const SLOW_FSYNC: Duration = Duration::from_millis(500);
 const WATCH_HEALTH: &str = "Within some seconds: SELECT * FROM quorate.warnings;   SHOW RANGES;   \\demo heal";
 
-/// Start a demo cluster in this process, with a shell.
-#[derive(Debug, Args)]
-#[command(before_help = EXAMPLES)]
-pub struct DemoArgs {
-    /// How many nodes
-    #[arg(short = 'n', long, default_value_t = 3, value_parser = clap::value_parser!(u64).range(1..=MAX_NODES))]
-    nodes: u64,
-    /// Keep the data in DIR/n1, DIR/n2, ...; in memory if left out
-    #[arg(long)]
-    dir: Option<PathBuf>,
-    /// Spread the nodes over three regions, with the delays between them
-    #[arg(long, conflicts_with = "dir")]
-    regions: bool,
-    /// Run a statement or meta-command first (repeatable)
-    #[arg(short = 'e', long = "execute", visible_short_alias = 'c', value_name = "SQL")]
-    execute: Vec<String>,
-    /// Exit after these, without a shell
-    #[arg(long)]
-    no_shell: bool,
-    /// Format of results
-    #[arg(long, value_enum)]
-    format: Option<Format>,
-}
-
-/// Three regions, over which the nodes are dealt in turn.
-struct Regions;
-
-impl Regions {
-    /// The name of each, and its round trip to the next in milliseconds.
-    const ALL: [(&str, u64); 3] = [("us-east", 60), ("us-west", 140), ("eu-west", 80)];
-}
-
-impl NodeGeography for Regions {
-    fn locality(&self, node: usize) -> String {
-        format!("region={}", Regions::ALL[node % 3].0)
-    }
-
-    fn round_trip(&self, one: usize, other: usize) -> Duration {
-        let first = [(one, other), (other, one)].into_iter().find(|(first, next)| (first + 1) % 3 == next % 3);
-        Duration::from_millis(first.map_or(0, |(first, _)| Regions::ALL[first % 3].1))
-    }
-}
-
-/// Runs the cluster and the shell.
-pub fn run(context: &CommandContext, args: DemoArgs) -> Result<(), Failure> {
-    let keeping = crate::allocator::keep_within(quorate::node::MemoryBudget::LEAST);
-    let runtime = runtime()?;
-    runtime.spawn(keeping);
-    let count = usize::try_from(args.nodes).unwrap_or(1);
-    let keep = match &args.dir {
-        Some(directory) => DataLocation::Directory(made(directory)?),
-        None => DataLocation::Memory,
-    };
-    let started = match args.regions {
-        true => runtime.block_on(LocalCluster::start_spread(count, true, Arc::new(Regions))),
-        false => runtime.block_on(LocalCluster::start(count, &keep, true)),
-    };
-    let cluster = Arc::new(started.map_err(|error| Failure::of_start(&error))?);
-    let interactive = context.terminal.stdin && !args.no_shell;
-    let control =
-        Arc::new(DemoCluster { cluster: cluster.clone(), paused: Mutex::default(), console: OnceLock::new() });
-    let playground = Arc::new(Playground::new(cluster.clone(), control.clone()));
-    let bind = |port| runtime.block_on(HttpListener::bind_demo(port, playground.clone()));
-    let console = bind(USUAL_PORT).or_else(|_| bind(0)).ok();
-    let key = console.as_ref().map(|console| control.console.get_or_init(|| console.key().clone()));
-    if interactive && !context.global.quiet {
-        greet(&cluster, &args, key);
-    }
-    let options = ShellOptions {
-        format: args.format,
-        keep_going: false,
-        quiet: context.global.quiet,
-        setup: Vec::new(),
-        interactive,
-    };
-    let shell = Shell::connect(runtime.handle().clone(), cluster.clone(), options, context.terminal);
-    let done = shell.map_err(Failure::from).and_then(|shell| {
-        let mut shell = shell.with_demo(control.clone());
-        let done = talk(&mut shell, &args, interactive);
-        shell.close();
-        done
-    });
-    drop(console);
-    runtime.block_on(playground.close());
-    let stopped = runtime.block_on(cluster.shutdown()).map_err(|error| Failure::of_start(&error));
-    done.and(stopped)
-}
-
-fn talk(shell: &mut Shell, args: &DemoArgs, interactive: bool) -> Result<(), Failure> {
-    if !interactive {
-        shell.watch_interrupts();
-    }
-    if !args.execute.is_empty() {
-        run_scripts(shell, &args.execute, &[])?;
-    }
-    match (interactive, args.no_shell) {
-        (true, _) => converse(shell, None),
-        (false, false) => run_scripts(shell, &[], &[]),
-        (false, true) => Ok(()),
-    }
-}
-
-fn made(directory: &PathBuf) -> Result<PathBuf, Failure> {
-    std::fs::create_dir_all(directory)
-        .map_err(|error| Failure::new(Exit::Directory, format!("cannot make {}: {error}", directory.display())))?;
-    Ok(directory.clone())
-}
-
-fn greet(cluster: &LocalCluster, args: &DemoArgs, console: Option<&ConsoleKey>) {
-    let states = cluster.states();
-    let data = match &args.dir {
-        Some(directory) => format!("data is kept in {}", directory.display()),
-        None => "data is in memory and is lost on exit".to_owned(),
-    };
-    let plural = if states.len() == 1 { "node" } else { "nodes" };
-    eprintln!("quorate {} · {} {plural} in this process · {data}", env!("CARGO_PKG_VERSION"), states.len());
-    if args.regions {
-        let link =
-            |at: usize| format!("{} ─ {} {} ms", Regions::ALL[at].0, Regions::ALL[(at + 1) % 3].0, Regions::ALL[at].1);
-        eprintln!("  delay  {}   {}   {}", link(0), link(1), link(2));
-    }
-    if let Some(sql) = states.first().and_then(|state| state.sql) {
-        eprintln!("  psql   psql \"postgres://root@{sql}/postgres\"");
-    }
-    if let Some(console) = console {
-        eprintln!("  watch  {}", console.login_url());
-    }
-    eprintln!("  help   \\?  meta-commands   \\h SELECT  syntax   \\demo  break things");
-}
-
 /// Carries out the `\demo` commands.
-pub(super) struct DemoCluster {
+pub(in crate::command) struct DemoCluster {
     cluster: Arc<LocalCluster>,
     /// The paused transfer, if any. The lock is held only briefly.
     paused: Mutex<Option<Paused>>,
-    console: OnceLock<ConsoleKey>,
+    pub(super) console: OnceLock<ConsoleKey>,
 }
 
 /// A transfer between two ranges that has all votes and no outcome.
@@ -191,9 +55,10 @@ struct Paused {
 
 #[async_trait]
 impl DemoControl for DemoCluster {
-    async fn control(&self, words: &[&str]) -> Result<Option<DemoReply>, SqlError> {
+    async fn control(&self, words: &[&str]) -> Result<DemoReply, SqlError> {
         let (number, text) = match words {
-            [] | ["ls"] => (0, self.list()),
+            [] | ["help"] => (0, format!("{}\n\n{COMMANDS}", self.list())),
+            ["ls"] => (0, self.list()),
             ["kill", "coordinator"] => self.kill_coordinator().await?,
             ["kill", node] => (self.number(node)?, self.kill(self.number(node)?).await?),
             ["stop", node] => (self.number(node)?, self.stop(self.number(node)?).await?),
@@ -203,16 +68,23 @@ impl DemoControl for DemoCluster {
             ["heal"] => (0, self.heal()),
             ["pause", "pre-commit"] => (0, self.pause().await?),
             ["console"] => {
-                (0, self.console.get().ok_or_else(|| SqlError::usage("the console found no port"))?.login_url())
+                (0, self.console.get().ok_or_else(|| SqlError::usage("this demo has no console"))?.login_url())
             }
             ["resume"] => (0, self.resume().await?),
-            _ => return Ok(None),
+            _ => {
+                let error = SqlError::usage(format!("there is no command \\demo {}", words.join(" ")));
+                return Err(error.with_hint(format!("The commands are:\n{COMMANDS}")));
+            }
         };
-        Ok(Some(DemoReply { text, session_lost: self.cluster.is_current(number) }))
+        Ok(DemoReply { text, session_lost: self.cluster.is_current(number) })
     }
 }
 
 impl DemoCluster {
+    pub(super) fn new(cluster: Arc<LocalCluster>) -> DemoCluster {
+        DemoCluster { cluster, paused: Mutex::default(), console: OnceLock::new() }
+    }
+
     fn number(&self, word: &str) -> Result<usize, SqlError> {
         let count = self.cluster.states().len();
         let number = word.parse().ok().filter(|number| (1..=count).contains(number));
@@ -243,7 +115,7 @@ impl DemoCluster {
         Err(error.with_hint("Try again in a moment; SHOW RANGES tells where replicas are."))
     }
 
-    pub(super) async fn kill(&self, number: usize) -> Result<String, SqlError> {
+    pub(in crate::command) async fn kill(&self, number: usize) -> Result<String, SqlError> {
         self.spare().await?;
         if !self.cluster.kill(number).await {
             return Err(not_running(number));
@@ -403,7 +275,7 @@ impl DemoCluster {
     }
 
     /// Describes the state of the cluster and which failures it can still survive.
-    pub(super) fn outlook(&self) -> String {
+    pub(in crate::command) fn outlook(&self) -> String {
         let states = self.cluster.states();
         outlook(states.iter().filter(|state| state.running).count(), states.len())
     }

@@ -10,33 +10,28 @@
 //! A node that has lost data stops and starts again within the process, until it has rejoined its cluster.
 //! `quorate cluster drain` has the effect of the first signal. SIGHUP has none.
 
+mod args;
+
+pub use args::StartArgs;
+
 use super::advertise::{self, host_name, host_of, listening, resolve};
 use super::cluster::{member_list, outage};
 use super::console::KeyFile;
 use super::founding::{self, ExpectedDirectory, FoundingGuard};
+use super::ports::try_bind;
 use super::signals::Signals;
 use super::web::HttpAddress;
-use super::{CommandContext, runtime, units};
+use super::{CommandContext, runtime};
 use crate::client::NodeFile;
 use crate::exit::{Exit, Failure};
 use crate::terminal::tell;
-use clap::Args;
-use quorate::Isolation;
 use quorate::error::{Error, ErrorKind, SqlState};
 use quorate::http::HttpListener;
-use quorate::node::{ClusterSettings, JoinToken, Locality, MemberList, MemoryBudget, Network, Node, NodeOptions};
+use quorate::node::{ClusterSettings, JoinToken, MemberList, MemoryBudget, Network, Node, NodeOptions};
 use quorate::server::{Listener, ServerOptions, raise_file_limit};
 use std::io::Write;
-use std::net::{SocketAddr, ToSocketAddrs as _};
-use std::path::PathBuf;
+use std::net::{SocketAddr, TcpListener, UdpSocket};
 use std::time::Duration;
-
-const EXAMPLES: &str = "\
-Examples:
-  quorate start ./n1                                     a new cluster, or an old node again
-  quorate start ./n2 --join TOKEN --sql-addr 127.0.0.1:0 --node-addr 127.0.0.1:0
-  quorate start /var/lib/quorate --advertise 10.0.0.1    other nodes reach it
-  quorate start ./n1 --sql-addr 0.0.0.0:7432             clients, too, with TLS and passwords";
 
 /// How long open transactions may go on when the node is asked to stop.
 const GRACE_PERIOD: Duration = Duration::from_secs(10);
@@ -46,140 +41,6 @@ const MAJORITY_TIMEOUT: Duration = Duration::from_secs(3);
 const LAST_WORDS: Duration = Duration::from_millis(500);
 /// Time for blocking tasks after the node has ended; the look-up of a name may hang for much longer.
 const LAST_LOOK_UP: Duration = Duration::from_millis(500);
-
-/// Run a node; an empty directory becomes a new cluster.
-#[derive(Debug, Args)]
-#[command(before_help = EXAMPLES)]
-pub struct StartArgs {
-    /// Where the node keeps its data
-    #[arg(env = "QUORATE_DIR", hide_env = true)]
-    dir: PathBuf,
-    /// Join the cluster that printed this token
-    #[arg(long, value_name = "TOKEN", env = "QUORATE_JOIN", hide_env_values = true)]
-    join: Option<String>,
-    /// Join these nodes, or wait with them for `quorate cluster init`
-    #[arg(
-        long,
-        value_name = "HOSTS",
-        value_delimiter = ',',
-        requires = "cluster_secret",
-        env = "QUORATE_MEMBERS",
-        hide_env = true
-    )]
-    members: Vec<String>,
-    /// The secret that the nodes of --members share
-    ///
-    /// One secret a line, as `quorate cluster secret` prints them. The file is read again for each use.
-    #[arg(long, value_name = "FILE", requires = "members", env = "QUORATE_CLUSTER_SECRET", hide_short_help = true)]
-    cluster_secret: Option<PathBuf>,
-    /// Never create a cluster: refuse an empty directory (for service files)
-    #[arg(long, env = "QUORATE_EXISTING", hide_short_help = true)]
-    existing: bool,
-    /// Create a cluster although nodes of another one dial this address
-    #[arg(long, conflicts_with_all = ["existing", "join", "members"], hide_short_help = true)]
-    new: bool,
-    /// Hold the cluster version, so that an upgrade can be taken back
-    ///
-    /// Give it at the first start with a new release. The previous release can then be started again, until you run
-    /// `quorate cluster finalize`. The directory remembers the hold until then.
-    #[arg(long, env = "QUORATE_HOLD_VERSION", hide_short_help = true)]
-    hold_version: bool,
-    /// Where SQL clients connect (TCP); beyond loopback they need TLS and a password
-    #[arg(long, default_value = "127.0.0.1:7432", env = "QUORATE_SQL_ADDR")]
-    sql_addr: SocketAddr,
-    /// Console, /metrics, /livez and /readyz
-    ///
-    /// An address; `off`; or `auto`: 127.0.0.1:7480, or a free port if that is taken.
-    #[arg(long, value_name = "ADDR", default_value = "auto", env = "QUORATE_HTTP_ADDR", hide_env = true)]
-    http_addr: HttpAddress,
-    /// Flags from a file [default: DIR/quorate.toml]
-    ///
-    /// Its keys are the long names of flags. Flags override the environment, which overrides the file.
-    #[arg(long, value_name = "FILE", env = "QUORATE_CONFIG", hide_short_help = true)]
-    config: Option<PathBuf>,
-    /// Names of the server in its certificate
-    ///
-    /// Host names and addresses that clients connect to, including those of a load balancer. The machine's own are
-    /// always included.
-    #[arg(long, value_name = "NAME", value_delimiter = ',', env = "QUORATE_SQL_NAME")]
-    sql_name: Vec<String>,
-    /// Your own server certificate (PEM)
-    ///
-    /// Followed by any intermediate certificates. It and its key are reloaded when they change.
-    #[arg(long, value_name = "FILE", requires = "sql_key", env = "QUORATE_SQL_CERT")]
-    sql_cert: Option<PathBuf>,
-    /// The key of --sql-cert
-    #[arg(long, value_name = "FILE", requires = "sql_cert", env = "QUORATE_SQL_KEY")]
-    sql_key: Option<PathBuf>,
-    /// Ask for passwords on loopback, too
-    #[arg(long, env = "QUORATE_REQUIRE_PASSWORD")]
-    require_password: bool,
-    /// Ask for no passwords although the cluster requires them, to replace a lost one; on loopback only
-    #[arg(long, conflicts_with = "require_password", hide_short_help = true)]
-    trust_loopback: bool,
-    /// Where other nodes connect (UDP)
-    #[arg(long, default_value = "127.0.0.1:7433", env = "QUORATE_NODE_ADDR")]
-    node_addr: SocketAddr,
-    /// Name or address that other nodes are told; also listens on all interfaces
-    #[arg(long, value_name = "HOST[:PORT]", env = "QUORATE_ADVERTISE")]
-    advertise: Option<String>,
-    /// Memory for the whole node [default: that of the machine or container]
-    ///
-    /// The cache, memtables, plans, statements and transactions get shares of it. At least 128MiB.
-    #[arg(long, value_name = "SIZE", value_parser = units::size, env = "QUORATE_MAX_MEMORY")]
-    max_memory: Option<u64>,
-    /// Size of the timestamp cache [default: up to 1/4 of --max-memory]
-    #[arg(long, value_name = "SIZE", value_parser = units::size, env = "QUORATE_CACHE", hide_short_help = true)]
-    cache: Option<u64>,
-    /// Failure domains, largest first: region=eu,zone=a
-    #[arg(long, value_name = "TIERS", value_parser = locality, env = "QUORATE_LOCALITY")]
-    locality: Option<Locality>,
-    /// New addresses of members, if all have moved
-    #[arg(long, value_name = "ID=HOST:PORT", value_delimiter = ',', value_parser = peer, env = "QUORATE_PEER", hide_short_help = true)]
-    peer: Vec<(u64, SocketAddr)>,
-    /// How long changed and deleted rows are kept (1h)
-    ///
-    /// For AS OF SYSTEM TIME. Sets the cluster's value if it has none yet; `quorate cluster settings` changes it.
-    #[arg(long, value_name = "TIME", value_parser = units::duration, env = "QUORATE_RETENTION")]
-    retention: Option<Duration>,
-    /// Silence after which a node counts as dead (5min)
-    ///
-    /// Sets the cluster's value if it has none yet; `quorate cluster settings` changes it.
-    #[arg(long, value_name = "TIME", value_parser = units::duration, env = "QUORATE_DEAD_NODE_TIMEOUT", hide_short_help = true)]
-    dead_node_timeout: Option<Duration>,
-    /// Isolation level of new sessions (serializable)
-    ///
-    /// serializable, repeatable-read, or read-committed for applications that never retry. Settings of databases and roles override it.
-    /// Sets the cluster's value if it has none yet; `quorate cluster settings` changes it.
-    #[arg(long, value_name = "LEVEL", value_parser = units::isolation, env = "QUORATE_DEFAULT_TRANSACTION_ISOLATION", hide_short_help = true)]
-    default_transaction_isolation: Option<Isolation>,
-    /// Memory for the writes of open transactions [default: 1/8 of --max-memory; without that flag, at least 2GiB or half]
-    #[arg(long, value_name = "SIZE", value_parser = units::size, env = "QUORATE_TXN_MEMORY", hide_short_help = true)]
-    txn_memory: Option<u64>,
-    /// Memory for sorts, joins and groups [default: 1/4 of --max-memory]
-    #[arg(long, value_name = "SIZE", value_parser = units::size, env = "QUORATE_QUERY_MEMORY", hide_short_help = true)]
-    query_memory: Option<u64>,
-    /// Disk for sorts, joins and groups that do not fit in memory
-    #[arg(long, value_name = "SIZE", default_value = "32GiB", value_parser = units::size, env = "QUORATE_QUERY_DISK", hide_short_help = true)]
-    query_disk: u64,
-    /// Limit of SQL sessions; the last three are for superusers
-    #[arg(long, value_name = "N", default_value_t = 1000, env = "QUORATE_MAX_CONNECTIONS")]
-    max_connections: usize,
-    /// Running statements beyond which new transactions wait; 0 for no limit [default: 16 for each processor]
-    #[arg(long, value_name = "N", env = "QUORATE_MAX_RUNNING", hide_short_help = true)]
-    max_running: Option<usize>,
-}
-
-fn locality(text: &str) -> Result<Locality, String> {
-    text.parse().map_err(|error: Error| error.hint().unwrap_or(error.message()).to_owned())
-}
-
-fn peer(text: &str) -> Result<(u64, SocketAddr), String> {
-    let parts = text.split_once('=').and_then(|(id, address)| Some((id.parse().ok()?, address)));
-    let (id, address) = parts.ok_or("name a node and its address: 2=10.0.0.2:7433")?;
-    let found = address.to_socket_addrs().map_err(|error| error.to_string())?.next();
-    Ok((id, found.ok_or("no such host")?))
-}
 
 impl StartArgs {
     /// The advertised `HOST:PORT` of a node that listens on `bound`, unless the host is given by its address.
@@ -306,25 +167,12 @@ pub fn run(context: &CommandContext, args: StartArgs) -> Result<(), Failure> {
 
 /// Fails if a port is taken, before anything is written to the directory.
 fn check_ports(args: &StartArgs, options: &NodeOptions) -> Result<(), Failure> {
-    let taken = |what: &str, flag: &str, address: SocketAddr, error: std::io::Error| {
-        let why = match error.kind() {
-            std::io::ErrorKind::AddrInUse => "the port is taken".to_owned(),
-            _ => error.to_string(),
-        };
-        let any = SocketAddr::new(address.ip(), 0);
-        Failure::new(Exit::Failed, format!("cannot listen for {what} on {address}: {why}")).with_hint(format!(
-            "Choose another with {flag} ({flag} {any} takes a free port), or stop the program that uses it, \
-             which may be a node or a demo that still runs."
-        ))
-    };
-    std::net::TcpListener::bind(args.sql_addr)
-        .map_err(|error| taken("SQL clients", "--sql-addr", args.sql_addr, error))?;
+    try_bind(TcpListener::bind, "SQL clients", "--sql-addr", args.sql_addr)?;
     if let HttpAddress::At(address) = args.http_addr {
-        std::net::TcpListener::bind(address).map_err(|error| taken("HTTP", "--http-addr", address, error))?;
+        try_bind(TcpListener::bind, "HTTP", "--http-addr", address)?;
     }
     if let Some(network) = &options.network {
-        std::net::UdpSocket::bind(network.listen)
-            .map_err(|error| taken("nodes", "--node-addr", network.listen, error))?;
+        try_bind(UdpSocket::bind, "nodes", "--node-addr", network.listen)?;
     }
     Ok(())
 }
