@@ -5,6 +5,7 @@
 mod access;
 mod backup;
 mod commands;
+mod demo;
 mod faults;
 mod files;
 mod forming;
@@ -18,3 +19,4 @@ mod scale;
 mod server;
 mod sql;
 mod support;
+mod tutorial;
