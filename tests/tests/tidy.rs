@@ -46,12 +46,12 @@ fn an_arrow_against_the_layers_is_found() {
     let root = tidy_workspace();
     let write = |file: &str, text: &str| std::fs::write(root.path().join("engine/exec/src").join(file), text).unwrap();
     write("keys.rs", "//! Head.\nuse crate::memory::Hold;\nuse crate::dml::Store;\nuse super::ddl;\nuse crate::Run;\n");
-    write("program.rs", "//! Head.\nuse crate::dml::TableLayout;\n");
+    write("eval.rs", "//! Head.\nuse crate::program::Program;\nuse crate::routine::Invocation;\n");
     write("run.rs", "//! Head.\nuse sqlparser::parser::Parser;\n");
     write("unknown.rs", "//! Head.\n");
     let found = findings(root.path()).unwrap();
     let places: Vec<_> = found.iter().map(|it| (it.file.file_stem().unwrap().to_str().unwrap(), it.line)).collect();
-    assert_eq!(places, [("keys", 3), ("keys", 4), ("keys", 5), ("program", 1), ("run", 2), ("unknown", 1)]);
+    assert_eq!(places, [("eval", 3), ("keys", 3), ("keys", 4), ("keys", 5), ("run", 2), ("unknown", 1)]);
 }
 
 #[test]

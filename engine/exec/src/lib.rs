@@ -12,48 +12,65 @@
 //! |---|---|---|
 //! | base | `broadcast`, `change`, `retry` | messages to all nodes; the change of one row; small transactions |
 //! | | `records` | rows that the cluster keeps beside the catalog |
-//! | | `memory` | the accounts that rows are charged to |
-//! | evaluation | `eval` | `Env` and `Context`, the state of a running statement, and the values of expressions |
-//! | | `spill`, `settings`, `catalog` | rows that do not fit in memory; settings of a session; the stored catalog and its cache |
-//! | | `cells`, `keys`, `sequence` | the vector index; rows as keys and values; sequences |
+//! | | `memory`, `hashed` | the accounts that rows are charged to; rows in hash tables |
+//! | | `clock`, `notice`, `authority`, `settings` | timestamps; notices; the source of the current role; settings of a session |
+//! | layout | `catalog`, `subscription` | the stored catalog and its cache; the stored rows of subscriptions |
+//! | | `cells`, `keys`, `layout` | the vector index; the keys of an index; the rows of a table as keys and values |
 //! | | `key_changes` | the way from the old primary key of a row to its new one |
-//! | | `notify`, `monitor`, `cluster`, `statistics`, `session_call` | services of a node that expressions and system tables use |
-//! | | `subscription` | the stored rows of subscriptions |
+//! | | `program` | the compiled plan |
+//! | state | `notify`, `monitor`, `cluster`, `statistics` | the services of a node |
+//! | | `state` | the data that a statement, a transaction or a session keeps for the layers above |
+//! | evaluation | `eval` | `Env` and `Context`, the values of expressions, and the interface `Upcalls` |
+//! | | `spill`, `key_spans`, `sequence` | rows that do not fit in memory; the spans that a scan reads; sequences |
+//! | | `analyze`, `estimate` | ANALYZE; the evaluator of the optimizer's estimates |
+//! | functions | `monitor_call`, `session_call` | functions that wait for other nodes, or for the session's locks |
+//! | | `history`, `backup` | the changes of tables; the catalog of a backup, and the records of jobs |
 //! | | `function`, `system` | functions that need the session or the catalog; rows of system tables |
 //! | operators | `column`, `pushdown` | column batches and their kernels; filters and aggregates at the leaseholder |
-//! | | `program`, `operator` | the compiled plan; scans, joins, sorts and the other operators |
-//! | DML | `dml`, `copy`, `history` | writes with their constraints; the formats of COPY; changes and UNDO |
-//! | | `publish` | the changes of publications, for logical replication |
-//! | DDL | `ddl`, `check`, `backup` | schema changes; CHECK TABLE; RESTORE and the records of backups |
+//! | | `operator` | scans, joins, sorts and the other operators |
+//! | DML | `dml`, `copy`, `undo` | writes with their constraints; the formats of COPY; UNDO TRANSACTION |
+//! | | `space`, `publish` | freeing dropped indexes; the changes of publications, for logical replication |
+//! | DDL | `ddl`, `check`, `restore` | schema changes; CHECK TABLE; RESTORE |
 //! | routines | `point`, `run`, `locked_rows`, `routine` | plans for one key; one execution; cursors that lock; functions and procedures |
+//! | top | `upcalls` | [`Executor`], which implements `Upcalls` |
 //!
-//! SQL is recursive, so some arrows must point up: an expression or a trigger calls a routine, and `Env` carries state for all
-//! layers. `tests/src/tidy/layers.rs` lists each such arrow with its reason, and refuses any other.
+//! SQL is recursive: an expression or a trigger calls a routine, whose statements use all layers. Such calls go through the trait
+//! `Upcalls` of `eval`. Two pieces of state hold running operators, and so have their types erased below: `CteSpools` and
+//! `RoutineState`. `tests/src/tidy/layers.rs` refuses any path that names a higher module.
 //!
 //! Invariant: nothing in here knows a client or its protocol.
 //! Invariant: `Env::eval` never waits and never reads the map; `Context::evaluate` calls the routines of an expression first.
 //! Invariant: operators read tables through `Context::reader`, at the snapshot of their statement; constraints read the newest state.
 //! Invariant: an execution owns everything that it needs besides the transaction, so that a portal can be suspended.
 
+mod analyze;
+mod authority;
 pub mod backup;
 mod broadcast;
 pub mod catalog;
 mod cells;
 mod change;
 pub mod check;
+mod clock;
 pub mod cluster;
 mod column;
 pub mod copy;
 mod ddl;
 mod dml;
+mod estimate;
 mod eval;
 mod function;
+mod hashed;
 pub mod history;
 mod key_changes;
+mod key_spans;
 mod keys;
+mod layout;
 mod locked_rows;
 mod memory;
 pub mod monitor;
+mod monitor_call;
+mod notice;
 pub mod notify;
 mod operator;
 mod point;
@@ -61,42 +78,53 @@ mod program;
 pub mod publish;
 mod pushdown;
 pub mod records;
+mod restore;
 mod retry;
 mod routine;
 mod run;
 mod sequence;
 mod session_call;
 pub mod settings;
+pub mod space;
 pub mod spill;
+mod state;
 pub mod statistics;
 pub mod subscription;
 mod system;
+mod undo;
+mod upcalls;
 
 /// For large async functions that other crates await: an unboxed future is compiled again in each of them, with all that it awaits.
 use quorate_derive::boxed;
 
-pub use backup::restore::{CatalogRestore, IndexKey, RowSource, copy_database};
+pub use authority::Authority;
 pub use broadcast::Broadcast;
 pub use catalog::need_named_locks;
 pub use cells::{SessionNotes, VectorIndexes};
+pub use clock::{pg_to_wall, wall_to_pg};
 pub use ddl::access::password;
 pub use ddl::{CatalogChange, DdlContext, open_abandoned, run_ddl};
-pub use dml::{DeferredMark, DeferredWork, Inserter, ReplicatedTable, StreamedChange, begin_copy, finish_copy};
-pub use eval::{
-    Authority, Context, Env, EvalEffects, Notice, SessionFacts, SessionSequences, Severity, pg_to_wall, wall_to_pg,
-};
+pub use dml::{Inserter, ReplicatedTable, StreamedChange, begin_copy, finish_copy};
+pub use estimate::EstimateEvaluator;
+pub use eval::{Context, Env, EvalEffects, SessionFacts, SessionSequences};
 pub use keys::ScanLayout;
 pub use locked_rows::LockedRows;
 pub use memory::{MemoryCharge, QueryMemory, SessionMemory};
+pub use notice::{Notice, Severity};
 pub use operator::{RowReader, UndecodedCell, UndecodedRows};
 pub use point::{PointOutcome, PointRun};
 pub use program::{Program, ProgramOp};
 pub use pushdown::RowReduce;
+pub use restore::{CatalogRestore, IndexKey, RowSource, copy_database};
 pub use retry::retry;
+pub use routine::SessionRoutines;
 pub use run::{PlanRun, RunOutcome};
-pub use sequence::SequenceCache;
-pub use session_call::{SessionState, snapshot_id, snapshot_name};
-pub use system::session::{ListedCursor, ListedStatement, SessionLists};
+pub use session_call::{snapshot_id, snapshot_name};
+pub use state::deferred::{DeferredMark, DeferredWork};
+pub use state::lists::{ListedCursor, ListedStatement, SessionLists};
+pub use state::sequences::SequenceCache;
+pub use state::session::SessionState;
+pub use upcalls::Executor;
 
 /// One row: as many values as there are columns.
 pub type Row = Vec<quorate_types::Value>;

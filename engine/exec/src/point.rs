@@ -16,7 +16,7 @@ use crate::Row;
 use crate::change::RowChange;
 use crate::dml::{SingleWriter, WriterBuffers};
 use crate::eval::operands::check_row;
-use crate::eval::{Context, Env};
+use crate::eval::{Context, CteSpools, Env};
 use crate::operator::{KeyRead, allows_row, read_key};
 use crate::program::{Program, ProgramNode, ProgramOp};
 use quorate_planner::plan::{Expr, PlanBody, Scan};
@@ -73,7 +73,7 @@ impl PointRun {
         if !program.is_point() || txn.is_deferred() || env.profile.is_some() || interrupt::spend(8).is_err() {
             return None;
         }
-        let done = self.run_steps(&mut Context { txn, client, env, ctes: &mut Vec::new(), program });
+        let done = self.run_steps(&mut Context { txn, client, env, ctes: &mut CteSpools::default(), program });
         let has_row = done == Some(true) && program.plan.columns.is_some();
         self.next.clear();
         if !has_row {

@@ -2,10 +2,10 @@
 
 use crate::Row;
 use crate::dml;
-use crate::eval::{CalledRoutines, Context, Env, abandon, nesting};
+use crate::eval::{Context, CteSpools, Env, abandon, nesting};
 use crate::operator::{CteSpool, Operator, UndecodedRows, give_way, run_init};
 use crate::point::PointRun;
-use crate::program::Program;
+use crate::program::{CalledRoutines, Program};
 use crate::sequence;
 use crate::settings::Settings;
 use quorate_net::runtime::boxed;
@@ -29,7 +29,7 @@ pub enum RunOutcome {
 pub struct PlanRun {
     operator: Option<Operator>,
     env: Box<Env>,
-    ctes: Vec<CteSpool>,
+    ctes: CteSpools,
     /// Dropped after the operators and events, so that the trees they share with it are freed where there is enough stack.
     program: Arc<Program>,
     started: bool,
@@ -48,7 +48,7 @@ impl PlanRun {
         env.nesting.plan =
             (program.calls != CalledRoutines::None || program.source.is_none() || program.target.is_some())
                 .then(|| program.plan.clone());
-        let ctes = program.ctes.iter().map(|_| CteSpool::default()).collect();
+        let ctes = CteSpools::new(program.ctes.iter().map(|_| CteSpool::default()).collect());
         PlanRun {
             is_point: program.is_point(),
             program,

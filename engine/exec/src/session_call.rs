@@ -4,125 +4,19 @@
 
 use crate::broadcast::Broadcast;
 use crate::catalog::need_named_locks;
-use crate::cells::SessionNotes;
-use crate::eval::{Context, Notice};
-use crate::monitor::{SessionActivity, SlotClaim};
+use crate::cluster::call::SessionCall;
+use crate::eval::Context;
+use crate::notice::Notice;
 use crate::sequence;
-use crate::statistics::SessionStatistics;
 use futures::future::BoxFuture;
-use quorate_planner::catalog::{DatabaseId, SequenceId};
-use quorate_txn::{Client, LockScope, LockSharing, LockWait, NamedLockRequest, SessionLocks, TxnId};
+use quorate_planner::catalog::DatabaseId;
+use quorate_txn::{LockScope, LockSharing, LockWait, NamedLockRequest, TxnId};
 use quorate_types::Value;
 use quorate_types::error::{Error, Result, SqlState};
-use std::collections::BTreeMap;
-use std::sync::Arc;
-use std::sync::atomic::{AtomicU64, Ordering};
+use std::sync::atomic::Ordering;
 
 /// Names that one session may lock at a time. Each of its commits asks for all of them.
 const MAX_LOCKS: usize = 10_000;
-
-/// The state that the statements of one session share.
-pub struct SessionState {
-    /// The session's advisory locks, and those of LOCK TABLE.
-    pub keeper: SessionLocks,
-    pub(crate) client: Client,
-    pub(crate) routines: crate::routine::SessionRoutines,
-    /// The types of the records that its routines have returned.
-    pub records: Arc<quorate_types::record_types::RecordTypes>,
-    /// The session's row of `pg_stat_activity`, and its counters.
-    pub activity: SessionActivity,
-    /// The statistics of tables, and its changes that they do not count yet.
-    pub statistics: SessionStatistics,
-    /// The node's vector indexes, and the session's notes in them that the node has not counted yet.
-    pub notes: SessionNotes,
-    /// The session's LISTEN and NOTIFY state.
-    pub channels: crate::notify::SessionChannels,
-    /// The locks of its temporary replication slots, by name. Held for one look or change.
-    pub(crate) temporary_slots: parking_lot::Mutex<BTreeMap<String, Arc<SlotClaim>>>,
-    /// The answer of `txid_current()` in the open transaction; 0 until it is called.
-    transaction_id: AtomicU64,
-    /// The ID of the last commit that wrote; 0 before the first.
-    last_commit: AtomicU64,
-}
-
-impl std::fmt::Debug for SessionState {
-    fn fmt(&self, f: &mut std::fmt::Formatter<'_>) -> std::fmt::Result {
-        f.debug_struct("SessionState").field("keeper", &self.keeper).finish_non_exhaustive()
-    }
-}
-
-impl SessionState {
-    /// The state of a new session.
-    pub fn new(
-        client: Client,
-        activity: SessionActivity,
-        statistics: SessionStatistics,
-        notes: SessionNotes,
-        hub: Arc<crate::notify::NotificationHub>,
-    ) -> SessionState {
-        SessionState {
-            keeper: SessionLocks::new(client.clone()),
-            client,
-            routines: Default::default(),
-            records: Arc::default(),
-            channels: crate::notify::SessionChannels::new(hub),
-            activity,
-            statistics,
-            notes,
-            temporary_slots: Default::default(),
-            transaction_id: AtomicU64::new(0),
-            last_commit: AtomicU64::new(0),
-        }
-    }
-
-    /// Clears the state of the transaction. Its locks are released by the next [`SessionLocks::settle`].
-    pub fn end_transaction(&self) {
-        self.transaction_id.store(0, Ordering::Relaxed);
-        self.keeper.give_up_since(0);
-        self.routines.end_transaction();
-    }
-
-    /// Notes a commit of the session that wrote.
-    pub fn committed(&self, id: TxnId) {
-        self.last_commit.store(id.0, Ordering::Relaxed);
-        self.keeper.saw(id);
-    }
-
-    /// The ID of the session's last commit that wrote.
-    pub fn last_commit(&self) -> Option<TxnId> {
-        Some(self.last_commit.load(Ordering::Relaxed)).filter(|id| *id != 0).map(TxnId)
-    }
-
-    /// The ID that `txid_current()` has drawn for the open transaction.
-    fn transaction_id(&self) -> Option<u64> {
-        Some(self.transaction_id.load(Ordering::Relaxed)).filter(|id| *id != 0)
-    }
-}
-
-/// The request of a function that needs the session.
-#[derive(Clone, Debug, PartialEq, Eq)]
-pub enum SessionCall {
-    /// `pg_advisory_lock` and related functions; with [`LockWait::NoWait`], `pg_try_advisory_lock`.
-    Lock(NamedLockRequest, LockWait),
-    /// `pg_advisory_unlock`, `pg_advisory_unlock_shared`
-    Unlock(Vec<u8>, LockSharing),
-    /// `pg_advisory_unlock_all()`
-    UnlockAll,
-    /// `txid_current()`
-    TransactionId,
-    /// `txid_current_if_assigned()`
-    AssignedId,
-    /// `pg_notify(channel, payload)`
-    Notify(String, String),
-    /// `pg_export_snapshot()`
-    ExportSnapshot,
-    /// `setval`: the sequence, the value, and whether that counts as taken.
-    SetSequence(SequenceId, i64, bool),
-    /// `pg_sequence_last_value(sequence)`
-    LastValue(SequenceId),
-    /// `age(xid)`
-    Age(u32),
-}
 
 impl SessionCall {
     /// The type of the future is erased: every evaluation of a row would otherwise contain the oracle's client.
@@ -156,9 +50,7 @@ impl SessionCall {
                 state.transaction_id.store(id, Ordering::Relaxed);
                 Ok(Value::Int8(i64::try_from(id).unwrap_or(i64::MAX)))
             }
-            SessionCall::Notify(channel, payload) => {
-                crate::notify::send(context, channel, payload).await.map(|()| Value::text(""))
-            }
+            SessionCall::Notify(channel, payload) => context.notify(channel, payload).await.map(|()| Value::text("")),
             SessionCall::SetSequence(id, value, called) => {
                 let counter = sequence::await_change(context.txn, &context.env.facts, *id).await?.counter();
                 sequence::set(context.client, &context.env.facts, counter, *value, *called).await?;

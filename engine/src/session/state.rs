@@ -18,7 +18,7 @@ use quorate_exec::catalog::store;
 use quorate_exec::monitor::SessionActivity;
 use quorate_exec::settings::Settings;
 use quorate_exec::statistics::SessionStatistics;
-use quorate_exec::{PointRun, SessionLists, SessionMemory, SessionSequences, SessionState};
+use quorate_exec::{PointRun, SessionLists, SessionMemory, SessionRoutines, SessionSequences, SessionState};
 use quorate_net::runtime::Instant;
 use quorate_planner::catalog::{CatalogView, DatabaseId, SearchPath};
 use quorate_storage::mutation::planted;
@@ -153,6 +153,7 @@ impl Session {
                 SessionStatistics::new(gateway.statistics.clone()),
                 quorate_exec::SessionNotes::new(gateway.vectors.clone()),
                 gateway.hub.clone(),
+                Box::<SessionRoutines>::default(),
             )),
             measure: StatementMeasurement::default(),
             gateway,

@@ -4,7 +4,7 @@
 
 use crate::catalog::store::{COMMENT, DESCRIPTOR, RECORD, key, read_id};
 pub use crate::records::read_spans;
-use crate::sequence::SequenceState;
+use crate::state::sequences::SequenceState;
 use bytes::Bytes;
 use quorate_planner::catalog::{
     CatalogEntries, CatalogView, Descriptor, FIRST_USER_OID, Ownership, OwnershipRecord, Sequence,

@@ -11,8 +11,9 @@
 //! Invariant: no system table shows a secret.
 
 use crate::Row;
+use crate::clock::wall_to_pg;
 use crate::cluster::{ClusterTableColumns, number};
-use crate::eval::{SessionFacts, wall_to_pg};
+use crate::eval::SessionFacts;
 pub use crate::records::{StoredRecord, all, get, reading};
 use bincode::{Decode, Encode};
 use quorate_planner::parser::maintenance::{RestoreSelection, StoreSpec};

@@ -18,9 +18,8 @@
 
 use super::gates::gate;
 use crate::catalog::store::descriptor_key;
-use crate::eval::Env;
 use quorate_planner::catalog::access::acl::{ObjectClass, Rights};
-use quorate_planner::catalog::{Table, TableId};
+use quorate_planner::catalog::{CatalogView, Table, TableId};
 use quorate_planner::plan::partition::RouteStep;
 use quorate_planner::plan::{Ddl, Plan, PlanBody, RequiredPrivilege, WriteRules};
 use quorate_storage::Span;
@@ -100,12 +99,12 @@ pub(super) fn uses(plan: &Plan) -> UsedObjects {
 /// Those of [`Transaction::pass`] and [`must_be_current`].
 pub(crate) async fn enter_partition(
     txn: &mut Transaction,
-    env: &mut Env,
+    catalog: &CatalogView,
     table: &Table,
     reliance: CatalogUse,
 ) -> Result<()> {
-    must_be_current(txn, env)?;
-    let ids = std::iter::once(table.id).chain(env.facts.catalog.ancestors(table).map(|above| above.id));
+    must_be_current(txn, catalog)?;
+    let ids = std::iter::once(table.id).chain(catalog.ancestors(table).map(|above| above.id));
     let uses: Vec<(u32, CatalogUse)> = ids.map(|id| (id.0, reliance)).collect();
     let gates: Vec<Gate> = uses.iter().map(gate).collect();
     if !planted("partition-unrelied") {
@@ -120,8 +119,8 @@ pub(crate) async fn enter_partition(
 
 /// Reliance is checked from the transaction's current catalog onwards. So a statement that adds objects while it runs
 /// must restart if a wait has moved the transaction past the catalog that it was planned with.
-pub(crate) fn must_be_current(txn: &Transaction, env: &Env) -> Result<()> {
-    let is_current = txn.catalog_id().0 == env.facts.catalog.version() || planted("late-reliance-unchecked");
+pub(crate) fn must_be_current(txn: &Transaction, catalog: &CatalogView) -> Result<()> {
+    let is_current = txn.catalog_id().0 == catalog.version() || planted("late-reliance-unchecked");
     if is_current { Ok(()) } else { Err(quorate_txn::Error::RestartStatement.into()) }
 }
 

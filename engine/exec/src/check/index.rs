@@ -2,8 +2,8 @@
 //! differ.
 
 use super::Checker;
-use crate::dml::TableLayout;
 use crate::eval::Context;
+use crate::layout::TableLayout;
 use quorate_storage::Span;
 use quorate_txn::Scan;
 use quorate_types::error::Result;

@@ -11,9 +11,11 @@ mod cells;
 mod index;
 
 use crate::Row;
+use crate::cluster::{CheckFinding, CheckVerdict};
 use crate::ddl;
-use crate::dml::{ExclusionConstraint, TableLayout, belongs, check_children};
+use crate::dml::{ExclusionConstraint, belongs, check_children};
 use crate::eval::Context;
+use crate::layout::TableLayout;
 use index::EntryChecksum;
 use quorate_planner::binder::{bind_indexes, bind_row_rules, splits_above};
 use quorate_planner::catalog::{CatalogView, Table};
@@ -29,25 +31,6 @@ use std::sync::Arc;
 
 /// Findings of one kind that are listed for an object; the rest is counted.
 const MAX_LISTED: u64 = 10;
-
-/// The verdict of a [`CheckFinding`].
-#[derive(Clone, Copy, Debug, PartialEq, Eq)]
-pub enum CheckVerdict {
-    Passed,
-    Failed,
-    /// A node did not answer.
-    NotChecked,
-}
-
-/// A row of the result of CHECK.
-#[derive(Clone, Debug)]
-pub struct CheckFinding {
-    pub object: String,
-    /// The rule that was checked, such as an index or a constraint.
-    pub subject: String,
-    pub verdict: CheckVerdict,
-    pub detail: String,
-}
 
 /// The check of one table.
 struct Checker {

@@ -21,11 +21,6 @@ pub struct KeyViewer<'a> {
 }
 
 impl<'a> KeyViewer<'a> {
-    /// The role of a statement.
-    pub fn of(facts: &'a crate::eval::SessionFacts) -> KeyViewer<'a> {
-        KeyViewer { actor: &facts.actor, catalog: &facts.catalog, rights: &facts.rights }
-    }
-
     /// Whether the role may see the values in a key: it is a monitor or may read the table, and no policy applies to
     /// it.
     pub fn sees_values(self, key: &[u8]) -> bool {

@@ -10,11 +10,11 @@
 //!   quorate.in_doubt      one row per undecided transaction and range
 //!   quorate.commits       one row per node, way of committing and reason for it
 //! ```
-//! `keys.rs` formats their keys, hiding values that the role may not see. `jobs.rs` makes the rows of `quorate.jobs`.
+//! `keys.rs` formats their keys, hiding values that the role may not see. `call.rs` lists the requests of functions.
 //!
 //! Invariant: rows have the columns that the catalog defines for the table, in its order.
 
-pub(crate) mod jobs;
+pub(crate) mod call;
 mod keys;
 
 pub use keys::{KeyViewer, key_text, recorded_key_text};
@@ -22,14 +22,12 @@ pub use keys::{KeyViewer, key_text, recorded_key_text};
 use crate::Row;
 use crate::catalog::detached::PreparedTransaction;
 use crate::catalog::table_spans;
-use crate::eval::{Context, Env, wall_to_pg};
-use crate::monitor::call::MonitorCall;
-use crate::monitor::{HIDDEN, Monitor, MonitorReplies, MonitorRequest, SessionStatus, ask_all};
-use crate::session_call::SessionCall;
+use crate::clock::wall_to_pg;
+use crate::monitor::{HIDDEN, Monitor, MonitorReplies, MonitorRequest};
 use async_trait::async_trait;
 use keys::tables_of;
 use quorate_net::identity::ServerCertificate;
-use quorate_planner::catalog::{RoleId, Table, system};
+use quorate_planner::catalog::{Table, system};
 use quorate_sort::IndirectSort;
 use quorate_storage::Span;
 use quorate_storage::keys::{DIRECTORY_PREFIX, END_PREFIX};
@@ -191,7 +189,7 @@ pub trait ClusterInfo: Send + Sync {
     fn outage(&self) -> Option<String>;
     /// Compares the replicas of the ranges that share a key with `span`.
     #[doc(hidden)]
-    async fn check_replicas(&self, _span: &Span) -> Result<Vec<crate::check::CheckFinding>> {
+    async fn check_replicas(&self, _span: &Span) -> Result<Vec<CheckFinding>> {
         Err(no_authority())
     }
     /// Revokes a join token. Returns `false` if there is none with this id.
@@ -238,56 +236,6 @@ pub fn no_authority() -> Error {
         .with_hint("Start it with: quorate start DIR")
 }
 
-/// A request that a SQL function makes of the cluster.
-#[derive(Clone, Debug, PartialEq, Eq)]
-pub enum ClusterCall {
-    /// `quorate.create_join_token()`
-    CreateJoinToken,
-    /// `quorate.revoke_join_token(id)`
-    RevokeJoinToken(String),
-    /// `quorate.decommission_node(id)`, or `quorate.recommission_node(id)`: whether it leaves
-    Decommission(u64, bool),
-    /// `quorate.remove_node(id)`
-    RemoveNode(u64),
-    /// `quorate.drain_node(id)`
-    DrainNode(u64),
-    /// `quorate.set_cluster_setting(name, value)`
-    SetSetting(String, String),
-    /// `quorate.ca_certificate()`
-    CaCertificate,
-    /// `quorate.txn_status(token)`
-    TxnStatus(CommitToken),
-    /// A function that needs the transaction or the locks of the session.
-    Session(SessionCall),
-    /// A function that asks all nodes, or acts on their sessions.
-    Monitor(MonitorCall),
-    /// A function of the change feed.
-    History(crate::history::HistoryCall),
-}
-
-impl ClusterCall {
-    /// Performs the call.
-    ///
-    /// # Errors
-    /// Those of the cluster.
-    pub async fn perform(&self, context: &mut Context<'_>) -> Result<Value> {
-        let (cluster, client) = (context.env.facts.cluster.clone(), context.client);
-        match self {
-            ClusterCall::Session(call) => call.perform(context).await,
-            ClusterCall::History(call) => call.perform(context).await,
-            ClusterCall::Monitor(call) => call.perform(context).await,
-            ClusterCall::CreateJoinToken => cluster.create_join_token().await.map(text),
-            ClusterCall::RevokeJoinToken(id) => cluster.revoke_join_token(id).await.map(Value::Bool),
-            ClusterCall::Decommission(node, leaves) => cluster.decommission(*node, *leaves).await.map(|()| text("")),
-            ClusterCall::RemoveNode(node) => cluster.remove_node(*node).await.map(|()| text("")),
-            ClusterCall::DrainNode(node) => cluster.drain(*node).await.map(|()| text("")),
-            ClusterCall::SetSetting(name, value) => cluster.set_cluster_setting(name, value).await.map(|()| text("")),
-            ClusterCall::CaCertificate => cluster.authority().await.map(text),
-            ClusterCall::TxnStatus(token) => txn_status(client, token).await.map(|status| text(status.to_string())),
-        }
-    }
-}
-
 /// The outcome of the transaction of `token`.
 ///
 /// # Errors
@@ -307,47 +255,6 @@ pub async fn txn_status(client: &Client, token: &CommitToken) -> Result<TxnStatu
 /// All keys, those of the system's own ranges among them.
 pub(crate) fn every_key() -> Span {
     Span::new([DIRECTORY_PREFIX], [END_PREFIX])
-}
-
-/// The rows of a table of the schema `quorate`.
-///
-/// # Errors
-/// Those of the cluster; 0A000 for a table without rows of its own.
-pub async fn rows(name: &str, env: &mut Env) -> Result<Vec<Row>> {
-    let facts = env.facts.clone();
-    let (cluster, viewer) = (facts.cluster.as_ref(), KeyViewer::of(&facts));
-    match name {
-        "nodes" => node_rows(cluster).await,
-        "ranges" => range_rows(cluster, viewer, None).await,
-        "cluster_settings" => setting_rows(cluster).await,
-        "warnings" => {
-            let layout = ClusterTableColumns::of("warnings");
-            let row = |it: ClusterWarning| layout.row([("kind", text(it.kind)), ("message", text(it.message))]);
-            Ok(cluster.warnings().await?.into_iter().map(row).collect())
-        }
-        "join_tokens" => token_rows(cluster).await,
-        "locks" => {
-            let all = cluster.inspect().await?;
-            let sessions = all.iter().flat_map(|(_, shown)| &shown.sessions);
-            let sessions: BTreeMap<Attempt, &CurrentStatement> = sessions.map(|work| (work.attempt, work)).collect();
-            let own = if viewer.actor.sees_others() { None } else { Some(own_sessions(env).await) };
-            Ok(all.iter().flat_map(|(_, shown)| lock_rows(shown, viewer, &sessions, own.as_ref())).collect())
-        }
-        "in_doubt" => {
-            let named = cluster.prepared().await?.into_iter().map(|txn| (txn.attempt, txn.gid)).collect();
-            let shown = cluster.inspect().await?;
-            Ok(shown.iter().flat_map(|(_, shown)| in_doubt_rows(shown, viewer, &named)).collect())
-        }
-        "commits" => Ok(cluster.inspect().await?.into_iter().flat_map(commit_rows).collect()),
-        _ => Err(Error::internal(format!("the system table \"quorate.{name}\" has no rows"))),
-    }
-}
-
-/// The process ids of the sessions of roles whose rights the current role has.
-async fn own_sessions(env: &mut Env) -> BTreeSet<i32> {
-    let sessions =
-        ask_all::<SessionStatus>(env, MonitorRequest::Sessions).await.into_iter().map(|(_, session)| session);
-    sessions.filter(|session| env.facts.actor.holds(RoleId(session.role))).map(|session| session.pid).collect()
 }
 
 /// The columns of a table of the schema `quorate`, in the order of the catalog.
@@ -444,7 +351,7 @@ pub async fn range_rows(cluster: &dyn ClusterInfo, viewer: KeyViewer<'_>, table:
 
 /// Rows of `quorate.locks` for one node, ordered by range and key. `sessions` are those of all nodes. If `own` is
 /// given, only those sessions show their statements.
-fn lock_rows(
+pub(crate) fn lock_rows(
     shown: &Inspection,
     viewer: KeyViewer<'_>,
     sessions: &BTreeMap<Attempt, &CurrentStatement>,
@@ -488,7 +395,7 @@ fn lock_rows(
 }
 
 /// Rows of `quorate.in_doubt` of one node; `named` are the prepared transactions.
-fn in_doubt_rows(shown: &Inspection, viewer: KeyViewer<'_>, named: &BTreeMap<Attempt, String>) -> Vec<Row> {
+pub(crate) fn in_doubt_rows(shown: &Inspection, viewer: KeyViewer<'_>, named: &BTreeMap<Attempt, String>) -> Vec<Row> {
     let layout = ClusterTableColumns::of("in_doubt");
     let row = |txn: &InDoubt| {
         let state = match (txn.state, txn.commit_id) {
@@ -536,7 +443,7 @@ pub async fn prepared_rows(cluster: &dyn ClusterInfo) -> Result<Vec<Row>> {
 }
 
 /// Rows of `quorate.commits` of one node.
-fn commit_rows((node, shown): (u64, Inspection)) -> Vec<Row> {
+pub(crate) fn commit_rows((node, shown): (u64, Inspection)) -> Vec<Row> {
     let layout = ClusterTableColumns::of("commits");
     let row = move |(path, reason, count): (String, Option<String>, u64)| {
         layout.row([
@@ -550,7 +457,7 @@ fn commit_rows((node, shown): (u64, Inspection)) -> Vec<Row> {
 }
 
 /// Rows of `quorate.cluster_settings`.
-async fn setting_rows(cluster: &dyn ClusterInfo) -> Result<Vec<Row>> {
+pub(crate) async fn setting_rows(cluster: &dyn ClusterInfo) -> Result<Vec<Row>> {
     let layout = ClusterTableColumns::of("cluster_settings");
     let row = |setting: SettingStatus| {
         layout.row([
@@ -564,7 +471,7 @@ async fn setting_rows(cluster: &dyn ClusterInfo) -> Result<Vec<Row>> {
 }
 
 /// Rows of `quorate.join_tokens`.
-async fn token_rows(cluster: &dyn ClusterInfo) -> Result<Vec<Row>> {
+pub(crate) async fn token_rows(cluster: &dyn ClusterInfo) -> Result<Vec<Row>> {
     let layout = ClusterTableColumns::of("join_tokens");
     let row = |(id, state, expires_at)| {
         layout.row([
@@ -576,13 +483,7 @@ async fn token_rows(cluster: &dyn ClusterInfo) -> Result<Vec<Row>> {
     Ok(cluster.join_tokens().await?.into_iter().map(row).collect())
 }
 
-/// The error for a cluster function in a context that cannot wait for the call.
-pub fn call_is_misplaced(function: &str) -> Error {
-    Error::new(SqlState::FEATURE_NOT_SUPPORTED, format!("quorate.{function} is not supported here"))
-        .with_hint(format!("Use it alone: SELECT quorate.{function}."))
-}
-
-fn text(text: impl Into<Text>) -> Value {
+pub(crate) fn text(text: impl Into<Text>) -> Value {
     Value::Text(text.into())
 }
 
@@ -596,4 +497,23 @@ fn numbers(all: Vec<u64>) -> Value {
 
 fn texts(all: impl Iterator<Item = String>) -> Value {
     Value::Array(Arc::new(Array::new(Type::Text, all.map(text).collect())))
+}
+
+/// The verdict of a [`CheckFinding`].
+#[derive(Clone, Copy, Debug, PartialEq, Eq)]
+pub enum CheckVerdict {
+    Passed,
+    Failed,
+    /// A node did not answer.
+    NotChecked,
+}
+
+/// A row of the result of CHECK.
+#[derive(Clone, Debug)]
+pub struct CheckFinding {
+    pub object: String,
+    /// The rule that was checked, such as an index or a constraint.
+    pub subject: String,
+    pub verdict: CheckVerdict,
+    pub detail: String,
 }

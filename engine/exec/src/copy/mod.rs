@@ -13,7 +13,7 @@ mod diagnose;
 mod lines;
 mod text;
 
-use crate::eval::Notice;
+use crate::notice::Notice;
 pub use csv::split as split_csv;
 use lines::LineScanner;
 pub use quorate_planner::parser::CopyFormat as Layout;

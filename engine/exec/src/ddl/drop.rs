@@ -6,7 +6,7 @@ use super::access::role;
 use super::object;
 use super::table::{alter, constraint};
 use super::writer::CatalogWriter;
-use crate::eval::Notice;
+use crate::notice::Notice;
 use quorate_planner::catalog::{
     CatalogView, Dependency, DependencyKind, NameKind, Object, ObjectPart, SequenceId, SharedDescriptor, TableId,
 };

@@ -21,7 +21,7 @@
 //! go into the transaction itself, because later statements of it must see them.
 //!
 //! Invariant: a dropped or truncated table's data are left in place under ids that no other table gets, unless it is
-//! temporary. They are freed below the horizon (`history/space.rs`).
+//! temporary. They are freed below the horizon (`space.rs`).
 
 pub mod access;
 pub(crate) mod backfill;
@@ -42,8 +42,9 @@ mod undrop;
 pub(crate) mod user_type;
 pub(crate) mod writer;
 
+use crate::authority::Authority;
 use crate::cluster::SplitRequest;
-use crate::eval::{Authority, Context, HasEnv, as_owner};
+use crate::eval::{Context, HasEnv, as_owner};
 use crate::operator::run_init;
 pub(crate) use backfill::build::compute_again;
 pub use backfill::closing::open_abandoned;
@@ -226,7 +227,7 @@ async fn change_in(
             table::truncate::truncate(&mut writer, tables, *restart_identity, *cascade).await?;
         }
         Ddl::Undo { id, skip_changed } => {
-            rows = Some(Box::pin(crate::history::undo(writer.context, id.as_ref(), *skip_changed)).await?);
+            rows = Some(Box::pin(crate::undo::undo(writer.context, id.as_ref(), *skip_changed)).await?);
         }
         Ddl::ReindexConcurrently(_) => {
             let message = "REINDEX CONCURRENTLY cannot run inside a transaction block";

@@ -5,7 +5,8 @@ use super::drop;
 use super::writer::{CatalogWriter, name_taken};
 use crate::broadcast::Broadcast;
 use crate::catalog::store::{self, NameKind};
-use crate::sequence::{self, SequenceState};
+use crate::sequence;
+use crate::state::sequences::SequenceState;
 use quorate_planner::catalog::access::acl::ObjectClass;
 use quorate_planner::catalog::access::rights::DATABASE_OWNER;
 use quorate_planner::catalog::{

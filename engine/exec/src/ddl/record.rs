@@ -5,9 +5,9 @@
 
 use super::writer::CatalogWriter;
 use crate::catalog::store;
-use crate::dml::TableLayout;
 use crate::dml::record::TableConversion;
 use crate::dml::record::format::{self, RecordedEntry, RecordedStatement, TruncateOptions};
+use crate::layout::TableLayout;
 use quorate_planner::binder::bind_indexes;
 use quorate_planner::catalog::access::acl::ObjectClass;
 use quorate_planner::catalog::publication::Publication;

@@ -5,7 +5,6 @@ use super::writer::CatalogWriter;
 use super::{CatalogChange, DdlContext};
 use crate::dml;
 use crate::eval::{Env, derive};
-use crate::routine::check_body;
 use crate::settings::{canonical, joined, unknown_setting};
 use quorate_planner::binder::bind_triggers;
 use quorate_planner::catalog::access::acl::{ObjectClass, Rights};
@@ -80,7 +79,8 @@ async fn put(
     let is_checked = writer.context.env.settings.get("check_function_bodies") == Some("on");
     let sets_path = routine.settings.iter().any(|(name, _)| name == "search_path");
     if is_checked {
-        check_body(writer.context.env, &writer.view, RoutineCall { routine: Arc::new(routine), ..call.clone() })?;
+        let env = &*writer.context.env;
+        env.facts.upcalls.check_body(env, &writer.view, RoutineCall { routine: Arc::new(routine), ..call.clone() })?;
     }
     let is_final = |error: &Error| {
         error.is_retryable() || error.is(SqlState::QUERY_CANCELED) || error.is(SqlState::INSUFFICIENT_PRIVILEGE)

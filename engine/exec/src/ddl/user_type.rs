@@ -4,7 +4,7 @@ use super::backfill::build::TablePager;
 use super::definition::settled;
 use super::readmit::{CatalogComparison, CatalogOrigin};
 use super::writer::{CatalogWriter, name_taken};
-use crate::dml::TableLayout;
+use crate::layout::TableLayout;
 use quorate_planner::catalog::codec::{change_parts, parts_of};
 use quorate_planner::catalog::{
     CatalogView, ColumnId, Descriptor, NameKind, Object, SharedDescriptor, StoredSql, Table, UserType,

@@ -2,10 +2,12 @@
 
 use super::access::grant::default_letter;
 use super::backfill::writer_wait;
+use crate::authority::Authority;
 use crate::catalog::store::{self, NameKind};
 use crate::catalog::{GATE_OF_ROW_LOCKS, GATE_OF_WRITES, admits_values_of, gate_of_change, stamp};
-use crate::eval::{AsOwner, Authority, Context, Env, HasEnv, as_owner};
-use crate::sequence::{self, SequenceState};
+use crate::eval::{AsOwner, Context, Env, HasEnv, as_owner};
+use crate::sequence;
+use crate::state::sequences::SequenceState;
 use bytes::Bytes;
 use quorate_planner::catalog::access::acl::{Acl, ObjectClass};
 use quorate_planner::catalog::access::rights::record_id;

@@ -1,10 +1,11 @@
 //! The steps of a COPY at READ COMMITTED that are repeated when they meet a newer row (`eval/step_retry.rs`).
 
-use super::events::{self, KeyCheck};
+use super::events;
 use super::store::TableStore;
 use crate::change::RowChange;
 use crate::eval::step_retry::StepRetry;
 use crate::eval::{Context, Env};
+use crate::state::events::KeyCheck;
 use quorate_txn::Transaction;
 use quorate_types::error::Result;
 

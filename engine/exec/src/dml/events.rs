@@ -1,4 +1,4 @@
-//! The queue of events: work that written rows leave for the end of their statement.
+//! Runs the queue of events: work that written rows leave for the end of their statement.
 //!
 //! ```text
 //!   DELETE of two parents    row 1: cascade, check, AFTER ROW │ row 2: the same │ AFTER STATEMENT │ the children's events │ ...
@@ -10,167 +10,19 @@
 //! A check names a constraint and a key, not a row: whatever has happened to the rows since, it asks whether the constraint
 //! holds for that key now. A later write queues checks of its own, so one that passes early need not be made again.
 
-use super::Row;
-use super::constraints::cascade::{self, Cascade};
-use super::constraints::deferred::DeferredWork;
-use super::constraints::{deferrable_key, exclusion, foreign_key};
-use super::trigger::{QueuedTrigger, StatementTriggers};
+use super::constraints::{cascade, deferrable_key, exclusion, foreign_key};
+use crate::Row;
 use crate::eval::{Context, Env};
-use crate::memory::LIST_ROW_OVERHEAD;
+use crate::state::deferred::DeferredWork;
+use crate::state::events::{
+    CHECKED_AT_ONCE, ChangeHalf, CheckCause, EventOrder, EventQueue, EventWork, KeyCheck, RowEvent,
+};
 use quorate_net::runtime::boxed;
-use quorate_planner::catalog::{Deferrability, Index, IndexId, Table, TableId};
+use quorate_planner::catalog::{Index, IndexId, Table};
 use quorate_planner::plan::ForeignKeyLink;
 use quorate_txn::Transaction;
-use quorate_types::Value;
 use quorate_types::error::{Result, SqlState};
 use std::collections::{BTreeMap, VecDeque};
-
-/// Keys of one constraint that are looked up at a time.
-const CHECKED_AT_ONCE: usize = 2_048;
-
-/// The events of one statement.
-#[derive(Default)]
-pub struct EventQueue {
-    pub(super) queue: VecDeque<RowEvent>,
-    /// The events of deferred constraints, until the transaction takes them.
-    later: Vec<EventWork>,
-    /// The number of checks that were queued.
-    checks: usize,
-    /// The searches for children so far, and the one whose rows are being written; 0 is the statement itself.
-    pub(super) searches: u64,
-    pub(super) source: u64,
-    pub(super) statements: StatementTriggers,
-}
-
-pub(super) struct RowEvent {
-    /// The position of the event's row in its batch, and of the event among those of that row.
-    order: (usize, ChangeHalf, EventOrder),
-    pub work: EventWork,
-}
-
-/// The part of a change that an event belongs to. A row that moves to another partition has all three.
-#[derive(Clone, Copy, PartialEq, Eq, PartialOrd, Ord)]
-pub(super) enum ChangeHalf {
-    Leaves,
-    Arrives,
-    Whole,
-}
-
-/// The order of the events of one row. In PostgreSQL constraints are triggers, and all fire in the order of their names.
-#[derive(Clone, Copy, PartialEq, Eq, PartialOrd, Ord)]
-pub(super) enum EventOrder {
-    EarlyTrigger,
-    Key,
-    Parent,
-    Child,
-    Trigger,
-}
-
-#[derive(Debug)]
-pub(super) enum EventWork {
-    Check(KeyCheck),
-    Cascade(Cascade),
-    Trigger(QueuedTrigger),
-}
-
-/// A key at which a constraint may be broken.
-#[derive(Debug)]
-pub(super) struct KeyCheck {
-    /// The table that has the constraint.
-    pub table: TableId,
-    /// The id of the constraint.
-    pub constraint: u32,
-    pub deferral: Deferrability,
-    /// The key, in the types of the table that was written.
-    pub values: Row,
-    pub cause: CheckCause,
-}
-
-/// The write that made a check necessary.
-#[derive(Debug)]
-pub(super) enum CheckCause {
-    /// The row with this primary key refers to the key.
-    Child(Vec<u8>),
-    /// A parent has lost the key.
-    Parent,
-    /// A row has got the key in a deferrable unique index.
-    Entry,
-    /// A row has got this entry in the index of a deferrable exclusion constraint.
-    Exclusion(Vec<u8>),
-}
-
-impl KeyCheck {
-    pub fn of_link(link: &ForeignKeyLink, values: Row, cause: CheckCause) -> KeyCheck {
-        KeyCheck { table: link.child.id, constraint: link.key.id, deferral: link.key.deferral, values, cause }
-    }
-}
-
-impl EventWork {
-    /// The constraint by which it may be deferred.
-    pub fn constraint(&self) -> Option<(u32, Deferrability)> {
-        match self {
-            EventWork::Check(check) => Some((check.constraint, check.deferral)),
-            EventWork::Cascade(_) => None,
-            EventWork::Trigger(queued) => queued.constraint(),
-        }
-    }
-
-    pub fn as_check(&self) -> Option<&KeyCheck> {
-        if let EventWork::Check(check) = self { Some(check) } else { None }
-    }
-
-    /// The values that it keeps, and the bytes that it takes besides.
-    pub fn size(&self) -> (&[Value], usize) {
-        let (values, more): (&[Value], usize) = match self {
-            EventWork::Check(KeyCheck {
-                values, cause: CheckCause::Child(key) | CheckCause::Exclusion(key), ..
-            }) => (values, key.len()),
-            EventWork::Check(check) => (&check.values, 0),
-            EventWork::Cascade(cascade) => cascade.size(),
-            EventWork::Trigger(queued) => queued.size(),
-        };
-        (values, size_of::<RowEvent>() + LIST_ROW_OVERHEAD + more)
-    }
-}
-
-impl EventQueue {
-    /// Whether it may differ from a new one.
-    pub(crate) fn is_used(&self) -> bool {
-        let EventQueue { queue, later, checks, searches, source, statements } = self;
-        queue.capacity() + later.capacity() + checks > 0 || searches + source > 0 || !statements.is_empty()
-    }
-
-    pub(super) fn len(&self) -> usize {
-        self.queue.len()
-    }
-
-    /// Whether this many more keys can be queued without checking them first.
-    pub(super) fn has_room(&self, keys: usize) -> bool {
-        self.checks + keys <= CHECKED_AT_ONCE
-    }
-
-    /// Renumbers the events from `first` on, from row positions within a partition to positions in the whole batch.
-    pub(super) fn renumber(&mut self, first: usize, origin: impl Fn(usize) -> (usize, ChangeHalf)) {
-        for RowEvent { order, .. } in self.queue.range_mut(first..) {
-            (order.0, order.1) = origin(order.0);
-        }
-    }
-
-    /// Ends a batch, whose events begin at `first`: sorts them by row, and sets aside those that are deferred.
-    pub(super) fn put_in_order(&mut self, first: usize, deferred: &DeferredWork) {
-        let waits =
-            |event: &RowEvent| event.work.constraint().is_some_and(|(id, deferral)| deferred.defers(id, deferral));
-        if self.queue.range(first..).is_sorted_by_key(|event| event.order) && !self.queue.range(first..).any(waits) {
-            return;
-        }
-        let mut batch = Vec::from_iter(self.queue.drain(first..));
-        #[expect(clippy::disallowed_methods, reason = "a hot sort")]
-        batch.sort_by_key(|event| event.order);
-        for event in batch {
-            if waits(&event) { self.later.push(event.work) } else { self.queue.push_back(event) }
-        }
-    }
-}
 
 /// Queues an event for the row at this position in its batch.
 pub(super) fn queue(env: &mut Env, row: usize, turn: EventOrder, work: EventWork) -> Result<()> {
@@ -296,4 +148,21 @@ pub(super) async fn verify(txn: &mut Transaction, env: &mut Env, checks: &[&KeyC
         }
     }
     Ok(())
+}
+
+impl EventQueue {
+    /// Ends a batch, whose events begin at `first`: sorts them by row, and sets aside those that are deferred.
+    pub(super) fn put_in_order(&mut self, first: usize, deferred: &DeferredWork) {
+        let waits =
+            |event: &RowEvent| event.work.constraint().is_some_and(|(id, deferral)| deferred.defers(id, deferral));
+        if self.queue.range(first..).is_sorted_by_key(|event| event.order) && !self.queue.range(first..).any(waits) {
+            return;
+        }
+        let mut batch = Vec::from_iter(self.queue.drain(first..));
+        #[expect(clippy::disallowed_methods, reason = "a hot sort")]
+        batch.sort_by_key(|event| event.order);
+        for event in batch {
+            if waits(&event) { self.later.push(event.work) } else { self.queue.push_back(event) }
+        }
+    }
 }

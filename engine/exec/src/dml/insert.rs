@@ -1,11 +1,11 @@
 //! INSERT, and the rows of COPY FROM.
 
 use super::changed_rows::SourceRows;
-use super::layout;
 use super::writer::TableWriter;
-use super::{Row, TableLayout, conflict, returning};
+use super::{Row, conflict, layout, returning};
 use crate::change::RowChange;
 use crate::eval::Context;
+use crate::layout::TableLayout;
 use quorate_net::runtime::boxed;
 use quorate_planner::plan::{Expr, Insert};
 use quorate_types::Value;

@@ -41,18 +41,14 @@ mod trigger;
 mod update;
 mod writer;
 
-pub use constraints::deferred::{DeferredMark, DeferredWork};
 pub use constraints::exclusion::ExclusionConstraint;
 pub use constraints::foreign_key::{check_children, check_children_in, check_parents, check_parents_stay};
 pub use constraints::unique::{are_new, find_keys};
 pub use constraints::violation::{clashing_keys, duplicated_key};
-pub use encoding::carried::CarriedColumns;
-pub use encoding::copied::CopiedColumns;
 pub use encoding::large_values::detached;
-pub use encoding::layout::TableLayout;
 pub use encoding::newer_values::refuse_newer_values;
 pub use encoding::stamp::stamp_of;
-pub use events::{EventQueue, finish_statement};
+pub use events::finish_statement;
 pub use insert::Inserter;
 pub use partition::belongs;
 pub use replica::{ReplicatedTable, StreamedChange};
@@ -63,6 +59,7 @@ pub use writer::TableWriter;
 use crate::Row;
 use crate::change::RowChange;
 use crate::eval::Context;
+use crate::layout::TableLayout;
 use quorate_planner::plan::{Expr, PlanBody};
 use quorate_types::error::{Error, Result};
 
@@ -89,10 +86,8 @@ async fn change_rows(context: &mut Context<'_>) -> Result<(u64, Option<Vec<Row>>
         PlanBody::Insert(insert) => insert::run(context, insert).await,
         PlanBody::Update(update) => update::run(context, update).await,
         PlanBody::Delete(delete) => delete::run(context, delete).await,
-        PlanBody::Analyze(tables) => Box::pin(crate::statistics::analyze(context, tables)).await.map(|()| (0, None)),
-        PlanBody::Notify { channel, payload } => {
-            Box::pin(crate::notify::send(context, channel, payload)).await.map(|()| (0, None))
-        }
+        PlanBody::Analyze(tables) => Box::pin(crate::analyze::analyze(context, tables)).await.map(|()| (0, None)),
+        PlanBody::Notify { channel, payload } => Box::pin(context.notify(channel, payload)).await.map(|()| (0, None)),
         PlanBody::Nothing => Ok((0, None)),
         _ => Err(Error::internal("this statement changes no rows")),
     };

@@ -4,12 +4,13 @@
 //! partition, at index 0.
 
 use super::constraints::violation;
-use super::events::ChangeHalf;
 use super::store::TableStore;
-use super::{Row, TableLayout};
+use crate::Row;
 use crate::change::RowChange;
 use crate::eval::Env;
+use crate::layout::TableLayout;
 use crate::program::Program;
+use crate::state::events::ChangeHalf;
 use quorate_planner::catalog::{CatalogView, Table, TableId};
 use quorate_planner::plan::partition::{LeafPartition, PartitionRouting, PartitionedTable, RouteStep};
 use quorate_planner::plan::{ForeignKeyLink, PlanBody, WriteRules};
@@ -17,10 +18,6 @@ use quorate_types::Value;
 use quorate_types::error::{Error, Result};
 use std::collections::BTreeMap;
 use std::sync::{Arc, OnceLock};
-
-/// The layouts of a table's partitions, by index. Each is built when its partition is first written.
-#[derive(Debug, Default)]
-pub struct LeafLayouts(OnceLock<Vec<OnceLock<Box<TableLayout>>>>);
 
 /// A change in the columns of a partition.
 pub(super) struct RoutedChange {

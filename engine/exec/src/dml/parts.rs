@@ -30,7 +30,7 @@ pub async fn run(context: &mut Context<'_>, parts: &[DmlPart]) -> Result<(u64, O
             _ => boxed(|| change_rows(&mut own)).await?,
         };
         match part.cte {
-            Some(cte) => context.ctes[cte.0] = CteSpool::of(rows.unwrap_or_default()),
+            Some(cte) => context.ctes.all()[cte.0] = CteSpool::of(rows.unwrap_or_default()),
             None => {
                 result = (count, rows);
                 for inner in &parts[..=main] {

@@ -11,13 +11,14 @@
 
 use super::constraints::foreign_key;
 use super::constraints::unique::is_free_now;
-use super::encoding::layout::{NewEntry, OldEntry, PairBuffer};
 use super::store::TableStore;
 use super::{partition, record, refuse_newer_values};
 use crate::change::RowChange;
 use crate::eval::{Context, Env};
 use crate::keys::IndexLayout;
-use quorate_planner::plan::{PlanBody, WriteRules};
+use crate::layout::{NewEntry, OldEntry, PairBuffer, spare_pair};
+use crate::program::rules_of;
+use quorate_planner::plan::WriteRules;
 use quorate_txn::Transaction;
 use quorate_types::Value;
 
@@ -64,15 +65,9 @@ impl<'p> SingleWriter<'p> {
         (!is_special && !record::is_recorded(context, store.layout)).then_some(SingleWriter { rules, store, parents })
     }
 
-    /// The layouts that the writer of a plan needs to look up parents.
-    pub fn parents_of(body: &PlanBody) -> Vec<IndexLayout> {
-        let links = rules_of(body).and_then(WriteRules::of_sole_store).into_iter().flat_map(|it| &it.foreign_keys);
-        links.map(|link| IndexLayout::new(&link.parent, &link.parent_index)).collect()
-    }
-
     /// Takes a change through both steps. If it declines, the change is as good as before.
     pub(super) fn apply(&self, context: &mut Context<'_>, change: &mut RowChange) -> Option<()> {
-        let mut pairs = WriterBuffers { row: super::encoding::layout::spare_pair(), entries: Default::default() };
+        let mut pairs = WriterBuffers { row: spare_pair(), entries: Default::default() };
         let done = self.check(context, change, &mut pairs).and_then(|()| self.write(context, change, &mut pairs));
         change.truncate(self.store.layout.table.columns.len());
         done
@@ -152,14 +147,5 @@ impl<'p> SingleWriter<'p> {
         }
         self.store.count_written(context.env, std::slice::from_ref(change));
         Some(())
-    }
-}
-
-fn rules_of(body: &PlanBody) -> Option<&WriteRules> {
-    match body {
-        PlanBody::Insert(insert) => Some(&insert.rules),
-        PlanBody::Update(update) => Some(&update.rules),
-        PlanBody::Delete(delete) => Some(&delete.rules),
-        _ => None,
     }
 }

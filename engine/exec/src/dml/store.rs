@@ -9,15 +9,14 @@
 
 use super::constraints::unique::{MIN_KEYS_FOR_SPAN_CHECK, are_free, is_taken, locks_new_keys, read_new_keys, waits};
 use super::constraints::{deferrable_key, exclusion, foreign_key, presence, violation};
-use super::encoding::copied::PartialRow;
 use super::encoding::large_values::WideRows;
-use super::encoding::layout::{NewEntry, OldEntry, PairBuffer, spare_pair};
-use super::{Row, TableLayout, partition};
+use super::{Row, partition};
 use crate::catalog::enter_partition;
 use crate::change::RowChange;
 use crate::eval::{Context, Env};
 use crate::key_changes::note_moves;
 use crate::keys::UniqueKey;
+use crate::layout::{NewEntry, OldEntry, PairBuffer, PartialRow, TableLayout, spare_pair};
 use quorate_net::runtime::boxed;
 use quorate_planner::plan::WriteRules;
 use quorate_planner::plan::partition::LeafPartition;
@@ -102,7 +101,8 @@ impl TableStore<'_> {
         }
         let (layout, rules) = (self.layout, self.rules);
         if layout.table.partition_of.is_some() && !self.is_sole() {
-            boxed(|| enter_partition(context.txn, context.env, &layout.table, CatalogUse::Write)).await?;
+            boxed(|| enter_partition(context.txn, &context.env.facts.catalog, &layout.table, CatalogUse::Write))
+                .await?;
         }
         if rules.locks_changed_keys && context.txn.locks_to_write() {
             boxed(|| self.lock_changed_keys(context.txn, changes)).await?;

@@ -1,6 +1,6 @@
 //! The stored rows of keys or index entries, one at a time. They are fetched in parts, since each may be megabytes wide.
 
-use super::TableLayout;
+use crate::layout::TableLayout;
 use bytes::Bytes;
 use quorate_txn::Transaction;
 use quorate_types::error::Result;

@@ -10,89 +10,36 @@
 //! STATEMENT fires for the first, and AFTER STATEMENT after the last. Once a trigger has seen their transition tables,
 //! the next cascade counts as a new statement.
 
-use super::events::{EventOrder, EventWork, queue};
+use super::events::queue;
 use super::partition::row_in;
 use super::store::TableStore;
 use super::writer::TableWriter;
 use crate::Row;
+use crate::authority::Authority;
 use crate::change::RowChange;
-use crate::eval::{Authority, Context, Env, as_owner};
+use crate::eval::{CallHost, Context, Env, TriggerCall, as_owner};
 use crate::memory::LIST_ROW_OVERHEAD;
-use crate::routine::{CallHost, Invocation};
+use crate::state::events::{EventOrder, EventWork};
+use crate::state::triggers::{QueuedTrigger, StatementTriggers, TriggerFiring, TriggerStatement};
 use quorate_planner::catalog::table::trigger::{Events, Timing, Trigger};
-use quorate_planner::catalog::{Deferrability, RoleId, TableId};
 use quorate_planner::plan::TableTriggers;
 use quorate_txn::{Client, LockMode, LockWait, Transaction};
 use quorate_types::error::{Error, Result};
 use quorate_types::{Array, Type, Value, interrupt};
-use std::collections::BTreeMap;
 use std::sync::Arc;
 
 /// The name by which PostgreSQL sorts the checks and actions of foreign keys among the triggers of a row.
 const OF_FOREIGN_KEYS: &str = "RI_ConstraintTrigger";
 
-/// One trigger for one event.
-#[derive(Clone, Debug)]
-struct Firing {
-    triggers: Arc<TableTriggers>,
-    place: usize,
-    event: Events,
-    /// The authority and the role of the statement that has caused the event.
-    issuer: (Authority, RoleId),
-}
-
-/// An AFTER trigger whose WHEN condition was true.
-#[derive(Debug)]
-pub(super) struct QueuedTrigger {
-    firing: Firing,
-    /// The old and the new row.
-    rows: [Value; 2],
-    /// The index of the firing statement in [`StatementTriggers`], and the number of times that it had ended by then.
-    statement: (usize, u64),
-}
-
-/// The changes that a statement and its cascades make to tables with triggers.
-#[derive(Default)]
-pub(super) struct StatementTriggers {
-    all: Vec<Statement>,
-    /// The indexes of the statements that may get more rows, by table and event.
-    open: BTreeMap<(TableId, u8), usize>,
-}
-
-/// One kind of change to one table.
-struct Statement {
-    /// The old and the new rows, if a trigger has transition tables.
-    rows: Option<[Vec<Value>; 2]>,
-    /// These rows as arrays, once a trigger has asked for them.
-    tables: Option<[Value; 2]>,
-    ends: u64,
-}
-
-impl StatementTriggers {
-    pub(super) fn is_empty(&self) -> bool {
-        self.all.is_empty() && self.open.is_empty()
-    }
-
-    /// Whether this is a statement trigger that has been queued again since.
-    pub(super) fn is_replaced(&self, queued: &QueuedTrigger) -> bool {
-        !queued.firing.trigger().for_each_row && self.all[queued.statement.0].ends != queued.statement.1
-    }
-
-    /// The transition tables, if the trigger has any. No rows are added to them afterwards.
-    fn tables_for(&mut self, queued: &QueuedTrigger) -> Option<[Value; 2]> {
-        let (firing, statement) = (&queued.firing, &mut self.all[queued.statement.0]);
-        firing.triggers.list[firing.place].call.tables.first()?;
-        if let Some(rows) = statement.rows.take() {
-            statement.tables = Some(rows.map(|rows| Value::Array(Arc::new(Array::new(Type::Record, rows)))));
-            self.open.remove(&(firing.triggers.table.id, firing.event.0));
-        }
-        statement.tables.clone()
-    }
-}
-
-impl Firing {
+impl TriggerFiring {
     /// The enabled triggers of one kind, in order.
-    fn all(env: &Env, triggers: &Arc<TableTriggers>, event: Events, timing: Timing, for_each_row: bool) -> Vec<Firing> {
+    fn all(
+        env: &Env,
+        triggers: &Arc<TableTriggers>,
+        event: Events,
+        timing: Timing,
+        for_each_row: bool,
+    ) -> Vec<TriggerFiring> {
         let is_replica = env.settings.derived().is_replica;
         let fires = |it: &Trigger| {
             it.events.has(event)
@@ -102,12 +49,8 @@ impl Firing {
         let places = (0..triggers.list.len()).filter(|place| fires(&triggers.list[*place].trigger));
         let (authority, actor) = env.issuer();
         places
-            .map(|place| Firing { triggers: triggers.clone(), place, event, issuer: (authority, actor.role) })
+            .map(|place| TriggerFiring { triggers: triggers.clone(), place, event, issuer: (authority, actor.role) })
             .collect()
-    }
-
-    fn trigger(&self) -> &Trigger {
-        &self.triggers.list[self.place].trigger
     }
 
     /// Whether the trigger's WHEN condition holds for the old and the new row.
@@ -124,7 +67,12 @@ impl Firing {
     }
 
     /// The call of the trigger's function. `tables` are the old and new transition tables.
-    fn invocation(&self, env: &mut Env, [old, new]: [Value; 2], tables: Option<&[Value; 2]>) -> Result<Invocation> {
+    fn invocation(
+        &self,
+        env: &mut Env,
+        [old, new]: [Value; 2],
+        tables: Option<&[Value; 2]>,
+    ) -> Result<Box<dyn TriggerCall>> {
         let (trigger, table, text) = (self.trigger(), &self.triggers.table, |text: &str| Value::text(text));
         let arguments = (!trigger.arguments.is_empty()).then(|| {
             Value::Array(Arc::new(Array::with_lower(
@@ -149,7 +97,7 @@ impl Firing {
         ];
         let named = [&trigger.old_table, &trigger.new_table].into_iter().enumerate().filter(|(_, name)| name.is_some());
         let tables = named.map(|(at, _)| tables.map_or(Value::Null, |tables| tables[at].clone())).collect();
-        Ok(Invocation::new(env, &self.triggers.list[self.place].call, variables)?.with_tables(tables))
+        env.facts.upcalls.begin_trigger(env, &self.triggers.list[self.place].call, variables, tables)
     }
 
     /// Fires a trigger whose result is ignored.
@@ -165,20 +113,6 @@ impl Firing {
 }
 
 impl QueuedTrigger {
-    pub(super) fn table(&self) -> TableId {
-        self.firing.triggers.table.id
-    }
-
-    /// The id and deferral of a constraint trigger; `None` for other triggers.
-    pub(super) fn constraint(&self) -> Option<(u32, Deferrability)> {
-        Some((self.firing.trigger().id, self.firing.trigger().deferral?))
-    }
-
-    /// Like [`EventWork::size`].
-    pub(super) fn size(&self) -> (&[Value], usize) {
-        (&self.rows, 0)
-    }
-
     pub(super) async fn fire(self, context: &mut Context<'_>) -> Result<()> {
         let tables = context.env.events.statements.tables_for(&self);
         self.firing.fire((&mut *context.txn, context.client), context.env, self.rows, tables.as_ref()).await
@@ -206,7 +140,7 @@ pub async fn fire_statement(
     triggers: &Arc<TableTriggers>,
     (timing, event): (Timing, Events),
 ) -> Result<()> {
-    for firing in Firing::all(context.env, triggers, event, timing, false) {
+    for firing in TriggerFiring::all(context.env, triggers, event, timing, false) {
         if firing.applies(context, &Default::default()).await? {
             firing.fire((&mut *context.txn, context.client), context.env, Default::default(), None).await?;
         }
@@ -230,7 +164,7 @@ async fn begin_one(context: &mut Context<'_>, triggers: &Arc<TableTriggers>, eve
     let place = *open.entry((triggers.table.id, event.0)).or_insert(all.len());
     if place == all.len() {
         let has_tables = triggers.list.iter().any(|it| it.trigger.events.has(event) && !it.call.tables.is_empty());
-        all.push(Statement { rows: has_tables.then(Default::default), tables: None, ends: 0 });
+        all.push(TriggerStatement { rows: has_tables.then(Default::default), tables: None, ends: 0 });
         fire_statement(context, triggers, (Timing::Before, event)).await?;
     }
     Ok(place)
@@ -245,7 +179,7 @@ pub(super) async fn end(context: &mut Context<'_>, triggers: &Arc<TableTriggers>
         let place = begin_one(context, triggers, event).await?;
         context.env.events.statements.all[place].ends += 1;
         let statement = (place, context.env.events.statements.all[place].ends);
-        for firing in Firing::all(context.env, triggers, event, Timing::After, false) {
+        for firing in TriggerFiring::all(context.env, triggers, event, Timing::After, false) {
             if firing.applies(context, &Default::default()).await? {
                 let queued = QueuedTrigger { firing, rows: Default::default(), statement };
                 queue(context.env, 0, EventOrder::Trigger, EventWork::Trigger(queued))?;
@@ -279,7 +213,7 @@ pub(super) async fn rows_written(
         let (event, first) = (event_of(&changes[0]), end);
         end += changes.len();
         let place = begin_one(context, triggers, event).await?;
-        let firings = Firing::all(context.env, triggers, event, Timing::After, true);
+        let firings = TriggerFiring::all(context.env, triggers, event, Timing::After, true);
         if firings.is_empty() && context.env.events.statements.all[place].rows.is_none() {
             continue;
         }
@@ -328,7 +262,7 @@ impl TableWriter<'_> {
     ) -> Result<bool> {
         let Some(triggers) = store.rules.triggers.as_ref().filter(|it| it.precede_rows()) else { return Ok(true) };
         let timing = if triggers.table.view.is_some() { Timing::Instead } else { Timing::Before };
-        for firing in Firing::all(context.env, triggers, event, timing, true) {
+        for firing in TriggerFiring::all(context.env, triggers, event, timing, true) {
             if triggers.list[firing.place].condition.as_ref().is_some_and(|it| it.calls_routine()) {
                 self.flush(context, changes, at).await?;
             }
@@ -369,7 +303,7 @@ impl TableWriter<'_> {
     async fn call_before(
         &mut self,
         context: &mut Context<'_>,
-        mut invocation: Invocation,
+        mut invocation: Box<dyn TriggerCall>,
         changes: &mut [RowChange],
         at: usize,
     ) -> Result<Value> {
@@ -385,7 +319,7 @@ impl TableWriter<'_> {
 }
 
 /// The error for a BEFORE trigger that moves a row to another partition: it fires after the partition has been chosen.
-fn other_partition(store: TableStore<'_>, firing: &Firing) -> Error {
+fn other_partition(store: TableStore<'_>, firing: &TriggerFiring) -> Error {
     let message = "moving row to another partition during a BEFORE FOR EACH ROW trigger is not supported";
     let (trigger, table) = (&firing.trigger().name, &store.layout.table.name);
     let detail = format!("Before executing trigger \"{trigger}\", the row was to be in partition \"{table}\".");

@@ -14,7 +14,8 @@
 use super::Context;
 use super::env::{Env, SessionFacts};
 use super::nesting::{derive, follow};
-use crate::settings::{Settings, split_names};
+use crate::authority::{Authority, AuthorityMode};
+use crate::settings::{SettingRole, Settings, split_names};
 use quorate_planner::catalog::access::acl::ObjectClass;
 use quorate_planner::catalog::{ActingRole, CatalogView, RoleId, SearchPath, Table, quote_ident};
 use quorate_planner::plan::needs::may_execute;
@@ -22,38 +23,6 @@ use quorate_types::TypeContext;
 use quorate_types::error::{Error, Result, SqlState};
 use std::ops::{Deref, DerefMut};
 use std::sync::Arc;
-
-/// The source of the current role.
-#[derive(Clone, Copy, Debug, Default, PartialEq, Eq)]
-pub enum Authority {
-    #[default]
-    Session,
-    /// An owner's role, which the code cannot change.
-    Definer(RoleId),
-    /// Like `Definer`, but temporary objects, deferred triggers and LISTEN are refused, and settings are restored
-    /// afterwards.
-    Restricted(RoleId),
-}
-
-/// [`Authority::Definer`] or [`Authority::Restricted`].
-pub type AuthorityMode = fn(RoleId) -> Authority;
-
-impl Authority {
-    /// The role that replaces the session's, if any.
-    pub fn role(self) -> Option<RoleId> {
-        match self {
-            Authority::Session => None,
-            Authority::Definer(role) | Authority::Restricted(role) => Some(role),
-        }
-    }
-
-    /// Fails in a restricted operation, where code cannot do `action`.
-    pub fn refuse_restricted(self, action: &str) -> Result<()> {
-        let Authority::Restricted(_) = self else { return Ok(()) };
-        let message = format!("cannot {action} within security-restricted operation");
-        Err(Error::new(SqlState::INSUFFICIENT_PRIVILEGE, message))
-    }
-}
 
 impl Env {
     /// The authority for an owner's code that is called from the current code. Fails if the object or the role no
@@ -127,6 +96,19 @@ impl Env {
         let computed = compute();
         self.nesting.skips_execute.set(outer);
         computed
+    }
+
+    /// The current role of a statement, which is always in a transaction.
+    pub(crate) fn setter(&self) -> SettingRole<'_> {
+        let facts = &*self.facts;
+        SettingRole {
+            actor: &facts.actor,
+            authority: self.nesting.authority,
+            rights: &facts.rights,
+            roles: (facts.login, facts.session),
+            database: facts.database_id,
+            in_transaction: true,
+        }
     }
 }
 

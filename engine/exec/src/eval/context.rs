@@ -1,18 +1,17 @@
 //! `Context`: a running statement's access to its transaction, and the evaluation of expressions that may have to wait.
 
-use super::{CalledRoutines, Env};
+use super::Env;
 use crate::Row;
 use crate::memory::MemoryCharge;
-use crate::operator::CteSpool;
-use crate::program::Program;
-use crate::routine;
-use crate::sequence;
+use crate::notify::{self, NotifyingSession};
+use crate::program::{CalledRoutines, Program};
 use quorate_net::runtime::boxed;
 use quorate_planner::plan::Expr;
 use quorate_txn::admission::{WaitReason, waiting};
 use quorate_txn::{Client, SnapshotReader, Transaction};
 use quorate_types::error::{Error, Result};
 use quorate_types::{Value, interrupt};
+use std::any::Any;
 
 /// Everything that an operator needs while it runs.
 pub struct Context<'a> {
@@ -23,9 +22,30 @@ pub struct Context<'a> {
     /// The evaluation environment.
     pub env: &'a mut Env,
     /// The rows that WITH queries have produced so far.
-    pub ctes: &'a mut Vec<CteSpool>,
+    pub ctes: &'a mut CteSpools,
     /// The compiled plan that is running.
     pub program: &'a Program,
+}
+
+/// The WITH queries of an execution. Each holds the operators that make its rows, so its type is defined with those, and erased here.
+#[derive(Default)]
+pub struct CteSpools(Option<Box<dyn Any + Send>>);
+
+impl CteSpools {
+    /// Allocates nothing for a plan without WITH queries.
+    pub(crate) fn new<S: Any + Send>(spools: Vec<S>) -> CteSpools {
+        CteSpools(if spools.is_empty() { None } else { Some(Box::new(spools)) })
+    }
+
+    pub(crate) fn is_empty(&self) -> bool {
+        self.0.is_none()
+    }
+
+    /// The spools, with the type that [`CteSpools::new`] was given.
+    pub(crate) fn all<S: Any>(&mut self) -> &mut [S] {
+        let Some(spools) = &mut self.0 else { return &mut [] };
+        spools.downcast_mut::<Vec<S>>().unwrap_or_else(|| unreachable!("all spools have one type"))
+    }
 }
 
 impl Context<'_> {
@@ -46,7 +66,7 @@ impl Context<'_> {
     /// Evaluates `exprs` over `row`, waiting for routines, sequences and the cluster as needed.
     pub async fn evaluate(&mut self, exprs: &[Expr], row: &[Value]) -> Result<Row> {
         if self.env.nesting.calls != CalledRoutines::None && exprs.iter().any(Expr::calls_routine) {
-            return routine::values(self, exprs, row).await;
+            return self.env.facts.upcalls.values(self, exprs, row).await;
         }
         self.compute(|env| env.eval_all(exprs, row)).await
     }
@@ -54,7 +74,7 @@ impl Context<'_> {
     /// Like [`Context::evaluate`], of one expression.
     pub async fn value(&mut self, expr: &Expr, row: &[Value]) -> Result<Value> {
         if self.env.nesting.calls != CalledRoutines::None && expr.calls_routine() {
-            return routine::value(self, expr, row).await;
+            return self.env.facts.upcalls.value(self, expr, row).await;
         }
         self.compute(|env| env.operands.around(|| env.eval(expr, row))).await
     }
@@ -62,7 +82,7 @@ impl Context<'_> {
     /// Whether `condition` holds for `row`.
     pub async fn holds(&mut self, condition: &Expr, row: &[Value]) -> Result<bool> {
         if self.env.nesting.calls != CalledRoutines::None && condition.calls_routine() {
-            return Ok(routine::value(self, condition, row).await?.is_true());
+            return Ok(self.env.facts.upcalls.value(self, condition, row).await?.is_true());
         }
         self.compute(|env| env.holds(condition, row)).await
     }
@@ -100,13 +120,13 @@ impl Context<'_> {
                 self.fix_start().await?;
                 let earlier = self.env.effects.get_mut().refills;
                 self.env.effects.get_mut().refills = earlier.saturating_add(1);
-                Box::pin(sequence::refill(self.txn, self.client, &self.env.facts, id, earlier)).await
+                self.env.facts.upcalls.refill(self, id, earlier).await
             }
             (None, Some(call)) => {
                 self.txn.refuse_if_stale()?;
                 self.fix_start().await?;
                 self.txn.take_postponed().await?;
-                let answer = Box::pin(call.perform(self)).await?;
+                let answer = self.env.facts.upcalls.perform(self, &call).await?;
                 self.env.effects.borrow_mut().answers.0.push(answer);
                 Ok(())
             }
@@ -133,6 +153,19 @@ impl Context<'_> {
         self.txn.take_postponed().await?;
         waiting(std::pin::pin!(self.env.facts.runtime.sleep(time)), || WaitReason::Idle).await;
         Ok(())
+    }
+
+    /// Sends a notification when the transaction commits.
+    pub(crate) async fn notify(&mut self, channel: &str, payload: &str) -> Result<()> {
+        let facts = &*self.env.facts;
+        let sender = NotifyingSession {
+            client: self.client,
+            channels: &facts.state.channels,
+            database: facts.database_id,
+            process_id: facts.process_id,
+            read_only: facts.read_only,
+        };
+        notify::send(self.txn, sender, channel, payload).await
     }
 
     /// An empty reservation of memory.

@@ -1,15 +1,21 @@
 //! `Env`: the environment of synchronous evaluation, with parameters, outer rows and facts of the session.
 
 use super::kept::ExecutionCache;
-use super::notice::Notice;
+use super::upcalls::Upcalls;
 use crate::Row;
-use crate::cluster::{ClusterCall, ClusterInfo};
-use crate::dml::{DeferredWork, EventQueue};
+use crate::clock::wall_to_pg;
+use crate::cluster::call::ClusterCall;
+use crate::cluster::{ClusterInfo, KeyViewer};
 use crate::memory::hold::{MemoryHold, ValueOrigin};
 use crate::memory::{MemoryCharge, SessionMemory};
-use crate::sequence::SequenceCache;
-use crate::session_call::SessionState;
+use crate::notice::Notice;
 use crate::settings::Settings;
+use crate::state::batching::SubqueryBatching;
+use crate::state::deferred::DeferredWork;
+use crate::state::events::EventQueue;
+use crate::state::lists::SessionLists;
+use crate::state::sequences::SequenceCache;
+use crate::state::session::SessionState;
 use parking_lot::Mutex;
 use quorate_function::regexes::RegexCache;
 use quorate_net::runtime::Runtime;
@@ -74,12 +80,19 @@ pub struct SessionFacts {
     /// The locks of the session, and the ID of its transaction.
     pub state: Arc<SessionState>,
     /// The cursors and prepared statements of the session, if the statement may look at them.
-    pub lists: Option<Arc<crate::system::session::SessionLists>>,
+    pub lists: Option<Arc<SessionLists>>,
     /// When the node started, in microseconds since 2000.
     pub started: i64,
+    /// The layers above evaluation.
+    pub upcalls: &'static dyn Upcalls,
 }
 
 impl SessionFacts {
+    /// The current role as a reader of keys.
+    pub(crate) fn key_viewer(&self) -> KeyViewer<'_> {
+        KeyViewer { actor: &self.actor, catalog: &self.catalog, rights: &self.rights }
+    }
+
     /// Fails unless the current role may run a plan that was made with its catalog.
     pub(crate) fn permit(&self, needs: &RequiredPrivileges) -> Result<()> {
         needs.check_past(&self.rights, &self.catalog, &self.actor, self.is_as_of)
@@ -143,7 +156,7 @@ pub struct Env {
     /// Whether the statement is a transaction of its own.
     pub is_alone: bool,
     /// The reads that the runs of a subquery share, while one of them is running.
-    pub(crate) batching: Option<Box<crate::operator::SubqueryBatching>>,
+    pub(crate) batching: Option<Box<SubqueryBatching>>,
     /// The measurements of EXPLAIN ANALYZE.
     pub(crate) profile: Option<Box<super::profile::ExecutionProfile>>,
 }
@@ -354,19 +367,6 @@ fn release<T>(list: &mut Vec<T>) {
     if list.capacity() > 0 {
         *list = Vec::new();
     }
-}
-
-/// Microseconds between 1970-01-01 and 2000-01-01.
-const EPOCH_OFFSET: i64 = 946_684_800_000_000;
-
-/// Converts microseconds since 2000 to microseconds since 1970. Times before 1970 become 0.
-pub fn pg_to_wall(time: i64) -> u64 {
-    u64::try_from(time.saturating_add(EPOCH_OFFSET)).unwrap_or(0)
-}
-
-/// Wall time in microseconds since 1970 as microseconds since 2000.
-pub fn wall_to_pg(wall: u64) -> i64 {
-    i64::try_from(wall).unwrap_or(i64::MAX).saturating_sub(EPOCH_OFFSET)
 }
 
 /// Up to this depth of nested calls, rows in flight between operators are not charged, as in the outermost statement.

@@ -9,8 +9,8 @@
 
 use super::compare_rows;
 use crate::Row;
+use crate::hashed::{BuildSide, JoinTable, table};
 use crate::memory::MemoryCharge;
-use crate::operator::{BuildSide, JoinTable, table};
 use quorate_planner::plan::CompareOp;
 use quorate_types::Value;
 use std::cell::RefCell;

@@ -9,6 +9,9 @@
 //! ```text
 //!   env.rs               `Env`: parameters, outer rows, session facts, side effects
 //!   context.rs           `Context`: the transaction, and evaluation that may wait
+//!   upcalls.rs           `Upcalls`: the interface to the layers above
+//!   call.rs              calls of built-in functions
+//!   nested_future.rs     stack for the recursion through routines
 //!   operator_kernel.rs   binary operators
 //!   domain.rs            constraints of domains
 //!   kept.rs              cached sets and relations
@@ -21,41 +24,45 @@
 //!   profile.rs           EXPLAIN ANALYZE
 //! ```
 //!
+//! Invariant: this module names no module above it. It reaches routines, hosted functions and the cluster through [`Upcalls`].
 //! Invariant: AND, OR, CASE and COALESCE evaluate left to right and stop when the result is known.
 //! Invariant: a strict operator whose side is NULL answers NULL without looking at the other kernel's rules.
 
 mod authority;
+mod call;
 mod context;
 mod domain;
 mod env;
 mod in_use;
 pub(super) mod kept;
+mod nested_future;
 pub(super) mod nesting;
 mod notice;
 pub(super) mod operands;
 mod operator_kernel;
 pub(super) mod profile;
 pub(super) mod step_retry;
+mod upcalls;
 
 pub(crate) use authority::as_table_owner;
-pub use authority::{AsOwner, Authority, HasEnv, as_owner};
-pub use context::Context;
+pub use authority::{AsOwner, HasEnv, as_owner};
+pub use call::HostedCall;
+pub use context::{Context, CteSpools};
 pub(crate) use env::SequenceDraw;
-pub use env::{Env, EvalEffects, SessionFacts, SessionSequences, pg_to_wall, wall_to_pg};
+pub use env::{Env, EvalEffects, SessionFacts, SessionSequences};
+pub use nested_future::NestedFuture;
+pub(crate) use nested_future::deeper;
 pub(crate) use nesting::derive;
-pub use nesting::{CallNesting, CalledRoutines, NestedEffects, abandon};
-pub use notice::{Notice, Severity};
+pub use nesting::{CallNesting, NestedEffects, abandon};
+pub use upcalls::{CallHost, TriggerCall, Upcalls};
 
-use crate::function;
 use quorate_function::json;
 use quorate_function::regexes::RegexFlags;
 use quorate_function::syntax::ROW_FIELD;
 pub use quorate_function::value::{as_array, quantify, same};
 use quorate_planner::plan::{CompareOp, Expr, Operator};
 use quorate_types::error::{Error, Result};
-use quorate_types::interrupt;
-use quorate_types::stack;
-use quorate_types::{Array, Value};
+use quorate_types::{Array, Value, interrupt, stack};
 use std::borrow::Cow;
 use std::sync::Arc;
 
@@ -148,8 +155,8 @@ impl Env {
             Expr::Coalesce { args, .. } => self.coalesce(args, row),
             Expr::Array { elements, ty } => self.array(elements, ty, row),
             Expr::Row { fields, .. } => Ok(Value::Record(self.eval_all(fields, row)?.into())),
-            Expr::Routine { call, args, .. } => crate::routine::call_detached(self, call, args, row),
-            Expr::Call { function, args, ty } => function::call(self, function, args, ty, row),
+            Expr::Routine { call, args, .. } => self.facts.upcalls.call_detached(self, call, args, row),
+            Expr::Call { function, args, ty } => call::built_in(self, function, args, ty, row),
             other => self.compute_strict(other, row),
         }
     }

@@ -4,44 +4,18 @@
 //! catalog travel in it; each level [follows](follow) them when it resumes, and the session adopts them at the end.
 
 use super::in_use::refuse_in_use;
-use crate::dml::DeferredMark;
-use crate::eval::{Authority, Env, SessionFacts};
+use crate::authority::Authority;
+use crate::eval::{Env, SessionFacts};
+use crate::program::CalledRoutines;
 use crate::settings::Settings;
+use crate::state::deferred::DeferredMark;
 use quorate_planner::catalog::{ActingRole, CatalogNames, CatalogView, SchemaId, SearchPath, TableId};
-use quorate_planner::plan::{Plan, RequiredPrivilege};
+use quorate_planner::plan::Plan;
 use quorate_types::error::{Error, Result, wants_restart};
 use quorate_types::{TypeContext, Value};
 use std::cell::Cell;
 use std::ops::Range;
 use std::sync::Arc;
-
-/// The routines that the expressions of a plan call.
-#[derive(Clone, Copy, Debug, Default, PartialEq, Eq)]
-pub enum CalledRoutines {
-    #[default]
-    None,
-    /// Only routines that write nothing.
-    Stable,
-    /// At least one routine that may write.
-    Volatile,
-}
-
-impl CalledRoutines {
-    pub fn of(plan: &Plan) -> CalledRoutines {
-        let call = |need: &RequiredPrivilege| {
-            if let RequiredPrivilege::Call { is_volatile } = need { Some(*is_volatile) } else { None }
-        };
-        match plan.needs.iter().filter_map(call).max() {
-            None => CalledRoutines::None,
-            Some(false) => CalledRoutines::Stable,
-            Some(true) => CalledRoutines::Volatile,
-        }
-    }
-
-    pub fn may_write(self) -> bool {
-        self == CalledRoutines::Volatile
-    }
-}
 
 /// The position of an `Env` in the stack of running calls and statements.
 #[derive(Default)]
@@ -136,7 +110,7 @@ impl DeferredCheckpoint {
     pub(crate) fn of(facts: &SessionFacts) -> DeferredCheckpoint {
         DeferredCheckpoint {
             deferred: facts.deferred.mark(),
-            cursors: facts.state.routines.cursors().mark(),
+            cursors: facts.state.routines.cursor_mark(),
             listens: facts.state.channels.mark(),
         }
     }
@@ -144,7 +118,7 @@ impl DeferredCheckpoint {
     pub(crate) fn restore(self, facts: &SessionFacts) {
         facts.deferred.rollback_to(self.deferred);
         facts.state.channels.rollback_to(self.listens);
-        facts.state.routines.cursors().close_since(self.cursors);
+        facts.state.routines.close_cursors_since(self.cursors);
     }
 }
 
@@ -213,7 +187,7 @@ impl Env {
     pub(crate) fn before_call(&mut self) -> Result<()> {
         if self.nesting.depth == 0 && self.nesting.start.is_none() {
             self.nesting.start = Some(DeferredCheckpoint::of(&self.facts));
-            self.nesting.has_cursors = self.facts.state.routines.cursors().begin_statement();
+            self.nesting.has_cursors = self.facts.state.routines.begin_statement();
         }
         follow(self)
     }
@@ -221,7 +195,7 @@ impl Env {
     /// Undoes the FETCH and CLOSE of the routines of a statement that will start again. Other errors leave them, as in PostgreSQL.
     pub(crate) fn rewind_cursors(&mut self, error: &Error) {
         if std::mem::take(&mut self.nesting.has_cursors) && wants_restart(error) {
-            self.facts.state.routines.cursors().restart_statement();
+            self.facts.state.routines.restart_statement();
         }
     }
 }

@@ -1,9 +1,9 @@
 //! The arguments of the functions that [`HistoryCall`] carries out.
 
-use super::HostedCall;
 use super::session::{ask_cluster, refuse_in_read_only};
-use crate::cluster::ClusterCall;
-use crate::history::{HistoryCall, SlotCall, id_of};
+use crate::cluster::call::{ClusterCall, HistoryCall, SlotCall};
+use crate::eval::HostedCall;
+use crate::history::id_of;
 use quorate_pgclient::replication::Lsn;
 use quorate_txn::TxnId;
 use quorate_types::Value;

@@ -1,30 +1,20 @@
-//! Calls of functions, and the bodies of those that need the session or the catalog.
+//! The bodies of the functions that need the session or the catalog, and the texts of definitions, which system tables show too.
 //!
-//! Every function is declared in `quorate_function`. One that works on values alone has its body there; the others have a
-//! tag, which `session`, `catalog` and `privilege` match. `sets` hands out the rows of functions that return them.
+//! `session` and `privilege` match the tags of hosted functions, and `system/functions.rs` those of the functions that show the
+//! catalog. `sets` hands out the rows of functions that return them.
 
-mod catalog;
-mod definition;
+pub(crate) mod definition;
 mod history;
 mod index_definition;
-mod monitor;
+pub(crate) mod monitor;
 mod node_of;
 pub mod partition;
-mod privilege;
+pub(crate) mod privilege;
 pub mod publication;
-mod routine_definition;
-mod session;
+pub(crate) mod routine_definition;
+pub(crate) mod session;
 pub mod sets;
 pub(crate) mod statistics_definition;
-
-use crate::eval::Env;
-use quorate_function::Body;
-use quorate_function::hosted::HostedTag;
-use quorate_function::value::{length, text_value};
-use quorate_planner::plan::{Expr, Function};
-use quorate_types::error::{Error, Result};
-use quorate_types::interrupt;
-use quorate_types::{Type, Value};
 
 pub use definition::{check_columns, description, kept_default, shown_check, shown_default, shown_expression};
 
@@ -32,55 +22,3 @@ pub use index_definition::{index_definition, key_texts, key_types, shown_stored}
 pub use privilege::acl_value;
 
 pub use routine_definition::{parameter_default, trigger_action, trigger_condition};
-
-/// A call together with the session that makes it.
-pub struct HostedCall<'a> {
-    values: quorate_function::Call<'a>,
-    /// The arguments, for their types.
-    pub exprs: &'a [Expr],
-    pub env: &'a Env,
-}
-
-impl<'a> std::ops::Deref for HostedCall<'a> {
-    type Target = quorate_function::Call<'a>;
-
-    fn deref(&self) -> &Self::Target {
-        &self.values
-    }
-}
-
-/// Calls a function over a row.
-pub fn call(env: &Env, function: Function, exprs: &[Expr], ty: &Type, row: &[Value]) -> Result<Value> {
-    // `eval_all` would release the memory of the arguments before the call.
-    let mut args = Vec::with_capacity(exprs.len());
-    for expr in exprs {
-        args.push(env.eval(expr, row)?);
-    }
-    let (fixed, spread) = match exprs.split_last() {
-        Some((last, fixed)) if last.is_variadic() => (fixed, last.ty().element()),
-        _ => (exprs, None),
-    };
-    if function.is_strict() && args.iter().any(Value::is_null) {
-        return Ok(Value::Null);
-    }
-    match spread.and_then(|_| args.pop()) {
-        Some(Value::Array(array)) => args.extend_from_slice(array.values()),
-        // To `format`, a NULL array is an empty one.
-        Some(_) if function.name() != "format" => return Ok(Value::Null),
-        _ => {}
-    }
-    let steps = args.iter().map(length).sum::<usize>() / 64;
-    if steps > 0 && !quorate_function::array::reads_shape_only(function) {
-        interrupt::spend(steps)?;
-    }
-    let arg_types = &|index: usize| fixed.get(index).map(Expr::ty).or(spread);
-    let values = quorate_function::Call { args: &args, arg_types, ty, types: &env.types, regexes: &env.regexes };
-    let call = &HostedCall { values, exprs, env };
-    match function.body() {
-        Body::Pure(body) => body(call),
-        Body::Series => Err(Error::internal("a series is called like a function of one value")),
-        Body::Hosted(HostedTag::Session(function)) => session::call(function, call),
-        Body::Hosted(HostedTag::Catalog(function)) => catalog::call(function, call),
-        Body::Hosted(HostedTag::Privilege(function)) => privilege::call(function, call),
-    }
-}

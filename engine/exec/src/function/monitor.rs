@@ -1,10 +1,9 @@
 //! The arguments and rights of the functions that [`MonitorCall`] carries out.
 
-use super::HostedCall;
 use super::session::{ask_cluster, refuse_others};
 use crate::broadcast::Broadcast;
-use crate::cluster::ClusterCall;
-use crate::monitor::call::{MonitorCall, TableCounter};
+use crate::cluster::call::{ClusterCall, MonitorCall, TableCounter};
+use crate::eval::HostedCall;
 use quorate_planner::catalog::access::acl::{ObjectClass, Rights};
 use quorate_planner::catalog::{DatabaseId, Index, Relation, RoleId, Table};
 use quorate_planner::plan::CatalogFn;

@@ -2,11 +2,10 @@
 //!
 //! The first values are the partition keys, level by level. The others continue the primary key of that partition.
 
-use super::HostedCall;
 use super::session::ask_cluster;
-use crate::cluster::{ClusterCall, KeyViewer};
+use crate::cluster::call::{ClusterCall, MonitorCall};
+use crate::eval::HostedCall;
 use crate::keys::IndexLayout;
-use crate::monitor::call::MonitorCall;
 use quorate_planner::catalog::access::acl::{ObjectClass, Rights};
 use quorate_planner::catalog::{Table, TableId};
 use quorate_planner::plan::needs::denied_object;
@@ -52,7 +51,7 @@ pub fn call(call: &HostedCall<'_>) -> Result<Value> {
     let Some((leaf, values)) = locate(table, Given { call, next: 1 })? else { return Ok(Value::Null) };
     let layout = IndexLayout::new(&leaf, &leaf.primary);
     // Ranges are cut at the keys of rows, which a search with this function would reveal.
-    let values = if KeyViewer::of(facts).sees_values(&layout.prefix) { &values[..] } else { &[] };
+    let values = if facts.key_viewer().sees_values(&layout.prefix) { &values[..] } else { &[] };
     ask_cluster(call, ClusterCall::Monitor(MonitorCall::Leader(layout.prefix_key(values))), "node_of")
 }
 

@@ -2,8 +2,9 @@
 
 use super::definition::column_name;
 use super::index_definition::is_call;
-use super::{HostedCall, shown_stored, text_value};
-use crate::eval::Env;
+use super::shown_stored;
+use crate::eval::{Env, HostedCall};
+use quorate_function::value::text_value;
 use quorate_planner::catalog::stored::quoted;
 use quorate_planner::catalog::{
     BoundDatum, CatalogView, PartitionBound, PartitionKey, PartitionStrategy, Relation, Table, TableId,

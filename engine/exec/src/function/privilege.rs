@@ -2,8 +2,8 @@
 //!
 //! Roles and objects are given by name or by OID. An unknown OID gives NULL.
 
-use super::{HostedCall, text_value};
-use crate::eval::Env;
+use crate::eval::{Env, HostedCall};
+use quorate_function::value::text_value;
 use quorate_planner::catalog::access::acl::{Acl, AclItem, ObjectClass, Rights};
 use quorate_planner::catalog::names::parse_qualified;
 use quorate_planner::catalog::{ActingRole, CatalogView, ColumnId, Relation, RoleId, SequenceId, system};

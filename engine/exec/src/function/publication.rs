@@ -1,8 +1,9 @@
 //! Functions that describe publications and replica identities, and the forms of column lists and row filters in the
 //! system tables.
 
-use super::{HostedCall, shown_stored, text_value};
-use crate::eval::Env;
+use super::shown_stored;
+use crate::eval::{Env, HostedCall};
+use quorate_function::value::text_value;
 use quorate_planner::binder::ShownExpression;
 use quorate_planner::catalog::publication::{ListedTable, PublishedAs};
 use quorate_planner::catalog::{Relation, Table, TableId};
@@ -11,7 +12,7 @@ use quorate_types::{Array, Type, Value};
 use std::sync::Arc;
 
 /// `pg_get_publication_tables`
-pub(super) fn tables(call: &HostedCall<'_>) -> Result<Value> {
+pub(crate) fn tables(call: &HostedCall<'_>) -> Result<Value> {
     let (facts, name) = (&call.env.facts, call.text(0));
     let Some(publication) = facts.catalog.publication(facts.database_id, name) else {
         return Err(Error::new(SqlState::UNDEFINED_OBJECT, format!("publication \"{name}\" does not exist")));
@@ -25,13 +26,13 @@ pub(super) fn tables(call: &HostedCall<'_>) -> Result<Value> {
 }
 
 /// `pg_relation_is_publishable`
-pub(super) fn is_publishable(call: &HostedCall<'_>, relation: u32) -> Value {
+pub(crate) fn is_publishable(call: &HostedCall<'_>, relation: u32) -> Value {
     let catalog = &call.env.facts.catalog;
     catalog.relation(relation).map(|it| matches!(it, Relation::Table(table) if catalog.is_publishable(&table))).into()
 }
 
 /// `pg_get_replica_identity_index`
-pub(super) fn identity_index(call: &HostedCall<'_>, table: u32) -> Value {
+pub(crate) fn identity_index(call: &HostedCall<'_>, table: u32) -> Value {
     let catalog = &call.env.facts.catalog;
     let index = catalog.table(TableId(table)).and_then(|table| catalog.replica_identity(table).index(table));
     index.map_or(Value::Null, |index| Value::Oid(index.id.0))

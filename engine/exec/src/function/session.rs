@@ -1,18 +1,18 @@
 //! Functions of the session: roles, database, settings, sequences.
 
+use super::monitor;
 use super::privilege::check_sequence;
-use super::{HostedCall, monitor, text_value};
 use crate::broadcast::Broadcast;
-use crate::cluster::{ClusterCall, call_is_misplaced};
-use crate::eval::SequenceDraw;
+use crate::cluster::call::{ClusterCall, SessionCall, call_is_misplaced};
+use crate::eval::{Env, HostedCall, SequenceDraw};
 use crate::monitor::address;
-use crate::session_call::{SessionCall, advisory_claim, advisory_name, sharing};
+use crate::session_call::{advisory_claim, advisory_name, sharing};
 use crate::settings::table::SERVER_VERSION;
 use crate::settings::{may_read, unknown_setting};
 use quorate_function::extension::uuid;
-use quorate_planner::catalog::SequenceId;
-use quorate_planner::catalog::TableId;
+use quorate_function::value::text_value;
 use quorate_planner::catalog::access::acl::{ObjectClass, Rights};
+use quorate_planner::catalog::{SequenceId, TableId};
 use quorate_planner::plan::SessionFn;
 use quorate_txn::{CommitToken, LockWait, TokenError};
 use quorate_types::datetime::add_interval_zoned;
@@ -100,7 +100,7 @@ pub fn call(function: SessionFn, call: &HostedCall<'_>) -> Result<Value> {
         F::TxidIfAssigned => ask_session(call, SessionCall::AssignedId, "txid_current_if_assigned()"),
         F::CurrentOf => {
             let (table, place) = (u32::try_from(call.int(1)).unwrap_or(0), usize::try_from(call.int(2)).unwrap_or(0));
-            crate::system::session::current_key(call.env, call.text(0), TableId(table), place)
+            current_key(call.env, call.text(0), TableId(table), place)
         }
         F::ExportSnapshot => ask_session(call, SessionCall::ExportSnapshot, "pg_export_snapshot()"),
         F::AdvisoryLock { shared, xact, waits } => {
@@ -270,7 +270,7 @@ fn current_value(call: &HostedCall<'_>) -> Result<Value> {
 }
 
 /// `pg_sequence_last_value`: the column `last_value` of `pg_sequences`.
-pub(super) fn reserved_value(call: &HostedCall<'_>) -> Result<Value> {
+pub(crate) fn reserved_value(call: &HostedCall<'_>) -> Result<Value> {
     let id = sequence(call)?;
     if !crate::sequence::may_see_value(&call.env.facts, id) {
         quorate_planner::plan::needs::denied_object(&call.env.facts.rights, ObjectClass::Sequence, id.0)?;
@@ -344,4 +344,25 @@ fn set_config(call: &HostedCall<'_>) -> Result<Value> {
 fn type_of(call: &HostedCall<'_>) -> Value {
     let ty = call.exprs.first().map_or(Type::Unknown, |expr| expr.declared_ty().clone());
     Value::Oid(ty.oid())
+}
+
+/// One column of the primary key of the row of `table` that a cursor is on.
+fn current_key(env: &Env, name: &str, table: TableId, place: usize) -> Result<Value> {
+    if env.nesting.depth > 0 {
+        return Err(Error::unsupported("WHERE CURRENT OF is not supported in a routine", "Name the row by its key."));
+    }
+    let mut cursors = env.facts.lists.iter().flat_map(|lists| &lists.cursors);
+    let cursor = cursors.find(|cursor| cursor.name == name);
+    let cursor =
+        cursor.ok_or_else(|| Error::new(SqlState::INVALID_CURSOR_NAME, format!("cursor \"{name}\" does not exist")))?;
+    let mut keys = cursor.keys.iter().filter(|(known, _)| *known == table);
+    let wrong = match (keys.next(), keys.next()) {
+        (Some((_, Some(key))), None) => return Ok(key.get(place).cloned().unwrap_or_default()),
+        (Some((_, None)), None) => "is not positioned on a row".to_owned(),
+        _ => {
+            let table = env.facts.catalog.table(table).map_or("", |table| &table.name);
+            format!("is not a simply updatable scan of table \"{table}\"")
+        }
+    };
+    Err(Error::new(SqlState::INVALID_CURSOR_STATE, format!("cursor \"{name}\" {wrong}")))
 }

@@ -37,7 +37,7 @@ pub fn expressions(env: &Env, object: &StatisticsObject, pretty: bool) -> Vec<St
 }
 
 /// The value of one of the functions that take the OID of an object; NULL if there is no such object.
-pub(super) fn call(function: CatalogFn, env: &Env, id: u32) -> Value {
+pub(crate) fn call(function: CatalogFn, env: &Env, id: u32) -> Value {
     let (catalog, path) = (&env.facts.catalog, &env.facts.search_path);
     let found = catalog.get::<StatisticsObject>(id).filter(|it| catalog.is_in(it.schema, env.facts.database_id));
     let Some(object) = found else { return Value::Null };

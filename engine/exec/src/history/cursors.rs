@@ -5,10 +5,12 @@
 
 use super::rows::shown_tables;
 use super::timeline::lineage;
-use super::{SlotCall, descriptors, id_value, need_changes, of_history};
+use super::{descriptors, id_value, need_changes, of_history};
 use crate::Row;
+use crate::clock::wall_to_pg;
 use crate::cluster::ClusterTableColumns;
-use crate::eval::{Context, wall_to_pg};
+use crate::cluster::call::HistoryCall;
+use crate::eval::Context;
 use futures::future::BoxFuture;
 use quorate_planner::catalog::Table;
 use quorate_storage::Span;
@@ -28,21 +30,6 @@ const MAX_NAME_BYTES: usize = 63;
 const FEED_LAG: Duration = Duration::from_millis(20);
 /// The pause between two polls of an idle oracle.
 const IDLE_PAUSE: Duration = Duration::from_millis(40);
-
-/// The request of a function of the feed.
-#[derive(Clone, Debug, PartialEq, Eq)]
-pub enum HistoryCall {
-    /// `quorate.create_cursor(name, after)`
-    CreateCursor(String, Option<TxnId>),
-    /// `quorate.advance_cursor(name, upto)`
-    AdvanceCursor(String, TxnId),
-    /// `quorate.drop_cursor(name)`
-    DropCursor(String),
-    /// `quorate.wait_for_changes(after, timeout, relation)`
-    Wait(TxnId, Duration, Option<u32>),
-    /// A function of logical replication.
-    Slot(SlotCall),
-}
 
 impl HistoryCall {
     /// The type of the future is erased, as in [`crate::session_call::SessionCall::perform`].

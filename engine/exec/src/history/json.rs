@@ -1,7 +1,7 @@
 //! Rows and definitions of tables as the documents of `quorate.changes`.
 
 use super::timeline::QualifiedTable;
-use crate::dml::TableLayout;
+use crate::layout::TableLayout;
 use quorate_function::json_write::JsonBuilder;
 use quorate_planner::catalog::{Column, Table};
 use quorate_types::error::Result;

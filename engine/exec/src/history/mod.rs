@@ -1,4 +1,4 @@
-//! The past of tables: their changes as rows, undo, cursors, and the space of what was dropped.
+//! The past of tables: their changes as rows, cursors and replication slots. `undo.rs` and `space.rs` build on it.
 //!
 //! All of it reads changes through [`quorate_txn::history`], and decodes them with the catalog of each commit.
 //!
@@ -9,8 +9,6 @@
 //! | `rows.rs`, `steps.rs`, `json.rs` | `quorate.changes` |
 //! | `cursors.rs` | named cursors, `quorate.holds`, waiting for changes |
 //! | `slots.rs`, `slot_calls.rs` | replication slots; their functions and their view |
-//! | `undo.rs` | UNDO TRANSACTION; UNDROP TABLE is in `ddl/undrop/` |
-//! | `space.rs` | frees the indexes that no catalog above the horizon has |
 //!
 //! Invariant: applying the changes of `(a, b]` to the tables as of `a` gives the tables as of `b`.
 //! Invariant: the changes of a table are shown only to a role that may read all of it.
@@ -20,21 +18,15 @@ mod json;
 mod rows;
 mod slot_calls;
 pub mod slots;
-mod space;
 mod steps;
 mod stored;
-mod timeline;
-mod undo;
+pub(crate) mod timeline;
 
-pub use cursors::HistoryCall;
 pub(crate) use cursors::hold_rows;
 pub(crate) use rows::ChangeRows;
-pub use slot_calls::SlotCall;
 pub(crate) use slot_calls::slot_rows;
-pub use space::{are_of_dropped_indexes, free_space};
 pub use timeline::with_dropped;
 pub(crate) use timeline::{CatalogTimeline, lineage, needed_rights, object_of, own_rights};
-pub(crate) use undo::undo;
 
 use crate::catalog::store::descriptor_key;
 use quorate_storage::{Feature, Span};

@@ -3,26 +3,15 @@
 use super::newest_state;
 use super::slots::{self, PLUGIN, SlotUser, end_of, newest_position};
 use crate::Row;
+use crate::cluster::call::SlotCall;
 use crate::eval::Context;
-use crate::monitor::{MonitorRequest, SlotUse, ask_all};
+use crate::monitor::{MonitorRequest, SlotUse};
+use crate::monitor_call::ask_all;
 use quorate_pgclient::replication::Lsn;
 use quorate_storage::Feature;
 use quorate_types::Value;
 use quorate_types::error::{Error, Result, SqlState};
 use quorate_types::named::base::lsn;
-
-/// The request of a function of logical replication.
-#[derive(Clone, Debug, PartialEq, Eq)]
-pub enum SlotCall {
-    /// `pg_create_logical_replication_slot(slot_name, plugin, temporary, twophase)`
-    Create { name: String, plugin: String, is_temporary: bool, is_two_phase: bool },
-    /// `pg_drop_replication_slot(name)`
-    Drop(String),
-    /// `pg_replication_slot_advance(slot_name, upto_lsn)`
-    Advance(String, Lsn),
-    /// `pg_current_wal_lsn()`
-    NewestPosition,
-}
 
 impl SlotCall {
     pub(super) async fn perform(&self, context: &mut Context<'_>) -> Result<Value> {

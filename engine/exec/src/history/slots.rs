@@ -19,7 +19,7 @@ use crate::cluster::ClusterInfo;
 use crate::eval::SessionFacts;
 use crate::monitor::{MonitorRequest, SlotClaim, SlotUse};
 use crate::retry::retry;
-use crate::session_call::SessionState;
+use crate::state::session::SessionState;
 use parking_lot::Mutex;
 use quorate_pgclient::replication::Lsn;
 use quorate_planner::catalog::{CatalogView, Database, DatabaseId, RoleId};

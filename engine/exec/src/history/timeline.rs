@@ -288,7 +288,7 @@ pub(crate) fn object_of(change: &KeyChange) -> u32 {
 }
 
 /// The tables of a database that have a history: neither views of any kind nor temporary tables.
-pub(super) fn lasting_tables(catalog: &CatalogView, database: DatabaseId) -> impl Iterator<Item = &Arc<Table>> {
+pub(crate) fn lasting_tables(catalog: &CatalogView, database: DatabaseId) -> impl Iterator<Item = &Arc<Table>> {
     catalog.tables().filter(move |table| {
         table.view.is_none() && catalog.is_in(table.schema, database) && !catalog.is_temporary(table.schema)
     })

@@ -1,4 +1,4 @@
-//! The storage layout of tables: keys of rows and index entries, and the spans that a scan reads.
+//! The storage layout of tables: keys of rows and index entries. `key_spans.rs` makes the spans that a scan reads.
 //!
 //! ```text
 //!   primary     prefix(table, primary index) key columns...                       ─► the row's value
@@ -15,7 +15,6 @@
 //! index keeps keys that are not.
 
 mod scan_layout;
-mod spans;
 
 use crate::cells::VectorSpace;
 use quorate_function::inverted::{TermClass, term};
@@ -24,7 +23,6 @@ use quorate_types::error::Result;
 use quorate_types::{Collation, Type, Value, row};
 
 pub use scan_layout::{KeyPart, LazyJsonDecoding, PartialDecoding, ScanLayout, decode_parts};
-pub use spans::{elementwise, point_key, scan_spans, set_point_key};
 
 /// One column of a key.
 #[derive(Clone, Debug)]
@@ -45,7 +43,7 @@ pub struct KeyColumn {
 impl KeyColumn {
     /// Appends a value. A NULL sorts last, and first when it is inverted.
     #[inline]
-    fn encode(&self, key: &mut Vec<u8>, value: &Value) {
+    pub(crate) fn encode(&self, key: &mut Vec<u8>, value: &Value) {
         let inverted = if value.is_null() { self.nulls_first } else { self.descending };
         match self.language {
             Some(collation) => row::encode_key_with(key, &collation.key(value), inverted, self.has_shapes),

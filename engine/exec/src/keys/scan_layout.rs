@@ -32,7 +32,7 @@ pub struct ScanLayout {
     pub width: usize,
 }
 
-/// The decoding of rows whose jsonb values the filter, or the whole plan, takes as text (`operator/scan/uses.rs`).
+/// The decoding of rows whose jsonb values the filter, or the whole plan, takes as text (`program/uses.rs`).
 #[derive(Clone, Debug)]
 pub struct LazyJsonDecoding {
     /// Reads those values as json.
@@ -41,7 +41,7 @@ pub struct LazyJsonDecoding {
     pub parsed_later: Vec<usize>,
 }
 
-/// The decoding of the plain rows that an UPDATE changes, without the columns that it does not read (`dml/encoding/copied.rs`).
+/// The decoding of the plain rows that an UPDATE changes, without the columns that it does not read (`layout/copied.rs`).
 #[derive(Clone, Debug)]
 pub struct PartialDecoding {
     /// The decoded ones among [`ScanLayout::row_columns`].

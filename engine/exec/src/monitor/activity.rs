@@ -7,7 +7,7 @@ use super::Monitor;
 use super::progress::{CommandProgress, ProgressCommand, ProgressTracker};
 use super::statements::FinishedStatement;
 use crate::change::RowChange;
-use crate::eval::wall_to_pg;
+use crate::clock::wall_to_pg;
 use bincode::{Decode, Encode};
 use parking_lot::Mutex;
 use quorate_net::Runtime;
@@ -150,7 +150,7 @@ impl TableCounts {
 }
 
 impl DatabaseCounters {
-    pub(super) fn merge(&mut self, other: &DatabaseCounters) {
+    pub(crate) fn merge(&mut self, other: &DatabaseCounters) {
         self.counts.merge(&other.counts);
         for (key, counts) in &other.tables {
             let own = self.tables.entry(*key).or_default();

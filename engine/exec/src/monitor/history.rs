@@ -1,6 +1,6 @@
 //! The recent past of a node, in rings that drop their oldest entries. Times are microseconds since 2000.
 
-use crate::eval::wall_to_pg;
+use crate::clock::wall_to_pg;
 use bincode::{Decode, Encode};
 use parking_lot::Mutex;
 use quorate_net::Runtime;

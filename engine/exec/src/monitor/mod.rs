@@ -7,7 +7,7 @@
 //!           ──► slots.rs        the replication slots that it uses
 //!   node    ──► history.rs      rings of events, slow statements, commits, heat and samples of metrics
 //!
-//!   system table, function (call.rs) ──MonitorRequest──► every node ──► Monitor::answer        waits.rs: who blocks whom
+//!   system table, function (`monitor_call`) ──MonitorRequest──► every node ──► Monitor::answer
 //! ```
 //! All of it lives in memory, so it is reset when the node restarts, and stays available when no range has a majority.
 //!
@@ -15,12 +15,10 @@
 //! Invariant: every collection has a bound.
 
 mod activity;
-pub(crate) mod call;
 mod history;
 mod progress;
 mod slots;
 mod statements;
-pub(crate) mod waits;
 
 pub use activity::{
     ActivityCounts, ActivityState, ClientPeer, DatabaseCounters, SessionActivity, SessionStatus, TableCounts,
@@ -32,14 +30,12 @@ pub use progress::{CommandProgress, ProgressCommand, ProgressPhase, ProgressTrac
 pub use slots::{SlotClaim, SlotUse, StreamProgress};
 pub use statements::{FinishedStatement, ShapeCounts, ShapeStatus, StatementStats, StatementStatsTable};
 
-use crate::eval::{Env, Notice};
 use activity::SessionList;
 use bincode::{Decode, Encode};
 use quorate_net::Runtime;
 use quorate_storage::{Span, codec};
 use quorate_txn::Client;
 use quorate_types::Value;
-use quorate_types::error::SqlState;
 use std::collections::BTreeMap;
 use std::net::IpAddr;
 use std::sync::atomic::AtomicU64;
@@ -222,40 +218,4 @@ impl Monitor {
 /// The address of an end of a connection. It is a `text`, unlike in PostgreSQL: programs and stored definitions of earlier releases rely on that.
 pub(crate) fn address(address: IpAddr) -> Value {
     Value::text(address.to_canonical().to_string())
-}
-
-/// The answers of all nodes. The client is warned of the nodes that have given none.
-pub(crate) async fn ask<T: Decode<()>>(env: &mut Env, question: MonitorRequest) -> Vec<(u64, T)> {
-    let cluster = env.facts.cluster.clone();
-    let MonitorReplies { answers, mut silent } = cluster.ask(&question).await;
-    let mut decoded = Vec::with_capacity(answers.len());
-    for (node, bytes) in answers {
-        match codec::decode(&bytes) {
-            Ok(answer) => decoded.push((node, answer)),
-            Err(_) => silent.push(node),
-        }
-    }
-    for node in silent {
-        let notice = Notice::warning(SqlState::WARNING, format!("node {node} did not answer; its part is missing"));
-        let notices = &mut env.effects.get_mut().notices;
-        if !notices.iter().any(|told| told.message == notice.message) {
-            notices.push(notice);
-        }
-    }
-    decoded
-}
-
-/// The entries of the lists that all nodes answer with, each with its node.
-pub(crate) async fn ask_all<T: Decode<()>>(env: &mut Env, question: MonitorRequest) -> Vec<(u64, T)> {
-    let lists = ask::<Vec<T>>(env, question).await;
-    lists.into_iter().flat_map(|(node, list)| list.into_iter().map(move |entry| (node, entry))).collect()
-}
-
-/// The counters of all nodes, added up by database.
-pub(crate) async fn tallies(env: &mut Env) -> BTreeMap<u32, DatabaseCounters> {
-    let mut all = BTreeMap::<u32, DatabaseCounters>::new();
-    for (_, tallies) in ask::<BTreeMap<u32, DatabaseCounters>>(env, MonitorRequest::Tallies).await {
-        tallies.iter().for_each(|(database, tally)| all.entry(*database).or_default().merge(tally));
-    }
-    all
 }

@@ -20,8 +20,9 @@ mod slot;
 pub use channels::{ListenChange, NotificationInbox, SessionChannels};
 pub use hub::NotificationHub;
 
-use crate::eval::Context;
+use quorate_planner::catalog::DatabaseId;
 use quorate_storage::Feature;
+use quorate_txn::{Client, Transaction};
 use quorate_types::error::{Error, Result, SqlState};
 use std::sync::Arc;
 
@@ -39,8 +40,22 @@ pub struct Notification {
     pub process_id: i32,
 }
 
+/// The session that sends a notification.
+pub(crate) struct NotifyingSession<'a> {
+    pub client: &'a Client,
+    pub channels: &'a SessionChannels,
+    pub database: DatabaseId,
+    pub process_id: i32,
+    pub read_only: bool,
+}
+
 /// Sends a notification when the transaction commits.
-pub(crate) async fn send(context: &mut Context<'_>, channel: &str, payload: &str) -> Result<()> {
+pub(crate) async fn send(
+    txn: &mut Transaction,
+    sender: NotifyingSession<'_>,
+    channel: &str,
+    payload: &str,
+) -> Result<()> {
     let refusals = [
         (channel.is_empty(), "channel name cannot be empty"),
         (channel.len() > MAX_CHANNEL, "channel name too long"),
@@ -49,20 +64,19 @@ pub(crate) async fn send(context: &mut Context<'_>, channel: &str, payload: &str
     if let Some((_, message)) = refusals.into_iter().find(|(is_wrong, _)| *is_wrong) {
         return Err(Error::new(SqlState::INVALID_PARAMETER_VALUE, message));
     }
-    let facts = context.env.facts.clone();
-    if facts.read_only {
+    if sender.read_only {
         return Err(Error::new(
             SqlState::READ_ONLY_SQL_TRANSACTION,
             "cannot execute NOTIFY in a read-only transaction",
         ));
     }
-    need_version(context.client)?;
-    let value = slot::encode(facts.database_id, facts.process_id, channel, payload);
-    context.txn.put_any(facts.state.channels.next_key(), value);
-    Ok(context.txn.make_room().await?)
+    need_version(sender.client)?;
+    let value = slot::encode(sender.database, sender.process_id, channel, payload);
+    txn.put_any(sender.channels.next_key(), value);
+    Ok(txn.make_room().await?)
 }
 
-fn need_version(client: &quorate_txn::Client) -> Result<()> {
+fn need_version(client: &Client) -> Result<()> {
     if client.version().has(Feature::Changes) {
         return Ok(());
     }

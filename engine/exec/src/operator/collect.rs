@@ -31,7 +31,7 @@ pub async fn run_init_up_to(context: &mut Context<'_>, count: usize) -> Result<(
             Err(error) => match error.sqlstate().filter(|state| is_about_data(*state)) {
                 Some(state) => {
                     // A WITH query that failed meanwhile restarts for its next reader.
-                    context.ctes.iter_mut().for_each(CteSpool::forget_if_broken);
+                    context.ctes.all().iter_mut().for_each(CteSpool::forget_if_broken);
                     Err((state, error.message().to_owned()))
                 }
                 None => return Err(error),

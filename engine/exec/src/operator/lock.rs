@@ -263,7 +263,7 @@ impl LockOperator {
     ) -> Result<Group> {
         let scan = &leaf.scan;
         if scan.table.partition_of.is_some() && self.entered.insert(scan.table.id.0) {
-            enter_partition(context.txn, context.env, &scan.table, CatalogUse::Lock).await?;
+            enter_partition(context.txn, &context.env.facts.catalog, &scan.table, CatalogUse::Lock).await?;
         }
         let (mut done, mut moved) = (0, Group::default());
         while done < group.keys.len() {

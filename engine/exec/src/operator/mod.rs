@@ -51,15 +51,11 @@ use quorate_types::error::Result;
 use quorate_types::stack;
 use std::sync::Arc;
 
-pub use batching::SubqueryBatching;
 pub use collect::{run_init, run_init_up_to, subquery_value};
-pub use column::ColumnarSuitability;
-pub use join::hash::{BuildSide, JoinTable, table};
 pub use scan::ScanOperator;
 pub use scan::reduced::{EvaluationSite, next_piece};
 pub use scan::single::{KeyRead, allows_row, read_key};
 pub use scan::undecoded::{RowReader, UndecodedCell, UndecodedRows};
-pub use scan::uses::adapt_scans;
 pub use sort::{SORT_ROW_OVERHEAD, compare_keys, sorted};
 pub use spool::CteSpool;
 

@@ -2,9 +2,10 @@
 //!
 //! A round runs only when its rows are asked for, so LIMIT ends a recursion that has no end of its own.
 
-use super::{BATCH_ROWS, JoinTable, Operator, some_rows, table};
+use super::{BATCH_ROWS, Operator, some_rows};
 use crate::Row;
 use crate::eval::Context;
+use crate::hashed::{JoinTable, table};
 use crate::memory::{HASH_ROW_OVERHEAD, LIST_ROW_OVERHEAD, MemoryCharge};
 use crate::program::{ProgramNode, ProgramOp};
 use quorate_types::Value;

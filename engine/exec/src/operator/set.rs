@@ -3,18 +3,17 @@
 //! A hash table counts the rows of the right side, and those already returned. When it exceeds its share of the memory,
 //! its counts and all further rows are sorted on disk, and the same rule is applied to one key at a time.
 
-use super::join::hash::{JoinTable, table};
 use super::{Operator, some_rows};
 use crate::Row;
 use crate::eval::Context;
+use crate::hashed::{JoinTable, table};
 use crate::memory::{HASH_ROW_OVERHEAD, MemoryCharge};
 use crate::program::{ProgramNode, ProgramOp};
 use crate::spill::{RowSorter, SortedRows};
 use quorate_net::runtime::boxed;
 use quorate_planner::plan::{Expr, SetOperation};
-use quorate_types::Value;
 use quorate_types::error::Result;
-use quorate_types::interrupt;
+use quorate_types::{Value, interrupt};
 use std::sync::Arc;
 
 const PURPOSE: &str = "distinct rows";

@@ -39,7 +39,7 @@ impl CteSpool {
 /// The next rows of a WITH query after the first `skip`.
 pub async fn read(cte: CteId, skip: usize, context: &mut Context<'_>) -> Result<Option<Vec<Row>>> {
     let missing = || Error::internal("a plan names a WITH query that it has not");
-    let spool = context.ctes.get_mut(cte.0).ok_or_else(missing)?;
+    let spool = context.ctes.all::<CteSpool>().get_mut(cte.0).ok_or_else(missing)?;
     if skip >= spool.read.as_ref().map_or(0, |rows| rows.count()) && !spool.is_complete {
         if let Some((state, message)) = &spool.failed {
             return Err(Error::new(*state, message.clone()));
@@ -50,7 +50,7 @@ pub async fn read(cte: CteId, skip: usize, context: &mut Context<'_>) -> Result<
         let batching = context.env.batching.take();
         let batch = source.next(context).await;
         context.env.batching = batching;
-        let spool = &mut context.ctes[cte.0];
+        let spool = &mut context.ctes.all::<CteSpool>()[cte.0];
         let kept = match batch {
             Ok(Some(batch)) => {
                 let new = || Box::new(RowBuffer::new(context.env, "the rows of a statement"));

@@ -13,12 +13,12 @@
 //!
 //! Invariant: a subquery that locks, is volatile or calls a routine runs once for each row.
 
-use super::batching::SubqueryBatching;
 use super::{BATCH_ROWS, Operator};
 use crate::Row;
 use crate::eval::Context;
 use crate::memory::MemoryCharge;
 use crate::program::{ProgramNode, ProgramOp};
+use crate::state::batching::SubqueryBatching;
 use quorate_net::runtime::boxed;
 use quorate_planner::plan::{AggregateCall, ApplyKind, Expr, IndexSpan, Scan, SortKey, TableFunction};
 use quorate_txn::transaction::PART_BYTES;

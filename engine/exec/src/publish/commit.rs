@@ -15,7 +15,7 @@ use super::replay::{CommitOperations, CommitReplay, IndexKey, IndexWatch, Operat
 use super::rounds::{PublicationStream, StreamSink};
 use super::selection::{PublishedMember, PublishedTables};
 use super::transition::CatalogTransition;
-use crate::dml::TableLayout;
+use crate::layout::TableLayout;
 use crate::spill::SpillBudget;
 use quorate_pgclient::replication::Change;
 use quorate_planner::catalog::TableId;

@@ -3,10 +3,10 @@
 use super::replay::{ReplayedOperation as RowOperation, UpdatePhase};
 use super::selection::PublishedMember;
 use crate::Row;
-use crate::dml::TableLayout;
 use crate::dml::record::format::damaged;
 use crate::dml::record::{is_converted, recast};
 use crate::eval::Env;
+use crate::layout::TableLayout;
 use crate::spill::put_value;
 use bytes::{Bytes, BytesMut};
 use quorate_pgclient::replication::{Change, Column, Datum, Message, OldRow, Relation, ReplicaIdentity, Tuple};

@@ -3,40 +3,16 @@
 //! The calls in an expression are made first, and `Env::eval` then finds their values. AND, OR, CASE and COALESCE are walked
 //! here instead, so that a call is made only if its value is needed. No part is evaluated twice.
 
-use super::invocation::{CallHost, Invocation};
+use super::invocation::Invocation;
 use crate::Row;
-use crate::eval::{Context, Env, truth};
+use crate::eval::{CallHost, Context, Env, NestedFuture, deeper, truth};
 use futures::future::BoxFuture;
 use quorate_planner::plan::{Expr, RoutineCall};
 use quorate_types::error::Result;
 use quorate_types::{Value, stack};
-use std::future::Future;
-use std::pin::{Pin, pin};
+use std::pin::pin;
 use std::sync::Arc;
 use std::task::{Poll, Waker};
-
-/// One level of a recursion of futures. It makes sure of enough stack when it is polled and dropped.
-pub struct NestedFuture<'a, T>(Option<BoxFuture<'a, T>>);
-
-pub(super) fn deeper<'a, F: Future + Send + 'a>(make: impl FnOnce() -> F) -> NestedFuture<'a, F::Output> {
-    let future: BoxFuture<'a, F::Output> = stack::deeper(|| Box::pin(make()));
-    NestedFuture(Some(future))
-}
-
-impl<T> Future for NestedFuture<'_, T> {
-    type Output = T;
-
-    fn poll(mut self: Pin<&mut Self>, task: &mut std::task::Context<'_>) -> Poll<T> {
-        self.0.as_mut().map_or(Poll::Pending, |future| stack::deeper(|| future.as_mut().poll(task)))
-    }
-}
-
-impl<T> Drop for NestedFuture<'_, T> {
-    fn drop(&mut self) {
-        let future = self.0.take();
-        stack::deeper(|| drop(future));
-    }
-}
 
 /// The values of `exprs` over `row`.
 pub fn values<'a>(context: &'a mut Context<'_>, exprs: &'a [Expr], row: &'a [Value]) -> BoxFuture<'a, Result<Row>> {

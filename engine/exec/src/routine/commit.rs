@@ -6,7 +6,7 @@
 
 use super::instance::RoutineInstance;
 use super::machine::{CallFrame, Interpreter};
-use crate::session_call::SessionState;
+use crate::state::session::SessionState;
 use quorate_types::Value;
 use quorate_types::error::{Error, Result, SqlState};
 use std::sync::Arc;
@@ -34,12 +34,12 @@ pub(super) struct CallProgress {
 impl SessionState {
     /// Forgets the last CALL or DO. The next may commit if it `is_alone`.
     pub fn reset_call(&self, is_alone: bool) {
-        *self.routines.progress() = CallProgress { is_alone, ..CallProgress::default() };
+        *self.routines().progress() = CallProgress { is_alone, ..CallProgress::default() };
     }
 
     /// After an attempt at a CALL or DO: whether it stopped at a COMMIT or ROLLBACK, and must be resumed.
     pub fn call_goes_on(&self, has_succeeded: bool) -> bool {
-        let mut progress = self.routines.progress();
+        let mut progress = self.routines().progress();
         let reached = progress.reached.take();
         if has_succeeded {
             progress.committed = reached;
@@ -52,7 +52,7 @@ impl Interpreter<'_, '_> {
     pub(super) fn may_end_transaction(&self) -> bool {
         let routine = &self.instance.call.routine;
         let is_free = routine.is_called_alone() && !routine.is_definer && routine.settings.is_empty();
-        is_free && self.env.nesting.depth <= 1 && self.env.facts.state.routines.progress().is_alone
+        is_free && self.env.nesting.depth <= 1 && self.env.facts.state.routines().progress().is_alone
     }
 
     /// Runs a COMMIT or ROLLBACK step, which suspends the call.

@@ -1,13 +1,12 @@
 //! The cursors of PL/pgSQL. They belong to the transaction, so one routine may open what another, or the client, reads.
 
 use super::assign::fields_of;
-use super::invocation::CallHost;
 use super::machine::Interpreter;
 use super::portal::RoutinePortal;
 use crate::Row;
-use crate::eval::Env;
+use crate::eval::{CallHost, Env};
 use crate::memory::LIST_ROW_OVERHEAD;
-use crate::session_call::SessionState;
+use crate::state::session::SessionState;
 use quorate_planner::parser::FetchDirection;
 use quorate_planner::parser::plpgsql::{AssignmentTarget, RowSource, SqlId};
 use quorate_planner::plan::OutputColumn;
@@ -22,7 +21,7 @@ const CURSOR_BYTES: usize = 512;
 
 /// The open cursors of a transaction.
 #[derive(Default)]
-pub(crate) struct TransactionCursors {
+pub(super) struct TransactionCursors {
     open: OpenCursors,
     /// Those that were open before the first call of the outermost statement.
     before: Option<OpenCursors>,
@@ -43,11 +42,11 @@ struct Cursor {
 }
 
 impl TransactionCursors {
-    pub(crate) fn mark(&self) -> u64 {
+    pub(super) fn mark(&self) -> u64 {
         self.opened
     }
 
-    pub(crate) fn close_since(&mut self, mark: u64) {
+    pub(super) fn close_since(&mut self, mark: u64) {
         if mark < self.opened {
             self.change().retain(|_, cursor| cursor.number <= mark);
         }
@@ -61,12 +60,12 @@ impl TransactionCursors {
     }
 
     /// Remembers the open cursors for a restart of the outermost statement. Returns whether there are any.
-    pub(crate) fn begin_statement(&mut self) -> bool {
+    pub(super) fn begin_statement(&mut self) -> bool {
         self.before = self.save();
         self.before.is_some()
     }
 
-    pub(crate) fn restart_statement(&mut self) {
+    pub(super) fn restart_statement(&mut self) {
         let before = self.before.take();
         self.restore(before);
     }
@@ -134,7 +133,7 @@ impl SessionState {
     /// The columns of a cursor that a routine has opened.
     pub fn cursor_columns(&self, name: &str) -> Option<Vec<OutputColumn>> {
         let column = |(name, ty): &(String, Type)| OutputColumn { name: name.clone(), ty: ty.clone(), origin: None };
-        self.routines.cursors().get(name).map(|cursor| fields_of(&cursor.portal.ty).iter().map(column).collect())
+        self.routines().cursors().get(name).map(|cursor| fields_of(&cursor.portal.ty).iter().map(column).collect())
     }
 
     /// The client's FETCH from such a cursor. `env` receives the effects of the cursor's query.
@@ -149,11 +148,11 @@ impl SessionState {
         txn: &mut Transaction,
         env: &mut Env,
     ) -> Result<Vec<Row>> {
-        let mut cursor = self.routines.cursors().get(name).ok_or_else(|| unknown(name))?;
+        let mut cursor = self.routines().cursors().get(name).ok_or_else(|| unknown(name))?;
         let mut host = CallHost { txn: Some(txn), client: &self.client };
         cursor.portal.fetch_up_to(cursor.reach(direction), &mut host, env).await?;
         let (before, count) = (cursor.position as usize, cursor.go(direction) as usize);
-        self.routines.cursors().moved(name, &cursor);
+        self.routines().cursors().moved(name, &cursor);
         let rows = match direction {
             FetchDirection::Rows(rows) if rows > 0 => {
                 cursor.portal.rows().iter().skip(before).take(count).cloned().collect()
@@ -168,17 +167,17 @@ impl SessionState {
 
     /// A position among the cursors that routines open, for a savepoint.
     pub fn cursor_mark(&self) -> u64 {
-        self.routines.cursors().mark()
+        self.routines.cursor_mark()
     }
 
     /// Closes the cursors that routines have opened since a mark.
     pub fn close_cursors_since(&self, mark: u64) {
-        self.routines.cursors().close_since(mark);
+        self.routines.close_cursors_since(mark);
     }
 
     /// The client's CLOSE of such a cursor, or of all. Returns whether there was any.
     pub fn close_cursor(&self, name: Option<&str>) -> bool {
-        let mut cursors = self.routines.cursors();
+        let mut cursors = self.routines().cursors();
         cursors.before = None;
         let open = cursors.change();
         let before = open.len();
@@ -207,7 +206,7 @@ impl Interpreter<'_, '_> {
         }
         let portal = Arc::new(self.open_portal(source).await?);
         let state = self.env.facts.state.clone();
-        let mut cursors = state.routines.cursors();
+        let mut cursors = state.routines().cursors();
         let number = cursors.opened + 1;
         let name = self.cursor_name(slot).unwrap_or_else(|_| format!("<unnamed portal {number}>"));
         if cursors.get(&name).is_some() {
@@ -236,10 +235,10 @@ impl Interpreter<'_, '_> {
             *number *= count;
         }
         let (name, state) = (self.cursor_name(slot)?, self.env.facts.state.clone());
-        let mut cursor = state.routines.cursors().get(&name).ok_or_else(|| unknown(&name))?;
+        let mut cursor = state.routines().cursors().get(&name).ok_or_else(|| unknown(&name))?;
         self.fill(&cursor.portal, cursor.reach(direction)).await?;
         let passed = cursor.go(direction);
-        state.routines.cursors().moved(&name, &cursor);
+        state.routines().cursors().moved(&name, &cursor);
         self.frame.row_count = passed;
         self.set_found(passed > 0);
         self.store_row(targets, cursor.current(), &cursor.portal.ty)
@@ -247,6 +246,6 @@ impl Interpreter<'_, '_> {
 
     pub(super) fn close_cursor(&mut self, slot: usize) -> Result<()> {
         let name = self.cursor_name(slot)?;
-        self.env.facts.state.routines.cursors().change().remove(&name).map(drop).ok_or_else(|| unknown(&name))
+        self.env.facts.state.routines().cursors().change().remove(&name).map(drop).ok_or_else(|| unknown(&name))
     }
 }

@@ -7,6 +7,7 @@ use super::commit::CallProgress;
 use super::cursor::TransactionCursors;
 use super::statement::{BodyStatement, plan};
 use crate::eval::{Env, SessionFacts};
+use crate::state::session::{RoutineState, SessionState};
 use parking_lot::{Mutex, MutexGuard};
 use quorate_planner::binder::{self, BindContext};
 use quorate_planner::catalog::{CatalogBasis, CatalogView, RoleId, SearchPath};
@@ -15,6 +16,7 @@ use quorate_planner::parser::{self, Statement};
 use quorate_planner::plan::{RoutineCall, ValueRule};
 use quorate_types::Type;
 use quorate_types::error::Result;
+use std::any::Any;
 use std::collections::BTreeMap;
 use std::sync::{Arc, Weak};
 
@@ -30,13 +32,37 @@ pub struct SessionRoutines {
     progress: Mutex<CallProgress>,
 }
 
-impl SessionRoutines {
-    /// Closes the cursors.
-    pub fn end_transaction(&self) {
-        self.cursors().close_all();
+impl RoutineState for SessionRoutines {
+    fn cursor_mark(&self) -> u64 {
+        self.cursors().mark()
     }
 
-    pub(crate) fn cursors(&self) -> MutexGuard<'_, TransactionCursors> {
+    fn close_cursors_since(&self, mark: u64) {
+        self.cursors().close_since(mark);
+    }
+
+    fn begin_statement(&self) -> bool {
+        self.cursors().begin_statement()
+    }
+
+    fn restart_statement(&self) {
+        self.cursors().restart_statement();
+    }
+
+    fn end_transaction(&self) {
+        self.cursors().close_all();
+    }
+}
+
+impl SessionState {
+    pub(super) fn routines(&self) -> &SessionRoutines {
+        let routines: &dyn Any = &*self.routines;
+        routines.downcast_ref().unwrap_or_else(|| unreachable!("no other type implements `RoutineState`"))
+    }
+}
+
+impl SessionRoutines {
+    pub(super) fn cursors(&self) -> MutexGuard<'_, TransactionCursors> {
         self.cursors.lock()
     }
 

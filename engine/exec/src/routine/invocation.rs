@@ -1,27 +1,22 @@
 //! One call of a routine: its variables, the role and settings that it runs with, and its result.
 
-use super::awaited::{NestedFuture, deeper};
 use super::commit::SuspendedCall;
 use super::instance::RoutineInstance;
 use super::machine::{CallFrame, Interpreter};
-use crate::eval::{Authority, CalledRoutines, Env, SessionFacts, nesting};
+use crate::authority::Authority;
+use crate::eval::{CallHost, Env, NestedFuture, SessionFacts, deeper, nesting};
+use crate::program::CalledRoutines;
 use crate::settings::Settings;
 use quorate_planner::catalog::access::acl::ObjectClass;
 use quorate_planner::catalog::routine::{Language, Routine, TRIGGER};
 use quorate_planner::plan::{RoutineCall, Volatility};
-use quorate_txn::{Client, Transaction};
+use quorate_txn::Transaction;
 use quorate_types::Value;
 use quorate_types::error::{Error, Result, SqlState};
 use std::sync::Arc;
 
 /// Maximum depth of nested calls, including those of triggers.
 const MAX_DEPTH: u32 = 1_000;
-
-/// The transaction that a call runs in; a detached call has none.
-pub struct CallHost<'a> {
-    pub txn: Option<&'a mut Transaction>,
-    pub client: &'a Client,
-}
 
 /// A call that has not returned.
 pub struct Invocation {
@@ -71,7 +66,7 @@ impl Invocation {
         if caller.nesting.depth > 0 || !call.routine.is_called_alone() {
             return Ok(None);
         }
-        let Some(kept) = caller.facts.state.routines.progress().committed.clone() else { return Ok(None) };
+        let Some(kept) = caller.facts.state.routines().progress().committed.clone() else { return Ok(None) };
         if kept.instance.call.routine.id != call.routine.id {
             return Err(Error::new(
                 SqlState::UNDEFINED_FUNCTION,
@@ -169,7 +164,7 @@ impl Invocation {
         let (instance, frame) = match &mut self.begun {
             Some(begun) => begun,
             none => {
-                let instance = self.env.facts.state.routines.instance(&self.env.facts, &self.call)?;
+                let instance = self.env.facts.state.routines().instance(&self.env.facts, &self.call)?;
                 self.env.params.resize(instance.code.variables.len(), Value::Null);
                 self.env.params.append(&mut self.tables);
                 if let Some(found) = instance.code.found {
@@ -192,7 +187,7 @@ impl Invocation {
         if frame.has_ended_transaction {
             let (variables, notice_bytes) = (self.env.params.clone(), self.env.effects.get_mut().nested.notice_bytes);
             let reached = SuspendedCall { instance: instance.clone(), variables, frame: frame.resumed(), notice_bytes };
-            self.env.facts.state.routines.progress().reached = Some(Arc::new(reached));
+            self.env.facts.state.routines().progress().reached = Some(Arc::new(reached));
         }
         Ok(result)
     }

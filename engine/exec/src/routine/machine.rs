@@ -2,12 +2,11 @@
 
 use super::array_edit::has_long_array;
 use super::instance::RoutineInstance;
-use super::invocation::CallHost;
 use super::loops::LoopState;
 use super::query::LoopPlanCache;
 use super::variables::VariableCharges;
-use crate::eval::Env;
 use crate::eval::nesting::SavedEnv;
+use crate::eval::{CallHost, Env};
 use crate::memory::MemoryCharge;
 use quorate_net::runtime::boxed;
 use quorate_planner::catalog::routine::{Language, TRIGGER};

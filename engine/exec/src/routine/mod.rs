@@ -36,4 +36,4 @@ mod variables;
 pub use awaited::{call_detached, value, values};
 pub use check::check_body;
 pub use instance::SessionRoutines;
-pub use invocation::{CallHost, Invocation};
+pub use invocation::Invocation;

@@ -4,10 +4,9 @@
 //! a row that such a query has locked is left out if the transaction changes it before it is fetched.
 
 use super::assign::fields_of;
-use super::invocation::CallHost;
 use super::statement::StatementResult;
 use crate::Row;
-use crate::eval::{Env, nesting};
+use crate::eval::{CallHost, Env, nesting};
 use crate::locked_rows::LockedRows;
 use crate::memory::MemoryCharge;
 use crate::run::{PlanRun, RunOutcome};

@@ -7,7 +7,8 @@ use super::portal::RoutinePortal;
 use super::statement::{self, BodyStatement, StatementResult, StatementWork};
 use crate::Row;
 use crate::eval::kept::ExecutionCache;
-use crate::eval::{CalledRoutines, Context, Env, SessionFacts, nesting};
+use crate::eval::{Context, CteSpools, Env, SessionFacts, nesting};
+use crate::program::CalledRoutines;
 use quorate_net::runtime::boxed;
 use quorate_planner::binder::VisibleVariables;
 use quorate_planner::catalog::routine::Language;
@@ -121,7 +122,7 @@ impl Interpreter<'_, '_> {
             statement::catch_up(txn, self.env).await?;
             self.env.snapshot = Some(txn.snapshot());
         }
-        let mut context = Context { txn, client, env: self.env, ctes: &mut Vec::new(), program };
+        let mut context = Context { txn, client, env: self.env, ctes: &mut CteSpools::default(), program };
         let values = context.evaluate(exprs, &[]).await;
         self.env.snapshot = own;
         let values = values?;

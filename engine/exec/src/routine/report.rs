@@ -1,7 +1,7 @@
 //! RAISE, ASSERT and GET DIAGNOSTICS.
 
 use super::machine::Interpreter;
-use crate::eval::{Notice, Severity};
+use crate::notice::{Notice, Severity};
 use quorate_planner::parser::plpgsql::{AssignmentTarget, Diagnostic as D, Raise, RaiseLevel, SqlId, condition_named};
 use quorate_types::budget::{TextBuilder, ValueBudget, text_of};
 use quorate_types::error::{Error, Result, SqlState};

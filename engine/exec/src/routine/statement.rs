@@ -1,22 +1,22 @@
 //! A statement inside another: its plan, the checks that a session would make before it, and its run.
 
 use super::instance::BindingValidity;
-use super::invocation::CallHost;
 use super::portal::UnfetchedRows;
 use crate::Row;
 use crate::catalog::store::descriptor_key;
 use crate::catalog::{closed_table, gates, lock_tables, relied_ids, relied_spans};
 use crate::ddl::{DdlContext, run_ddl};
-use crate::dml::DeferredWork;
+use crate::estimate::EstimateEvaluator;
 use crate::eval::step_retry::StepRetry;
-use crate::eval::{CalledRoutines, Env, nesting};
+use crate::eval::{CallHost, Env, nesting};
 use crate::locked_rows::LockedRows;
 use crate::memory::MemoryCharge;
+use crate::notice::Notice;
 use crate::notify::ListenChange;
-use crate::program::Program;
+use crate::program::{CalledRoutines, Program};
 use crate::run::{PlanRun, RunOutcome};
 use crate::settings::{Settings, joined};
-use crate::statistics::EstimateEvaluator;
+use crate::state::deferred::DeferredWork;
 use quorate_net::runtime::boxed;
 use quorate_planner::binder::{BindContext, VisibleVariables};
 use quorate_planner::catalog::stored::quoted;
@@ -352,13 +352,13 @@ async fn run_as_step(
     most: usize,
 ) -> Result<StatementResult> {
     let mut retry = StepRetry::begin(txn, env).await?;
-    let cursors = env.facts.state.routines.cursors().save();
+    let cursors = env.facts.state.routines().cursors().save();
     loop {
         let done = run(&mut CallHost { txn: Some(&mut *txn), client }, env, planned, params.clone(), most).await;
         if !retry.goes_again(txn, env, done.as_ref().err()).await? {
             return done;
         }
-        env.facts.state.routines.cursors().restore(cursors.clone());
+        env.facts.state.routines().cursors().restore(cursors.clone());
     }
 }
 
@@ -431,7 +431,7 @@ async fn admit(txn: &mut Transaction, env: &mut Env, compiled: &CompiledStatemen
         compiled.program.refuse_writes()?;
     }
     if compiled.program.plan.writes().is_some() {
-        crate::catalog::must_be_current(txn, env)?;
+        crate::catalog::must_be_current(txn, &env.facts.catalog)?;
     }
     let effects = env.effects.get_mut();
     if compiled.closed.is_some() {
@@ -453,7 +453,7 @@ async fn admit(txn: &mut Transaction, env: &mut Env, compiled: &CompiledStatemen
         txn.check_names().await?;
     }
     for (sqlstate, message) in &compiled.program.plan.notices {
-        env.notice(crate::eval::Notice { sqlstate: *sqlstate, ..crate::eval::Notice::new(message.clone()) });
+        env.notice(Notice { sqlstate: *sqlstate, ..Notice::new(message.clone()) });
     }
     Ok(())
 }

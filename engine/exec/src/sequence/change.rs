@@ -7,10 +7,11 @@
 //! ```
 //! Values from the old counter would be given out again after the commit. A node that misses the broadcast goes on with its blocks.
 
-use super::{SequenceCache, changed, gone};
+use super::{changed, gone};
 use crate::broadcast::Broadcast;
 use crate::catalog::store;
 use crate::eval::SessionFacts;
+use crate::state::sequences::SequenceCache;
 use quorate_planner::catalog::{Descriptor, Sequence, SequenceId};
 use quorate_storage::Feature;
 use quorate_storage::mutation::planted;

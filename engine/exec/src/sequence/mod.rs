@@ -16,185 +16,29 @@ mod change;
 
 pub(crate) use change::{await_change, begin_change};
 
-use crate::catalog::ids::ObjectIds;
 use crate::catalog::store;
 use crate::eval::{SequenceDraw, SessionFacts};
 use crate::retry::retry;
+use crate::state::sequences::{BLOCK_VALUES, SequenceBlock, SequenceRefill, SequenceState, SequenceSupply};
 use futures::FutureExt;
-use futures::future::Shared;
-use parking_lot::Mutex;
-use quorate_net::runtime::{Instant, Runtime};
 use quorate_planner::catalog::access::acl::{ObjectClass, Rights};
-use quorate_planner::catalog::{Sequence, SequenceId, SequenceOptions};
+use quorate_planner::catalog::{Sequence, SequenceId};
 use quorate_txn::{Client, LockMode, LockWait, Transaction};
 use quorate_types::error::{Error, Result, SqlState};
-use std::collections::{BTreeMap, VecDeque};
-use std::sync::atomic::{AtomicU64, Ordering};
-use std::sync::{Arc, OnceLock};
-use std::time::Duration;
+use std::collections::BTreeMap;
+use std::sync::Arc;
 use tokio::sync::oneshot;
 
-/// Values that a node takes at a time, unless the sequence's CACHE is larger.
-const BLOCK_VALUES: i64 = 64;
 /// Each block costs a commit, so a statement doubles the block size after this many blocks, a limited number of times.
 /// The values lost when the node stops stay few compared with those that the statement used.
 const DOUBLING_AFTER: u32 = 16;
 const MAX_DOUBLINGS: u32 = 7;
-/// The time that a block should last in a cluster, and its greatest size.
-const BLOCK_TARGET: Duration = Duration::from_secs(1);
-const LARGEST_BLOCK: i64 = 1 << 20;
 /// The most that a block grows in one step. A burst leaves up to twice that multiple of its values unused, so the growth is fast only
 /// between regions, where each refill takes long.
 const NEAR_GROWTH: i64 = 2;
 const FAR_GROWTH: i64 = 8;
 /// A block beyond the usual size takes at most one in so many of the values that are left, since other nodes need some too.
 const SHARE: i128 = 64;
-
-/// Blocks of values on this node. The lock is held for one look-up, inside no other.
-#[derive(Debug, Default)]
-pub struct SequenceCache {
-    supplies: Mutex<BTreeMap<SequenceId, Supply>>,
-    /// The next id of a row without a primary key. It starts at a random 63-bit number, so that nodes do not collide.
-    rowids: OnceLock<AtomicU64>,
-    /// The time in the last UUID of version 7.
-    uuid_time: Mutex<Option<i128>>,
-    pub(crate) objects: ObjectIds,
-    /// Counts the announced changes of sequences.
-    announced: AtomicU64,
-}
-
-/// The end of a refill, for all who wait for it.
-type Refill = Shared<oneshot::Receiver<Result<(), Arc<Error>>>>;
-
-/// A node's values of one sequence.
-#[derive(Debug, Default)]
-struct Supply {
-    /// The first one is in use. It stays when it has run out, so that values can be given back.
-    blocks: VecDeque<Block>,
-    refill: Option<Refill>,
-    /// When the last refill began, and the size that it asked for.
-    last: Option<(Instant, i64)>,
-    /// The next refill begins when fewer values are left.
-    low: i64,
-    /// The number of the announced change for which no value is given out; 0 if there is none.
-    suspension: u64,
-    /// The sequence after the committed change that has replaced this counter.
-    successor: Option<Arc<Sequence>>,
-}
-
-#[derive(Clone, Copy, Debug)]
-struct Block {
-    next: i64,
-    increment: i64,
-    left: i64,
-    size: i64,
-    /// The stored state that it was taken from.
-    before: SequenceState,
-}
-
-impl Block {
-    /// The value `steps` after the next one.
-    fn after(self, steps: i64) -> i64 {
-        self.next.wrapping_add(self.increment.wrapping_mul(steps))
-    }
-}
-
-impl Supply {
-    fn left(&self) -> i64 {
-        self.blocks.iter().fold(0, |sum, block| sum.saturating_add(block.left))
-    }
-
-    fn take(&mut self) -> Option<i64> {
-        while self.blocks.len() > 1 && self.blocks.pop_front_if(|block| block.left == 0).is_some() {}
-        let block = self.blocks.front_mut().filter(|block| block.left > 0)?;
-        let value = block.next;
-        (block.next, block.left) = (block.after(1), block.left - 1);
-        Some(value)
-    }
-
-    /// The size of a block that would last for [`BLOCK_TARGET`] if the last one was used up by `now`.
-    fn size_at(&self, now: Instant, growth: i64) -> i64 {
-        let Some((began, size)) = self.last else { return BLOCK_VALUES };
-        let lasted = now.saturating_duration_since(began).as_secs_f64();
-        ((size as f64 * BLOCK_TARGET.as_secs_f64() / lasted) as i64)
-            .clamp(BLOCK_VALUES, (size * growth).min(LARGEST_BLOCK))
-    }
-}
-
-/// The stored state of a sequence: the last value handed to a node, and whether it counts as taken.
-#[derive(Clone, Copy, Debug, PartialEq, Eq)]
-pub struct SequenceState {
-    /// The last value.
-    pub last: i64,
-    /// Whether the next value follows `last` (rather than being `last`).
-    pub called: bool,
-}
-
-impl SequenceState {
-    /// A sequence that has not been used.
-    pub fn start(options: &SequenceOptions) -> SequenceState {
-        SequenceState { last: options.start, called: false }
-    }
-
-    /// The value that is to be given out next.
-    pub fn next(self, sequence: &Sequence) -> Result<i64> {
-        let options = &sequence.options;
-        if !self.called {
-            return Ok(self.last);
-        }
-        let next = self.last.checked_add(options.increment).filter(|next| (options.min..=options.max).contains(next));
-        match next {
-            Some(next) => Ok(next),
-            None if options.cycle && options.increment > 0 => Ok(options.min),
-            None if options.cycle => Ok(options.max),
-            None => Err(exhausted(sequence)),
-        }
-    }
-
-    /// Encodes the state for storage.
-    pub fn to_bytes(self) -> Vec<u8> {
-        let mut bytes = self.last.to_be_bytes().to_vec();
-        bytes.push(u8::from(self.called));
-        bytes
-    }
-
-    /// Decodes a stored state.
-    pub fn from_bytes(bytes: &[u8]) -> Result<SequenceState> {
-        let damaged = || Error::new(SqlState::DATA_CORRUPTED, "the state of a sequence is damaged");
-        let (last, called) = bytes.split_first_chunk::<8>().ok_or_else(damaged)?;
-        Ok(SequenceState { last: i64::from_be_bytes(*last), called: called == [1] })
-    }
-}
-
-impl SequenceCache {
-    /// An id for a row of a table without primary key.
-    pub fn rowid(&self, runtime: &Runtime) -> i64 {
-        let next = self.rowids.get_or_init(|| AtomicU64::new(runtime.random_u64()));
-        (next.fetch_add(1, Ordering::Relaxed) & (u64::MAX >> 1)) as i64
-    }
-
-    /// The time for the next UUID of version 7: `now`, unless that would not be later than the last one.
-    pub(crate) fn uuid_time(&self, now: i128) -> i128 {
-        let mut last = self.uuid_time.lock();
-        let next = last.map_or(now, |last| now.max(last + 1));
-        *last.insert(next)
-    }
-
-    /// Discards the cached values of a sequence that was set, changed or dropped, and those of a refill that is under way.
-    pub fn forget(&self, id: SequenceId) {
-        self.discard(id);
-    }
-
-    /// Like [`SequenceCache::forget`], and returns the refill. A suspension stays, for the transactions that still know the counter.
-    fn discard(&self, id: SequenceId) -> Option<Refill> {
-        let mut supplies = self.supplies.lock();
-        let Supply { refill, suspension, .. } = supplies.remove(&id)?;
-        if suspension > 0 {
-            supplies.insert(id, Supply { suspension, ..Supply::default() });
-        }
-        refill
-    }
-}
 
 /// The counter of a sequence. A sequence that is being created uses its own id.
 fn counter_of(facts: &SessionFacts, id: SequenceId) -> SequenceId {
@@ -274,9 +118,9 @@ fn begin_refill(
     client: &Client,
     facts: &SessionFacts,
     sequence: &Arc<Sequence>,
-    supply: &mut Supply,
+    supply: &mut SequenceSupply,
     least: i64,
-) -> Refill {
+) -> SequenceRefill {
     if let Some(refill) = &supply.refill {
         return refill.clone();
     }
@@ -382,7 +226,7 @@ pub(crate) fn changed(sequence: &Sequence) -> Error {
     Error::new(SqlState::SERIALIZATION_FAILURE, message)
 }
 
-async fn take_block(txn: &mut Transaction, sequence: &Sequence, least: i64, paced: i64) -> Result<Block> {
+async fn take_block(txn: &mut Transaction, sequence: &Sequence, least: i64, paced: i64) -> Result<SequenceBlock> {
     if txn.is_again() {
         // Without a lock, a far node would lose every race with a near one.
         txn.get(&store::sequence_key(sequence.counter()), Some((LockMode::Update, LockWait::Wait))).await?;
@@ -396,18 +240,7 @@ async fn take_block(txn: &mut Transaction, sequence: &Sequence, least: i64, pace
     let left = size.min(room + 1).max(1) as i64;
     let last = next + (left - 1) * options.increment;
     txn.put(store::sequence_key(sequence.counter()), SequenceState { last, called: true }.to_bytes());
-    Ok(Block { next, increment: options.increment, left, size: left, before })
-}
-
-fn exhausted(sequence: &Sequence) -> Error {
-    let (edge, value) = match sequence.options.increment {
-        1.. => ("maximum", sequence.options.max),
-        _ => ("minimum", sequence.options.min),
-    };
-    Error::new(
-        SqlState::SEQUENCE_GENERATOR_LIMIT_EXCEEDED,
-        format!("nextval: reached {edge} value of sequence \"{}\" ({value})", sequence.name),
-    )
+    Ok(SequenceBlock { next, increment: options.increment, left, size: left, before })
 }
 
 fn gone(id: SequenceId) -> Error {

@@ -20,7 +20,7 @@ mod server;
 pub mod table;
 mod value;
 
-use crate::eval::Severity;
+use crate::notice::Severity;
 use kinds::{changeable, changed_date_style, check, date_style, interval_style, zone};
 use memory::{SettingsMemory, StoredSetting};
 pub use privilege::{SettingRole, is_of_superusers, may_read, may_set, needs_rights};

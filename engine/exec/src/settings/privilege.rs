@@ -1,7 +1,7 @@
 //! The one way in which a role changes a setting: SET, RESET, `set_config`, the SET clause of a routine and start-up options.
 
 use super::Settings;
-use crate::eval::{Authority, Env};
+use crate::authority::Authority;
 use quorate_planner::catalog::{ActingRole, CatalogView, DatabaseId, RoleId};
 use quorate_types::error::{Error, Result, SqlState};
 
@@ -142,20 +142,5 @@ impl SettingRole<'_> {
             settings.set("role", "none", local, self.in_transaction)?;
         }
         Ok(())
-    }
-}
-
-impl Env {
-    /// The current role of a statement, which is always in a transaction.
-    pub(crate) fn setter(&self) -> SettingRole<'_> {
-        let facts = &*self.facts;
-        SettingRole {
-            actor: &facts.actor,
-            authority: self.nesting.authority,
-            rights: &facts.rights,
-            roles: (facts.login, facts.session),
-            database: facts.database_id,
-            in_transaction: true,
-        }
     }
 }

@@ -3,9 +3,8 @@
 //! ```text
 //!   written.rs   the rows that a session has changed; they count when it commits
 //!   refresh.rs   the node's background work: loads, and analyses of tables that have changed by a tenth
-//!   analyze.rs   the statement ANALYZE
 //!   sample.rs    rows chosen at random        summary.rs   their statistics
-//!   store.rs     the stored records           evaluate.rs  the evaluator that estimates use
+//!   store.rs     the stored records
 //! ```
 //! A node loads the statistics of a table when a plan first asks for them. A node that stores new ones notifies the
 //! others. A node that plans also polls now and then, in case it has missed a notification.
@@ -13,16 +12,12 @@
 //! Invariant: statistics abort no transaction: their reads enter no read set, and no plan relies on their records.
 //! Invariant: planning reads only memory.
 
-mod analyze;
-mod evaluate;
 mod refresh;
-mod sample;
+pub(crate) mod sample;
 mod store;
-mod summary;
+pub(crate) mod summary;
 mod written;
 
-pub(crate) use analyze::analyze;
-pub use evaluate::EstimateEvaluator;
 pub use refresh::StatisticsRefresher;
 pub(crate) use store::StatisticsHeader;
 pub use written::SessionStatistics;
@@ -84,7 +79,7 @@ struct Entry {
 
 /// The rows that were changed under one primary index.
 #[derive(Clone, Copy, Debug, Default)]
-struct Written {
+pub(crate) struct Written {
     primary: IndexId,
     changed: u64,
     /// Rows inserted less rows deleted.
@@ -156,7 +151,7 @@ impl StatisticsCache {
         self.sample_limit.get_or_init(|| bytes);
     }
 
-    fn sample_bytes(&self) -> usize {
+    pub(crate) fn sample_bytes(&self) -> usize {
         self.sample_limit.get().map_or(SAMPLE_BYTES, |limit| SAMPLE_BYTES.min(*limit)) as usize
     }
 
@@ -295,12 +290,12 @@ impl StatisticsCache {
     }
 
     /// The changes of a table so far, which an analysis that begins now will see.
-    fn written(&self, id: TableId) -> Written {
+    pub(crate) fn written(&self, id: TableId) -> Written {
         self.state.lock().tables.get(&id).map(|entry| entry.written).unwrap_or_default()
     }
 
     /// Stores the result of an analysis that has seen the changes `seen`, and notifies the other nodes.
-    async fn publish(&self, analysis: Analysis, client: &Client) -> Result<()> {
+    pub(crate) async fn publish(&self, analysis: Analysis, client: &Client) -> Result<()> {
         let Analysis { table, statistics, seen, time, is_automatic } = analysis;
         let before = self.state.lock().tables.get(&table).and_then(|entry| entry.header.clone());
         let header = store::write(client, table, &statistics, before, (time, is_automatic)).await?;
@@ -333,11 +328,11 @@ impl StatisticsCache {
 }
 
 /// The result of analyzing a table.
-struct Analysis {
-    table: TableId,
-    statistics: TableStatistics,
-    seen: Written,
+pub(crate) struct Analysis {
+    pub table: TableId,
+    pub statistics: TableStatistics,
+    pub seen: Written,
     /// In microseconds since 2000.
-    time: i64,
-    is_automatic: bool,
+    pub time: i64,
+    pub is_automatic: bool,
 }

@@ -5,8 +5,8 @@
 
 use super::{Analysis, Due, Entry, MIN_CHANGES, StatisticsCache, StatisticsHeader, Written, sample, store, summary};
 use crate::catalog::CatalogCache;
+use crate::clock::wall_to_pg;
 use crate::cluster::ClusterInfo;
-use crate::eval::wall_to_pg;
 use futures::future::BoxFuture;
 use quorate_net::runtime::Runtime;
 use quorate_planner::catalog::{CatalogView, Table, TableId};

@@ -30,7 +30,7 @@ const RUN_ROWS: u64 = 10 * SAMPLE_ROWS as u64;
 const MIN_RUN: u64 = 256;
 const PAGE: u64 = 4_096;
 
-pub(super) struct SampledRow {
+pub(crate) struct SampledRow {
     /// The row's position among the rows read, which come in key order.
     pub position: u64,
     /// One value for each column of the table; NULL instead of a long value.
@@ -40,7 +40,7 @@ pub(super) struct SampledRow {
 }
 
 #[derive(Default)]
-pub(super) struct RowSample {
+pub(crate) struct RowSample {
     /// The rows of the table.
     pub rows: f64,
     /// The number and the bytes of the rows that were read.
@@ -64,7 +64,7 @@ struct Reader<'a> {
 }
 
 /// Samples `table`, whose rows are those of `leaves`. The chosen rows take at most `max_bytes`.
-pub(super) async fn of(
+pub(crate) async fn of(
     txn: &mut Transaction,
     cluster: &dyn ClusterInfo,
     table: &Table,

@@ -19,7 +19,7 @@ const VALUE_BYTES: usize = 2 << 20;
 const KEPT_ROWS: usize = 1_000;
 const KEPT_BYTES: usize = 256 << 10;
 
-pub(super) async fn of(table: &Table, sample: RowSample) -> Result<TableStatistics> {
+pub(crate) async fn of(table: &Table, sample: RowSample) -> Result<TableStatistics> {
     let rows: Vec<SampledRow> = sample.chosen.into_values().collect();
     let mut statistics = TableStatistics {
         primary: table.primary.id,

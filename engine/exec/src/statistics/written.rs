@@ -39,7 +39,7 @@ impl SessionStatistics {
     }
 
     /// Lets the node plan with statistics of rows that the transaction has not committed. Only this session is shown them.
-    pub(super) fn keep_private(&self, id: TableId, statistics: TableStatistics, process_id: i32) {
+    pub(crate) fn keep_private(&self, id: TableId, statistics: TableStatistics, process_id: i32) {
         {
             let mut open = self.open.lock();
             open.written.remove(&id);

@@ -14,7 +14,8 @@
 //!   comments.rs     pg_description, pg_shdescription              session.rs   pg_cursors, pg_prepared_statements
 //!   extensions.rs   extensions, operator classes                  zones.rs     pg_timezone_names, pg_timezone_abbrevs
 //!   collations.rs   pg_collation                                  publications.rs   pg_publication, ...
-//!   statistics_objects.rs   pg_statistic_ext
+//!   statistics_objects.rs   pg_statistic_ext                      jobs.rs      quorate.jobs
+//!   cluster_tables.rs   quorate.nodes, quorate.ranges, ...        functions.rs the functions that show the catalog
 //!   subscriptions.rs   pg_subscription, pg_stat_subscription, quorate.subscriptions, ...
 //! ```
 //! Built-in functions, operators, types and the like are facts (`catalog::system::facts`). Tables of things that do not
@@ -24,13 +25,16 @@
 
 mod asked;
 mod classes;
+mod cluster_tables;
 mod collations;
 mod comments;
 mod depend;
 mod describe;
 mod extensions;
+pub(crate) mod functions;
 mod indexes;
 mod information;
+mod jobs;
 mod monitor;
 mod objects;
 mod partitions;
@@ -38,7 +42,7 @@ mod policies;
 mod publications;
 mod rights;
 mod routines;
-pub mod session;
+mod session;
 mod statistics;
 mod statistics_objects;
 mod subscriptions;
@@ -52,7 +56,8 @@ use crate::Row;
 use crate::cluster;
 use crate::eval::{Context, Env};
 use crate::function::acl_value;
-use crate::sequence::{self, SequenceState};
+use crate::sequence;
+use crate::state::sequences::SequenceState;
 use quorate_planner::catalog::access::acl::ObjectClass;
 use quorate_planner::catalog::{Index, POSTGRES_ROLE, SchemaId, SequenceId, Table, system};
 use quorate_types::error::Result;
@@ -91,7 +96,7 @@ pub async fn rows(asked: &SystemQuery<'_>, context: &mut Context<'_>) -> Result<
     let table = asked.table;
     let facts = context.env.facts.clone();
     let whole = if table.schema == system::QUORATE_ID && table.name == "jobs" {
-        Box::pin(cluster::jobs::rows(context.client, &facts)).await?
+        Box::pin(jobs::rows(context.client, &facts)).await?
     } else if table.schema == system::QUORATE_ID && table.name == "backups" {
         Box::pin(crate::backup::records::backup_rows(context.client, &facts)).await?
     } else if table.schema == system::QUORATE_ID && table.name == "backup_stores" {
@@ -99,7 +104,7 @@ pub async fn rows(asked: &SystemQuery<'_>, context: &mut Context<'_>) -> Result<
     } else if table.schema == system::QUORATE_ID && table.name == "holds" {
         Box::pin(crate::history::hold_rows(context)).await?
     } else if table.schema == system::QUORATE_ID {
-        Box::pin(cluster::rows(table.name, context.env)).await?
+        Box::pin(cluster_tables::rows(table.name, context.env)).await?
     } else if table.name == "pg_replication_slots" {
         Box::pin(crate::history::slot_rows(context)).await?
     } else if table.name == "pg_stat_replication_slots" {

@@ -4,7 +4,8 @@
 
 use super::{SystemQuery, SystemRows, letter, oid, schema_name, text};
 use crate::Row;
-use crate::eval::{Context, Env, pg_to_wall, wall_to_pg};
+use crate::clock::{pg_to_wall, wall_to_pg};
+use crate::eval::{Context, Env};
 use crate::subscription::{SubscribedTable, SubscriptionStatus};
 use quorate_planner::catalog::system;
 use quorate_types::error::Result;

@@ -14,7 +14,7 @@ use crate::node::NodeInner;
 use crate::node::dispatch::CHECKSUM;
 use bincode::{Decode, Encode};
 use futures::future::join_all;
-use quorate_exec::check::{CheckFinding, CheckVerdict};
+use quorate_exec::cluster::{CheckFinding, CheckVerdict};
 use quorate_storage::range::AdminAction;
 use quorate_storage::store::CapturedReplica;
 use quorate_storage::{

@@ -308,7 +308,7 @@ impl ClusterInfo for NodeInner {
         Ok(())
     }
 
-    async fn check_replicas(&self, span: &Span) -> Result<Vec<quorate_exec::check::CheckFinding>> {
+    async fn check_replicas(&self, span: &Span) -> Result<Vec<quorate_exec::cluster::CheckFinding>> {
         self.compare_replicas(span).await
     }
 

@@ -78,7 +78,7 @@ impl NodeInner {
             tried.into_iter().partition(|(_, it)| *it == MergeOutcome::Pinned);
         // A pin ends when its index is dropped.
         let keys: Vec<&[u8]> = pinned.iter().map(|(view, _)| view.descriptor.span.start.as_slice()).collect();
-        let dropped = quorate_exec::history::are_of_dropped_indexes(&self.running.client, &keys).await;
+        let dropped = quorate_exec::space::are_of_dropped_indexes(&self.running.client, &keys).await;
         let mut freed = Vec::new();
         for ((view, merged), is_dropped) in pinned.into_iter().zip(dropped.unwrap_or_default()) {
             if is_dropped { freed.push(view) } else { results.push((view, merged)) }

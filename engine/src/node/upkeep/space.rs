@@ -113,7 +113,7 @@ pub(in crate::node) async fn round(client: &Client) -> bool {
             if let Err(error) = quorate_exec::history::slots::drop_orphans(client, &held).await {
                 tracing::debug!(%error, "temporary slots without a session cannot be dropped now");
             }
-            Box::pin(quorate_exec::history::free_space(client)).await
+            Box::pin(quorate_exec::space::free_space(client)).await
         }
         Err(error) => Err(error.into()),
     };

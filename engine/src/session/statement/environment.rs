@@ -12,7 +12,7 @@ use crate::session::Session;
 use crate::session::transaction::block::TransactionBlock;
 use crate::sql::types::{TypeContext, Value};
 use parking_lot::Mutex;
-use quorate_exec::{Env, SessionFacts, wall_to_pg};
+use quorate_exec::{Env, Executor, SessionFacts, wall_to_pg};
 use quorate_planner::catalog::names::CatalogNames;
 use quorate_planner::catalog::{ActingRole, CatalogView, RoleId, SearchPath};
 use std::sync::Arc;
@@ -174,6 +174,7 @@ impl Session {
             cluster: _,
             state: _,
             started: _,
+            upcalls: _,
         } = Arc::make_mut(shared);
         follow(actor, &self.identity.actor);
         follow(session_user, &self.identity.session_user);
@@ -216,6 +217,7 @@ impl Session {
             state: self.state.clone(),
             lists: None,
             started: self.gateway.started,
+            upcalls: &Executor,
         }
     }
 }

@@ -14,7 +14,7 @@
 use super::prepared::{CachedPlan, replanned};
 use crate::error::Error;
 use crate::session::{Prepared, Session};
-use quorate_exec::statistics::EstimateEvaluator;
+use quorate_exec::EstimateEvaluator;
 use quorate_planner::catalog::CatalogView;
 use quorate_planner::parser::{self, Statement, StatementKind};
 use quorate_planner::{compile, optimizer};

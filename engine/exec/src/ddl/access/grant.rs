@@ -5,7 +5,7 @@
 
 use super::role::{role_of, roles_of};
 use crate::ddl::writer::CatalogWriter;
-use crate::eval::Notice;
+use crate::notice::Notice;
 use quorate_planner::catalog::access::acl::{Acl, AclChange, GrantRoles, ObjectClass, PUBLIC, Rights};
 use quorate_planner::catalog::{ColumnId, DefaultAcl, Descriptor, Ownership, Relation, RoleId, SchemaId};
 use quorate_planner::parser::{GrantClauses, RoleSpec};

@@ -3,7 +3,7 @@
 use super::role::{role_of, roles_of};
 use crate::ddl::drop;
 use crate::ddl::writer::CatalogWriter;
-use crate::eval::Notice;
+use crate::notice::Notice;
 use crate::subscription::{self, Subscription};
 use quorate_planner::catalog::access::acl::{Acl, ObjectClass, Rights};
 use quorate_planner::catalog::{

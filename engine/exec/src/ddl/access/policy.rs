@@ -3,7 +3,7 @@
 use super::role::role_of;
 use crate::ddl::definition;
 use crate::ddl::writer::CatalogWriter;
-use crate::eval::Notice;
+use crate::notice::Notice;
 use quorate_planner::catalog::access::acl::PUBLIC;
 use quorate_planner::catalog::{Policy, RoleId, Table, TableId};
 use quorate_planner::parser::RoleSpec;

@@ -9,7 +9,7 @@
 use super::{owner, password};
 use crate::catalog::store::NameKind;
 use crate::ddl::writer::{CatalogWriter, name_taken};
-use crate::eval::Notice;
+use crate::notice::Notice;
 use crate::settings::{self, canonical, joined};
 use quorate_planner::catalog::access::acl::ObjectClass;
 use quorate_planner::catalog::access::rights::DATABASE_OWNER;

@@ -2,12 +2,12 @@
 
 use super::bulk::BulkWriter;
 use crate::Row;
+use crate::authority::Authority;
 use crate::ddl::writer::CatalogWriter;
-use crate::dml::{
-    ExclusionConstraint, TableLayout, are_new, clashing_keys, duplicated_key, find_keys, refuse_newer_values,
-};
-use crate::eval::{Authority, Env, as_owner};
+use crate::dml::{ExclusionConstraint, are_new, clashing_keys, duplicated_key, find_keys, refuse_newer_values};
+use crate::eval::{Env, as_owner};
 use crate::keys::{IndexLayout, UniqueKey};
+use crate::layout::TableLayout;
 use crate::monitor::ProgressCommand;
 use quorate_planner::binder::bind_indexes;
 use quorate_planner::catalog::access::acl::ObjectClass;

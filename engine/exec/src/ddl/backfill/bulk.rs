@@ -14,7 +14,8 @@
 use super::build::{must_not_clash, not_unique, write_unless_taken};
 use crate::Row;
 use crate::ddl::writer::CatalogWriter;
-use crate::dml::{TableLayout, detached};
+use crate::dml::detached;
+use crate::layout::TableLayout;
 use quorate_storage::Span;
 use quorate_txn::{Client, Isolation, Transaction, TxnOptions, WriteBatch};
 use quorate_types::error::{Error, Result};

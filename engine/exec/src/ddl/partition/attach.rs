@@ -4,10 +4,11 @@ use super::super::writer::CatalogWriter;
 use super::inherit;
 use crate::ddl::backfill::build::TablePager;
 use crate::ddl::table::row_stamp;
-use crate::dml::{TableLayout, belongs, check_parents_stay};
-use crate::eval::Notice;
+use crate::dml::{belongs, check_parents_stay};
 use crate::eval::{Context, Env};
 use crate::function::shown_stored;
+use crate::layout::TableLayout;
+use crate::notice::Notice;
 use quorate_planner::binder::splits_above;
 use quorate_planner::catalog::access::acl::ObjectClass;
 use quorate_planner::catalog::{

@@ -1,7 +1,7 @@
 //! ALTER TABLE and ALTER INDEX.
 
-use super::constraint::contains_null;
-use super::{constraint, create};
+use super::constraint::{self, contains_null};
+use super::create;
 use crate::Row;
 use crate::ddl::access::owner;
 use crate::ddl::backfill::build::{self, TablePager};
@@ -9,9 +9,10 @@ use crate::ddl::backfill::bulk::BulkWriter;
 use crate::ddl::backfill::closing::is_constant;
 use crate::ddl::writer::CatalogWriter;
 use crate::ddl::{definition, drop, object, publication};
-use crate::dml::{TableLayout, check_children, check_parents, refuse_newer_values, stamp_of};
+use crate::dml::{check_children, check_parents, refuse_newer_values, stamp_of};
 use crate::eval::Context;
-use crate::sequence::SequenceState;
+use crate::layout::TableLayout;
+use crate::state::sequences::SequenceState;
 use quorate_planner::catalog::access::acl::ObjectClass;
 use quorate_planner::catalog::{
     CatalogObject, Column, ColumnId, MissingValue, Object, ObjectPart, Relation, Sequence, SequenceOptions, Table,

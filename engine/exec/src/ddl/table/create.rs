@@ -5,15 +5,15 @@ use crate::change::RowChange;
 use crate::ddl::backfill::build;
 use crate::ddl::definition;
 use crate::ddl::writer::CatalogWriter;
-use crate::dml::{TableLayout, TableWriter};
+use crate::dml::TableWriter;
+use crate::layout::TableLayout;
 use crate::operator::Operator;
-use crate::sequence::SequenceState;
+use crate::state::sequences::SequenceState;
 use quorate_planner::binder::bind_indexes;
 use quorate_planner::catalog::definition::for_all;
-use quorate_planner::catalog::quote_ident;
 use quorate_planner::catalog::{
     ColumnId, Index, IndexColumn, IndexId, ROWID, SchemaId, Sequence, SequenceId, SequenceOptions, StoredSql, Table,
-    TableId,
+    TableId, quote_ident,
 };
 use quorate_planner::plan::WriteRules;
 use quorate_planner::plan::changes::ddl::{CommentOn, CreateTable, LikeParts, NewIndex, sequence_default};

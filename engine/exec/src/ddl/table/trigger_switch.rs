@@ -4,7 +4,7 @@
 //! partition stores a [`TriggerSwitch`] only where its state differs from its parent's.
 
 use crate::ddl::writer::CatalogWriter;
-use crate::eval::Notice;
+use crate::notice::Notice;
 use quorate_planner::catalog::table::trigger::{FiringMode, InheritedTrigger, TriggerSwitch};
 use quorate_planner::catalog::{CatalogView, Table, TableId};
 use quorate_storage::Feature;

@@ -4,7 +4,7 @@ use crate::ddl::backfill::build;
 use crate::ddl::object;
 use crate::ddl::writer::CatalogWriter;
 use crate::dml::record::format::TruncateOptions;
-use crate::eval::Notice;
+use crate::notice::Notice;
 use quorate_planner::catalog::access::acl::{ObjectClass, Rights};
 use quorate_planner::catalog::{Sequence, Table, TableId};
 use quorate_planner::plan::needs::{denied_object, denied_owner};

@@ -8,7 +8,7 @@ use super::super::partition;
 use super::super::user_type::refreshed_table;
 use super::super::writer::CatalogWriter;
 use super::{Dropped, NameAssigner, describe_then, needs, schema_now};
-use crate::eval::Notice;
+use crate::notice::Notice;
 use quorate_planner::catalog::access::acl::{ObjectClass, Rights};
 use quorate_planner::catalog::{
     CatalogObject, CatalogView, Dependency, DependencyKind, ForeignKey, IncomingForeignKey, NameKind, Object,

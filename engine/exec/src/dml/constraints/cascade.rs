@@ -10,18 +10,22 @@
 use super::children::{compared_key, find_child_keys, refers_to};
 use super::foreign_key::key_at;
 use super::violation;
+use crate::Row;
+use crate::authority::Authority;
 use crate::change::RowChange;
-use crate::dml::encoding::carried::{CarriedColumns, ColumnUsage};
-use crate::dml::events::{CheckCause, EventOrder, EventWork, KeyCheck, queue};
+use crate::dml::events::queue;
 use crate::dml::writer::TableWriter;
-use crate::dml::{Row, TableLayout, partition, trigger};
-use crate::eval::{Authority, Context, Env, as_owner};
+use crate::dml::{partition, trigger};
+use crate::eval::{Context, Env, as_owner};
+use crate::layout::{CarriedColumns, ColumnUsage, TableLayout};
 use crate::memory::LIST_ROW_OVERHEAD;
+use crate::state::cascade::{Cascade, ChildRow, FoundChildren, LostKey};
+use crate::state::events::{CheckCause, EventOrder, EventWork, KeyCheck};
 use quorate_planner::catalog::access::acl::ObjectClass;
 use quorate_planner::catalog::table::trigger::Events;
 use quorate_planner::catalog::{ForeignKeyRule, TableId};
 use quorate_planner::plan::{ForeignKeyAction, ForeignKeyLink, WriteRules, is_identical};
-use quorate_txn::{LockMode, LockWait, StatementSnapshot, UsedColumns};
+use quorate_txn::{LockMode, LockWait, UsedColumns};
 use quorate_types::error::Result;
 use quorate_types::{CastKind, Value, cast, interrupt};
 use std::collections::{BTreeMap, BTreeSet};
@@ -29,90 +33,6 @@ use std::sync::Arc;
 
 /// Children that are locked with one request for each range.
 const LOCKED_AT_ONCE: usize = 4_096;
-
-/// A key that a parent has lost, for one foreign key.
-#[derive(Debug)]
-pub(in crate::dml) struct Cascade {
-    actions: Arc<[ForeignKeyAction]>,
-    action: usize,
-    /// The search that led to the parent. The parents of one search are different rows.
-    source: u64,
-    key: LostKey,
-    family: Option<Box<Family>>,
-}
-
-#[derive(Debug)]
-struct LostKey {
-    old: Row,
-    /// `None`: the parent was deleted.
-    new: Option<Row>,
-}
-
-/// The children of a key, as a search has found them.
-#[derive(Debug)]
-struct Family {
-    search: u64,
-    found_at: StatementSnapshot,
-    children: Vec<Child>,
-}
-
-/// A row that refers to a lost key.
-#[derive(Debug)]
-struct Child {
-    /// The position of its table among the [`parts`] of the action.
-    part: usize,
-    row_key: Vec<u8>,
-}
-
-impl LostKey {
-    fn rule(&self, link: &ForeignKeyLink) -> ForeignKeyRule {
-        if self.new.is_some() { link.key.on_update } else { link.key.on_delete }
-    }
-
-    /// The change that the children undergo.
-    fn event(&self, link: &ForeignKeyLink) -> Events {
-        let is_deleted = self.new.is_none() && link.key.on_delete == ForeignKeyRule::Cascade;
-        if is_deleted { Events::DELETE } else { Events::UPDATE }
-    }
-}
-
-impl Cascade {
-    /// Like [`EventWork::size`].
-    pub(in crate::dml) fn size(&self) -> (&[Value], usize) {
-        (&self.key.old, self.key.new.iter().flatten().map(Value::size).sum::<usize>() + LIST_ROW_OVERHEAD)
-    }
-
-    fn action(&self) -> &ForeignKeyAction {
-        &self.actions[self.action]
-    }
-
-    fn has_action_of(&self, other: &Cascade) -> bool {
-        Arc::ptr_eq(&self.actions, &other.actions) && self.action == other.action
-    }
-
-    /// Whether later keys of this action may be followed before `other`, which stands ahead of them in the queue.
-    fn may_pass(&self, other: &Cascade) -> bool {
-        let (own, others) = (&self.action().link, &other.action().link);
-        let may_share_children =
-            own.child.id == others.child.id || own.child.partition_of.is_some() || others.child.partition_of.is_some();
-        // If two foreign keys to one parent reach the same child, the older one acts first.
-        let is_older = own.parent.id == others.parent.id && other.action < self.action;
-        let both_fire = self.action().fires_triggers && other.action().fires_triggers;
-        !(self.has_action_of(other) || both_fire || is_older && may_share_children)
-    }
-
-    fn search(&self) -> Option<u64> {
-        self.family.as_ref().map(|family| family.search)
-    }
-
-    fn children(&self) -> &[Child] {
-        self.family.as_ref().map_or(&[], |family| &family.children)
-    }
-
-    fn restricts(&self) -> bool {
-        self.key.rule(&self.action().link) == ForeignKeyRule::Restrict
-    }
-}
 
 /// Queues the events for the keys that rows of a table have lost; with a list of foreign keys, only for those.
 pub(in crate::dml) fn parents_written(
@@ -272,11 +192,11 @@ async fn search(context: &mut Context<'_>, cascades: &mut [&mut Cascade]) -> Res
     for (part, link) in parts(&actions, whole).into_iter().enumerate() {
         let found = find_child_keys(context.txn, context.env, link, &lost, most).await?;
         for (family, keys) in families.iter_mut().zip(found) {
-            family.extend(keys.into_iter().map(|row_key| Child { part, row_key }));
+            family.extend(keys.into_iter().map(|row_key| ChildRow { part, row_key }));
         }
     }
     for (cascade, children) in cascades.iter_mut().zip(families) {
-        cascade.family = Some(Box::new(Family { search, found_at, children }));
+        cascade.family = Some(Box::new(FoundChildren { search, found_at, children }));
     }
     Ok(())
 }
@@ -383,7 +303,7 @@ impl ChildTables<'_> {
     }
 
     /// A child in the columns of the table that has the foreign key; `None` if it no longer refers to the `lost` key.
-    fn row_of(&mut self, child: &Child, lost: Option<&[Value]>, stored: Option<&[u8]>) -> Result<Option<Row>> {
+    fn row_of(&mut self, child: &ChildRow, lost: Option<&[Value]>, stored: Option<&[u8]>) -> Result<Option<Row>> {
         let (Some(lost), Some(stored)) = (lost, stored) else { return Ok(None) };
         let (whole, link) = (&self.whole.child, self.parts[child.part]);
         let describe = || {

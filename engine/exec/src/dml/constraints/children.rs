@@ -8,12 +8,13 @@
 use super::foreign_key::{as_parent, lock_of_rows};
 use super::presence;
 use crate::catalog::read_filter;
+use crate::dml::Row;
 use crate::dml::stored_rows::StoredRows;
-use crate::dml::{Row, TableLayout};
 use crate::eval::Env;
+use crate::hashed::table;
 use crate::keys::IndexLayout;
+use crate::layout::TableLayout;
 use crate::memory::LIST_ROW_OVERHEAD;
-use crate::operator::table;
 use bytes::Bytes;
 use quorate_planner::plan::ForeignKeyLink;
 use quorate_storage::Span;

@@ -7,10 +7,12 @@
 use super::unique::{first_entries, waits};
 use super::{presence, violation};
 use crate::change::RowChange;
-use crate::dml::events::{CheckCause, KeyCheck, can_all_wait, queue_entry};
-use crate::dml::{Row, TableLayout};
+use crate::dml::Row;
+use crate::dml::events::{can_all_wait, queue_entry};
 use crate::eval::{Context, Env};
 use crate::keys::{IndexLayout, UniqueKey};
+use crate::layout::TableLayout;
+use crate::state::events::{CheckCause, KeyCheck};
 use quorate_planner::catalog::{Index, Table};
 use quorate_storage::Span;
 use quorate_storage::mutation::planted;

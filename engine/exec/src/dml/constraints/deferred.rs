@@ -5,35 +5,15 @@
 //!
 //! Invariant: a statement adds its events as its last step, or after a checkpoint that it returns to if it fails.
 
-use crate::dml::events::{CheckCause, EventWork, KeyCheck, all_hold, verify};
+use crate::dml::events::{all_hold, verify};
 use crate::eval::Env;
 use crate::memory::{LIST_ROW_OVERHEAD, MemoryCharge};
-use parking_lot::Mutex;
-use quorate_planner::catalog::{CatalogView, Deferrability, IndexId, SchemaId, SearchPath, Table};
+use crate::state::deferred::{ConstraintMode, DeferredLog, DeferredWork};
+use crate::state::events::{CheckCause, EventWork, KeyCheck};
+use quorate_planner::catalog::{CatalogView, Deferrability, SchemaId, SearchPath, Table};
 use quorate_txn::Transaction;
 use quorate_types::error::{Error, Result, SqlState};
-use std::collections::BTreeSet;
 use std::sync::Arc;
-
-/// Once this many checks are pending, keys are looked up as they are written, and only those that fail for now are
-/// deferred.
-const MANY_WAITING: usize = 4_096;
-
-/// The deferred work of a session's open transaction. The lock is held for one step, inside no other.
-#[derive(Debug, Default)]
-pub struct DeferredWork {
-    log: Mutex<Log>,
-}
-
-#[derive(Debug, Default)]
-struct Log {
-    checks: Vec<Arc<EventWork>>,
-    settings: Vec<Setting>,
-    /// The positions of the triggers that a [`Round`] has taken. One of them may run SET CONSTRAINTS, which must not
-    /// fire these again.
-    taken: BTreeSet<usize>,
-    memory: Option<MemoryCharge>,
-}
 
 /// The progress of one commit or SET CONSTRAINTS ... IMMEDIATE through the log.
 struct Round {
@@ -68,85 +48,19 @@ impl Drop for Round {
     }
 }
 
-/// One SET CONSTRAINTS.
-#[derive(Debug)]
-struct Setting {
-    /// The constraint ids; `None` means ALL.
-    constraints: Option<Vec<u32>>,
-    deferred: bool,
-    /// The number of checks that it has settled; `None` for DEFERRED, and until the checks have passed.
-    settled: Option<usize>,
-}
-
-/// A position in the logs.
-#[derive(Clone, Copy, Debug, Default)]
-pub struct DeferredMark {
-    checks: usize,
-    settings: usize,
-}
-
-impl Log {
+impl DeferredLog {
     fn memory(&mut self, env: &Env) -> &mut MemoryCharge {
         self.memory.get_or_insert_with(|| env.facts.memory.reserve("the checks of deferred constraints"))
     }
 
-    fn push(&mut self, env: &Env, setting: Setting) -> Result<()> {
+    fn push(&mut self, env: &Env, setting: ConstraintMode) -> Result<()> {
         self.memory(env).grow(2 * LIST_ROW_OVERHEAD + setting.constraints.as_deref().map_or(0, size_of_val))?;
         self.settings.push(setting);
         Ok(())
     }
-
-    /// The entries from position `from` on that no SET CONSTRAINTS has settled, with their positions, newest first.
-    fn open(&self, from: usize) -> impl Iterator<Item = (usize, &Arc<EventWork>)> {
-        let settling = || self.settings.iter().rev().filter_map(|it| Some((&it.constraints, it.settled?)));
-        let first = settling().find(|(constraints, _)| constraints.is_none()).map_or(0, |(_, checks)| checks);
-        let (mut settings, mut settled) = (settling().peekable(), BTreeSet::<u32>::new());
-        self.checks.iter().enumerate().skip(first.max(from)).rev().filter_map(move |(at, check)| {
-            while let Some((constraints, _)) = settings.next_if(|(_, checks)| *checks > at) {
-                settled.extend(constraints.iter().flatten());
-            }
-            check.constraint().is_some_and(|(id, _)| !settled.contains(&id)).then_some((at, check))
-        })
-    }
 }
 
 impl DeferredWork {
-    /// Whether a commit has anything to check.
-    pub fn has_checks(&self) -> bool {
-        let log = self.log.lock();
-        !log.checks.is_empty() && log.open(0).next().is_some()
-    }
-
-    /// The position for a savepoint.
-    pub fn mark(&self) -> DeferredMark {
-        let log = self.log.lock();
-        DeferredMark { checks: log.checks.len(), settings: log.settings.len() }
-    }
-
-    /// Undoes all that came after `mark`.
-    pub fn rollback_to(&self, mark: DeferredMark) {
-        let mut log = self.log.lock();
-        log.checks.truncate(mark.checks);
-        log.settings.truncate(mark.settings);
-    }
-
-    /// Drops the checks when the transaction restarts without its writes. SET CONSTRAINTS is not run again, so its
-    /// settings stay.
-    pub fn forget_checks(&self) {
-        let mut log = self.log.lock();
-        (log.checks, log.memory) = (Vec::new(), None);
-        log.settings.iter_mut().for_each(|setting| setting.settled = None);
-    }
-
-    /// Clears everything at the end of the transaction.
-    pub fn clear(&self) {
-        let mut log = self.log.lock();
-        let Log { checks, settings, taken, memory } = &*log;
-        if memory.is_some() || !(checks.is_empty() && settings.is_empty() && taken.is_empty()) {
-            *log = Log::default();
-        }
-    }
-
     /// The constraints that SET CONSTRAINTS names, each with its schema if that is given; `None` is ALL.
     pub fn named(env: &Env, names: &[(Option<String>, String)], deferred: bool) -> Result<Option<Vec<u32>>> {
         let mut ids = Vec::new();
@@ -160,14 +74,14 @@ impl DeferredWork {
     /// fire there run under the new setting.
     pub fn set(env: &Env, constraints: Option<&[u32]>, deferred: bool) -> Result<()> {
         let mut log = env.facts.deferred.log.lock();
-        log.push(env, Setting { constraints: constraints.map(<[u32]>::to_vec), deferred, settled: None })
+        log.push(env, ConstraintMode { constraints: constraints.map(<[u32]>::to_vec), deferred, settled: None })
     }
 
     /// Notes that the checks of these constraints have passed.
     pub fn settle(env: &Env, constraints: Option<Vec<u32>>) -> Result<()> {
         let mut log = env.facts.deferred.log.lock();
         let settled = Some(log.checks.len());
-        log.push(env, Setting { constraints, deferred: false, settled })
+        log.push(env, ConstraintMode { constraints, deferred: false, settled })
     }
 
     /// Runs the open checks of some constraints, or of all.
@@ -201,29 +115,6 @@ impl DeferredWork {
             }
             verify(txn, env, &due).await?;
         }
-    }
-
-    /// Whether the checks of a constraint wait for the end of the transaction.
-    pub(in crate::dml) fn defers(&self, constraint: u32, deferral: Deferrability) -> bool {
-        if !deferral.is_deferrable() {
-            return false;
-        }
-        let log = self.log.lock();
-        let covers = |setting: &&Setting| setting.constraints.as_ref().is_none_or(|ids| ids.contains(&constraint));
-        log.settings.iter().rfind(covers).map_or(deferral == Deferrability::Deferred, |setting| setting.deferred)
-    }
-
-    /// Carries the SET CONSTRAINTS mode of a key over to the index that replaces it. ROLLBACK TO may bring the old id
-    /// back.
-    pub(crate) fn renew(&self, old: IndexId, new: IndexId) {
-        let mut log = self.log.lock();
-        let lists = log.settings.iter_mut().filter_map(|setting| setting.constraints.as_mut());
-        lists.filter(|ids| ids.contains(&old.0)).for_each(|ids| ids.push(new.0));
-    }
-
-    /// Whether this many more keys can be deferred without checking them first.
-    pub(in crate::dml) fn has_room(&self, keys: usize) -> bool {
-        self.log.lock().checks.len() + keys <= MANY_WAITING
     }
 
     pub(in crate::dml) fn add(env: &Env, checks: Vec<EventWork>) -> Result<()> {

@@ -15,10 +15,12 @@
 use super::children::{find_children, search_layout};
 use super::{presence, violation};
 use crate::change::RowChange;
-use crate::dml::events::{CheckCause, EventOrder, EventWork, KeyCheck, queue};
-use crate::dml::{Row, TableLayout};
+use crate::dml::Row;
+use crate::dml::events::queue;
 use crate::eval::{Context, Env};
 use crate::keys::IndexLayout;
+use crate::layout::TableLayout;
+use crate::state::events::{CheckCause, EventOrder, EventWork, KeyCheck};
 use bytes::Bytes;
 use quorate_planner::catalog::CatalogView;
 use quorate_planner::plan::ForeignKeyLink;
@@ -247,7 +249,7 @@ async fn without_parent_in(
         }
     }
     for (table, places) in partitions.into_values() {
-        crate::catalog::enter_partition(txn, env, &table, quorate_txn::CatalogUse::Lock).await?;
+        crate::catalog::enter_partition(txn, &env.facts.catalog, &table, quorate_txn::CatalogUse::Lock).await?;
         let (link, own): (_, Vec<Row>) =
             (link.to_partition(&table)?, places.iter().map(|at| keys[*at].clone()).collect());
         for at in Box::pin(without_parent_here(txn, env, &link, &own)).await? {

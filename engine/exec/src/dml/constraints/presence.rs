@@ -4,8 +4,9 @@
 //! entry again. It starts again only if the entry has changed: it could never finish beside a row that is updated all the time.
 
 use super::unique::find_keys;
-use crate::dml::{Row, TableLayout};
+use crate::dml::Row;
 use crate::keys::UniqueKey;
+use crate::layout::TableLayout;
 use bytes::Bytes;
 use quorate_txn::{Error as TxnError, KeepLocks, LockMode, LockWait, Transaction};
 use quorate_types::error::Result;

@@ -7,9 +7,9 @@
 //! The entries of a term are in the order of the rows. Every entry names its row, so writers of different rows never
 //! conflict. A row has one entry of the second form if the index has a grouping, and no key of that is NULL.
 
-use super::layout::{PairBuffer, TableLayout};
 use crate::change::RowChange;
 use crate::keys::{IndexLayout, key_prefix};
+use crate::layout::{PairBuffer, TableLayout};
 use quorate_function::inverted::intervals::CoveredInterval;
 use quorate_function::inverted::terms;
 use quorate_planner::catalog::ExclusionOperator;

@@ -2,7 +2,7 @@
 //!
 //! ```text
 //!   a value of an updated row     is written as
-//!   not read (`carried.rs`)       the reference that the stored row has
+//!   not read (`CarriedColumns`)   the reference that the stored row has
 //!   read, and unchanged           the same
 //!   new, or under a new key       a new reference, with the value attached
 //! ```
@@ -11,12 +11,11 @@
 //! Invariant: references come from a read of the same key right before the write, so the commit fails if they are outdated.
 //! Invariant: [`row::UNREAD`] is never stored.
 
-use super::copied::PartialRow;
-use super::layout::PairBuffer;
 use crate::change::RowChange;
+use crate::dml::Row;
 use crate::dml::store::TableStore;
-use crate::dml::{Row, TableLayout};
 use crate::eval::{Context, Env};
+use crate::layout::{PairBuffer, PartialRow, TableLayout};
 use quorate_storage::large_value::{LargeRow, LargeValue};
 use quorate_txn::transaction::MAX_WRITE_BYTES;
 use quorate_txn::{Client, Transaction, WriteBatch};

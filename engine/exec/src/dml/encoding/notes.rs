@@ -5,11 +5,11 @@
 //! has no version above it. So the stamp is at least the commit ID of the version before, which is above that version's stamp.
 //! A build does not write the row, and has no place in this order: its stamp is 0, below that of any writer.
 
-use super::layout::{PairBuffer, TableLayout};
 use crate::cells::VectorSpace;
 use crate::change::RowChange;
 use crate::dml::store::{BATCH_BYTES, flush};
 use crate::keys::IndexLayout;
+use crate::layout::{PairBuffer, TableLayout};
 use quorate_storage::mutation::planted;
 use quorate_txn::{Transaction, TxnId, WriteBatch};
 use quorate_types::error::Result;

@@ -26,10 +26,10 @@ mod order;
 
 pub use conversion::{TableConversion, is_converted, recast};
 
-use super::TableLayout;
 use super::store::TableStore;
 use crate::change::RowChange;
 use crate::eval::Context;
+use crate::layout::TableLayout;
 use format::{BatchPosition, KeyEffect, RecordedEntry, RowEntry, RowSide};
 use quorate_storage::Feature;
 use quorate_txn::Transaction;
@@ -37,17 +37,12 @@ use quorate_txn::transaction::RecordEntry;
 use quorate_types::error::Result;
 use quorate_types::interrupt;
 use quorate_types::row::TableKey;
-use std::sync::atomic::{AtomicU64, Ordering};
+use std::sync::atomic::Ordering;
 
 /// Maximum bytes of the keys and rows in an entry, unless it has a single touch.
 const ENTRY_BYTES: usize = 32 << 10;
 /// The approximate bytes of a touch beside these.
 const TOUCH_BYTES: usize = 12;
-
-/// Caches whether a table is published. Plans outlive changes of publications, so it holds the version of the catalog, plus
-/// one, above the bit of the answer.
-#[derive(Debug, Default)]
-pub struct IsPublished(AtomicU64);
 
 /// Whether the statement's writes to a table that stores rows are recorded.
 #[inline]

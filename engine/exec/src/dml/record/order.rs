@@ -10,7 +10,8 @@
 
 use super::format::BatchPosition;
 use crate::change::RowChange;
-use crate::dml::{ExclusionConstraint, TableLayout};
+use crate::dml::ExclusionConstraint;
+use crate::layout::TableLayout;
 use ahash::AHashMap;
 use quorate_planner::plan::BoundIndex;
 use quorate_sort::IndirectSort;

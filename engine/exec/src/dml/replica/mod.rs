@@ -12,12 +12,13 @@
 mod find;
 mod rows;
 
-use super::layout;
-use super::{Row, TableLayout, TableWriter, finish_statement};
+use super::{Row, TableWriter, finish_statement, layout};
 use crate::change::RowChange;
 use crate::eval::{Context, Env};
+use crate::layout::TableLayout;
 use crate::program::ProgramOp;
-use quorate_pgclient::replication::{self as stream, Datum, Lsn, Relation, ReplicaIdentity, Tuple};
+use quorate_pgclient::replication as stream;
+use quorate_pgclient::replication::{Datum, Lsn, Relation, ReplicaIdentity, Tuple};
 use quorate_planner::catalog::Table;
 use quorate_planner::plan::{CopyFrom, Expr, PlanBody};
 use quorate_txn::transaction::MAX_WRITE_BYTES;

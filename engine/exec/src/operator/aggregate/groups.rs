@@ -8,8 +8,8 @@
 use super::accumulator::Accumulator;
 use crate::Row;
 use crate::eval::{Context, Env};
+use crate::hashed::{JoinTable, table};
 use crate::memory::{HASH_ROW_OVERHEAD, LIST_ROW_OVERHEAD, MemoryCharge};
-use crate::operator::join::hash::{JoinTable, table};
 use crate::spill::{RowSorter, SortedRows};
 use quorate_planner::plan::{AggregateCall, AggregateFunction, Expr};
 use quorate_types::Value;

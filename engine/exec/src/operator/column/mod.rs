@@ -1,7 +1,6 @@
 //! Operators that pass column batches to each other.
 //!
 //! ```text
-//!   suitability.rs   the nodes of a program that run here
 //!   scan.rs          the first page in rows, the rest in columns from the leaseholders
 //!   rowwise.rs       filter and projection
 //!   append.rs        UNION ALL, and the partitions of a table with their gates
@@ -19,9 +18,6 @@ mod join;
 mod rowwise;
 mod scan;
 mod sort;
-mod suitability;
-
-pub use suitability::ColumnarSuitability;
 
 use crate::Row;
 use crate::column::{ColumnBatch, KeyFilter};

@@ -5,25 +5,17 @@ use super::sorted::{self, MergeJoinSide};
 use super::{JoinMatcher, MatchState};
 use crate::Row;
 use crate::eval::Context;
-use crate::memory::{HASH_ROW_OVERHEAD, LIST_ROW_OVERHEAD, MemoryCharge};
+use crate::hashed::{BuildSide, table};
+use crate::memory::{HASH_ROW_OVERHEAD, LIST_ROW_OVERHEAD};
 use crate::operator::{BATCH_ROWS, Operator};
 use crate::program::{ProgramNode, ProgramOp};
 use crate::spill::SortedRows;
-use ahash::RandomState;
 use quorate_net::runtime::boxed;
 use quorate_planner::plan::{Expr, JoinKind};
 use quorate_types::Value;
 use quorate_types::error::Result;
-use std::collections::{HashMap, VecDeque};
+use std::collections::VecDeque;
 use std::sync::Arc;
-
-/// A hash map whose order of iteration is never used, hashed the same way in every run.
-pub type JoinTable<V> = HashMap<Vec<Value>, V, RandomState>;
-
-/// An empty table.
-pub fn table<V>() -> JoinTable<V> {
-    HashMap::with_hasher(RandomState::with_seeds(1, 2, 3, 4))
-}
 
 /// State of a hash join.
 pub struct HashJoin {
@@ -39,13 +31,6 @@ pub struct HashJoin {
     /// The joined rows, if the right side did not fit.
     spilled: Option<SortedRows>,
     left_done: bool,
-}
-
-/// The right side of a join.
-pub struct BuildSide {
-    rows: Vec<Row>,
-    places: JoinTable<Vec<usize>>,
-    _memory: MemoryCharge,
 }
 
 impl HashJoin {

@@ -11,7 +11,7 @@
 //!   nearest             cells, then get_part      the rows that a vector index names (nearest.rs, an operator of its own)
 //! ```
 //! A page and a part are bounded in bytes. The rows of one come out before the next is read. Values that the plan hardly
-//! uses are not parsed, or not fetched (uses.rs, sieve.rs). A short result may stay undecoded for the client (undecoded.rs).
+//! uses are not parsed, or not fetched (program/uses.rs, sieve.rs). A short result may stay undecoded for the client (undecoded.rs).
 //!
 //! Locks: a primary scan without residual filter locks in the read itself. Otherwise rows are read first and those that
 //! pass the filter are locked and read again, since their newest versions may differ. With SKIP LOCKED, the transaction
@@ -29,15 +29,15 @@ pub(super) mod single;
 mod skip;
 mod spans;
 pub(super) mod undecoded;
-pub(super) mod uses;
 
 use super::lock::on_demand;
 use super::{BATCH_ROWS, some_rows};
 use crate::Row;
 use crate::catalog::enter_partition;
-use crate::eval::{CalledRoutines, Context};
-use crate::keys::{ScanLayout, elementwise, point_key, scan_spans};
-use crate::program::{ProgramNode, ProgramOp};
+use crate::eval::Context;
+use crate::key_spans::{elementwise, point_key, scan_spans};
+use crate::keys::ScanLayout;
+use crate::program::{CalledRoutines, ProgramNode, ProgramOp};
 use bytes::Bytes;
 use inverted::InvertedSearch;
 use quorate_net::runtime::boxed;
@@ -210,7 +210,7 @@ impl ScanOperator {
             && scan.table.partition_of.is_some()
             && !context.program.plan.locked_partitions.contains(&scan.table.id)
         {
-            boxed(|| enter_partition(context.txn, context.env, &scan.table, CatalogUse::Lock)).await?;
+            boxed(|| enter_partition(context.txn, &context.env.facts.catalog, &scan.table, CatalogUse::Lock)).await?;
         }
         self.is_on_demand = context.env.row_by_row && !scan.is_point && scan.lock.is_some_and(|lock| lock.must_hold);
         if let Some(left) = self.left

@@ -10,8 +10,9 @@
 
 use super::{hold, lock_request, passes, take_row};
 use crate::Row;
-use crate::eval::{CalledRoutines, Context};
+use crate::eval::Context;
 use crate::keys::ScanLayout;
+use crate::program::CalledRoutines;
 use bytes::Bytes;
 use quorate_net::runtime::boxed;
 use quorate_planner::plan::Scan;

@@ -6,7 +6,8 @@
 use super::{hold, lock_request, locks_rows, points};
 use crate::Row;
 use crate::eval::{Context, Env};
-use crate::keys::{ScanLayout, set_point_key};
+use crate::key_spans::set_point_key;
+use crate::keys::ScanLayout;
 use bytes::Bytes;
 use quorate_planner::plan::{Expr, LockSpec, Scan};
 use quorate_txn::{Isolation, UsedColumns};

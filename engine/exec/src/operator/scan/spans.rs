@@ -4,9 +4,10 @@
 //! next batch is sized by how many this one used.
 
 use crate::eval::Context;
-use crate::keys::{ScanLayout, elementwise, scan_spans};
+use crate::key_spans::{elementwise, scan_spans};
+use crate::keys::ScanLayout;
 use crate::operator::BATCH_ROWS;
-use crate::operator::batching::is_unanswered;
+use crate::state::batching::is_unanswered;
 use quorate_planner::plan::{Expr, IndexSpan, SpanBound};
 use quorate_storage::Span;
 use quorate_txn::{Page, Scan, UsedColumns};

@@ -1,8 +1,8 @@
 //! The rows of the system tables that show the recent history of the nodes.
 
 use super::{HIDDEN, may_see, milliseconds, number};
-use crate::cluster::{KeyViewer, RangeStatus};
-use crate::eval::wall_to_pg;
+use crate::clock::wall_to_pg;
+use crate::cluster::RangeStatus;
 use crate::monitor::{
     CommitSample, HeatBucket, MemoryPart, MetricSample, MonitorEvent, NodeCounters, SERIES, ScrubStatus, SlowStatement,
 };
@@ -120,7 +120,7 @@ pub fn heat(rows: &mut SystemRows<'_>, (buckets, ranges): (Vec<(u64, HeatBucket)
 }
 
 fn heat_bucket(rows: &mut SystemRows<'_>, node: Value, range: Value, bucket: &HeatBucket) {
-    let (view, viewer) = (&rows.env.facts.catalog, KeyViewer::of(&rows.env.facts));
+    let (view, viewer) = (&rows.env.facts.catalog, rows.env.facts.key_viewer());
     let bytes = |key: &[u8]| viewer.sees_values(key).then(|| Value::bytea(key)).into();
     let Some(table) = crate::catalog::table_of_key(view, &bucket.first) else { return };
     rows.push([

@@ -1,8 +1,8 @@
 //! `pg_stat_activity`, `pg_stat_ssl`, `pg_stat_gssapi`, `pg_stat_replication` and `pg_locks`.
 
 use super::{HIDDEN, may_see, number};
-use crate::monitor::waits::ClusterWaits;
 use crate::monitor::{ActivityState, SessionStatus, SlotUse, address};
+use crate::monitor_call::waits::ClusterWaits;
 use crate::system::{SystemRows, oid, text};
 use quorate_planner::catalog::{DatabaseId, RoleId, TableId};
 use quorate_storage::keys::NAMED_PREFIX;

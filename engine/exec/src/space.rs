@@ -11,9 +11,9 @@
 //!   5  discard, range by range                        the history floor rises first; declined under intents
 //! ```
 
-use super::descriptors;
 use crate::catalog::store::descriptor_key;
 use crate::dml::record::format::RecordedEntry;
+use crate::history::descriptors;
 use quorate_planner::catalog::Descriptor;
 use quorate_storage::keys::{END_PREFIX, USER_PREFIX};
 use quorate_storage::mutation::planted;

@@ -1,4 +1,4 @@
-//! UNDO TRANSACTION: writes the old values of one commit back, as an ordinary transaction.
+//! UNDO TRANSACTION: writes the old values of one commit back, as an ordinary transaction. UNDROP TABLE is in `ddl/undrop/`.
 //!
 //! ```text
 //!   pass 1   each row must be as the commit left it ─► inserted rows are deleted; updates are reversed, or their rows
@@ -9,15 +9,18 @@
 //! This works however the rows exchanged unique keys. Neither cascades nor triggers fire: their effects are part of the
 //! commit. Only the owner of a table may bypass its triggers, and its checks and indexes are evaluated as that role.
 
-use super::timeline::{CatalogTimeline, PrimaryIndexes, lasting_tables, lineage, needed_rights};
-use super::{id_of, need_changes, of_history};
+use crate::authority::Authority;
 use crate::catalog::store::descriptor_key;
 use crate::catalog::{GATE_OF_ROW_LOCKS, GATE_OF_WRITES};
 use crate::change::RowChange;
 use crate::cluster::key_text;
-use crate::dml::{TableLayout, TableWriter, finish_statement};
-use crate::eval::{Authority, Context, Env, Notice, as_owner};
+use crate::dml::{TableWriter, finish_statement};
+use crate::eval::{Context, Env, as_owner};
+use crate::history::timeline::{PrimaryIndexes, lasting_tables};
+use crate::history::{CatalogTimeline, id_of, lineage, need_changes, needed_rights, of_history};
+use crate::layout::TableLayout;
 use crate::memory::MemoryCharge;
+use crate::notice::Notice;
 use bytes::Bytes;
 use quorate_planner::binder::{UndoRules, bind_undo_rules};
 use quorate_planner::catalog::access::acl::{ObjectClass, Rights};

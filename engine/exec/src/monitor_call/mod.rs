@@ -1,54 +1,30 @@
 //! The functions that ask all nodes or act on their sessions: sizes, counters, waits, cancel and terminate.
+//!
+//! System tables ask the nodes through [`ask`] too. `waits.rs` finds the sessions that block each other.
 
-use super::waits::ClusterWaits;
-use super::{MonitorRequest, SessionStatus, TableCounts, ask, ask_all, tallies};
+pub(crate) mod waits;
+
 use crate::broadcast::Broadcast;
-use crate::eval::{Context, Env, Notice};
+use crate::cluster::call::{MonitorCall, TableCounter};
+use crate::eval::{Context, Env};
+use crate::monitor::{DatabaseCounters, MonitorReplies, MonitorRequest, SessionStatus, TableCounts};
+use crate::notice::Notice;
+use bincode::Decode;
 use futures::future::BoxFuture;
 use quorate_planner::catalog::{Relation, RoleId};
-use quorate_storage::Span;
 use quorate_storage::keys::{END_PREFIX, USER_PREFIX};
+use quorate_storage::{Span, codec};
 use quorate_types::error::{Error, Result, SqlState};
 use quorate_types::{Array, Type, Value};
+use std::collections::BTreeMap;
 use std::sync::Arc;
 use std::time::Duration;
+use waits::ClusterWaits;
 
 /// `pg_signal_backend`
 const SIGNAL_BACKEND: RoleId = RoleId(4_200);
 /// The polling interval while waiting for a session to terminate.
 const TERMINATE_POLL_INTERVAL: Duration = Duration::from_millis(20);
-
-/// The request of a monitoring function.
-#[derive(Clone, Debug, PartialEq, Eq)]
-pub enum MonitorCall {
-    /// `pg_cancel_backend(pid)`
-    Cancel(i32),
-    /// `pg_terminate_backend(pid, timeout)`; with a time-out, it waits that long for the end.
-    Terminate(i32, Duration),
-    /// `pg_blocking_pids(pid)`
-    Blocking(i32),
-    /// `pg_relation_size` and related functions.
-    Size(Vec<Span>),
-    /// `pg_stat_get_numscans` and related functions, of a table or an index.
-    Count(u32, TableCounter),
-    /// `pg_stat_get_live_tuples(table)`
-    LiveRows(u32),
-    /// `pg_stat_reset()`, `pg_stat_statements_reset()`
-    Reset(Broadcast),
-    /// `quorate.scrub()`
-    Scrub,
-    /// `quorate.node_of(...)`, with the key.
-    Leader(Vec<u8>),
-}
-
-/// One of [`TableCounts`].
-#[derive(Clone, Copy, Debug, PartialEq, Eq)]
-pub enum TableCounter {
-    Scans,
-    Inserted,
-    Updated,
-    Deleted,
-}
 
 impl MonitorCall {
     pub(crate) fn perform<'a>(&'a self, context: &'a mut Context<'_>) -> BoxFuture<'a, Result<Value>> {
@@ -161,4 +137,40 @@ async fn ends(env: &mut Env, pid: i32, timeout: Duration) -> bool {
         runtime.sleep(TERMINATE_POLL_INTERVAL).await;
     }
     true
+}
+
+/// The answers of all nodes. The client is warned of the nodes that have given none.
+pub(crate) async fn ask<T: Decode<()>>(env: &mut Env, question: MonitorRequest) -> Vec<(u64, T)> {
+    let cluster = env.facts.cluster.clone();
+    let MonitorReplies { answers, mut silent } = cluster.ask(&question).await;
+    let mut decoded = Vec::with_capacity(answers.len());
+    for (node, bytes) in answers {
+        match codec::decode(&bytes) {
+            Ok(answer) => decoded.push((node, answer)),
+            Err(_) => silent.push(node),
+        }
+    }
+    for node in silent {
+        let notice = Notice::warning(SqlState::WARNING, format!("node {node} did not answer; its part is missing"));
+        let notices = &mut env.effects.get_mut().notices;
+        if !notices.iter().any(|told| told.message == notice.message) {
+            notices.push(notice);
+        }
+    }
+    decoded
+}
+
+/// The entries of the lists that all nodes answer with, each with its node.
+pub(crate) async fn ask_all<T: Decode<()>>(env: &mut Env, question: MonitorRequest) -> Vec<(u64, T)> {
+    let lists = ask::<Vec<T>>(env, question).await;
+    lists.into_iter().flat_map(|(node, list)| list.into_iter().map(move |entry| (node, entry))).collect()
+}
+
+/// The counters of all nodes, added up by database.
+pub(crate) async fn tallies(env: &mut Env) -> BTreeMap<u32, DatabaseCounters> {
+    let mut all = BTreeMap::<u32, DatabaseCounters>::new();
+    for (_, tallies) in ask::<BTreeMap<u32, DatabaseCounters>>(env, MonitorRequest::Tallies).await {
+        tallies.iter().for_each(|(database, tally)| all.entry(*database).or_default().merge(tally));
+    }
+    all
 }

@@ -48,7 +48,7 @@ impl ColumnarSuitability {
         ColumnarSuitability { is_repeatable, runs_in_columns, rows }
     }
 
-    pub(super) fn rows(self) -> f64 {
+    pub(crate) fn rows(self) -> f64 {
         self.rows
     }
 

@@ -3,9 +3,10 @@
 //! It reads with the statement's transaction, so it sees that one's rows. If the transaction has written anything, the result
 //! serves plans but is not stored: the node analyzes the table again once those rows are committed.
 
-use super::{Analysis, sample, summary};
-use crate::eval::{Context, Notice, SessionFacts};
+use crate::eval::{Context, SessionFacts};
 use crate::monitor::{ProgressCommand, ProgressPhase};
+use crate::notice::Notice;
+use crate::statistics::{Analysis, sample, summary};
 use quorate_planner::catalog::Table;
 use quorate_planner::catalog::access::acl::ObjectClass;
 use quorate_types::error::{Result, SqlState};

@@ -1,18 +1,25 @@
 //! Rows of one table as keys and values.
+//!
+//! `carried.rs` finds the large values that a statement need not read, and `copied.rs` the columns that it need not decode.
 
-use super::copied::{CopiedColumns, PartialRow};
+mod carried;
+mod copied;
+
+pub use carried::CarriedColumns;
+pub(crate) use carried::ColumnUsage;
+pub use copied::CopiedColumns;
+pub(crate) use copied::PartialRow;
+
+use crate::Row;
 use crate::change::RowChange;
-use crate::dml::Row;
-use crate::eval::Env;
 use crate::keys::IndexLayout;
 use quorate_planner::catalog::{Column, Index, Table};
-use quorate_planner::plan::{BoundIndex, Expr, WriteRules};
 use quorate_sort::IndirectSort;
 use quorate_txn::{Client, UsedColumns, needs_column};
-use quorate_types::Value;
 use quorate_types::error::{Error, Result, SqlState};
-use quorate_types::row;
-use std::sync::Arc;
+use quorate_types::{Value, row};
+use std::sync::atomic::AtomicU64;
+use std::sync::{Arc, OnceLock};
 
 /// A key and its value; reused from row to row.
 pub type PairBuffer = (Vec<u8>, Vec<u8>);
@@ -24,7 +31,7 @@ pub fn spare_pair() -> PairBuffer {
 
 /// The effect of a change on the entry that its old row has in an index.
 #[derive(Clone, Copy, PartialEq, Eq)]
-pub(in crate::dml) enum OldEntry {
+pub(crate) enum OldEntry {
     /// There is none.
     Absent,
     /// The row keeps its key there, or still has none.
@@ -34,10 +41,10 @@ pub(in crate::dml) enum OldEntry {
 
 /// The write that the new row of a change needs in an index.
 #[derive(Clone, Copy, PartialEq, Eq)]
-pub(in crate::dml) enum NewEntry {
+pub(crate) enum NewEntry {
     Needless,
     Plain,
-    /// A row that may need an envelope (`large_values.rs`).
+    /// A row that may need an envelope (`dml/encoding/large_values.rs`).
     Wide,
 }
 
@@ -57,15 +64,15 @@ pub struct TableLayout {
     /// The columns whose large values [`TableLayout::decode`] needs. The others become [`row::UNREAD`].
     pub loaded: UsedColumns,
     /// The columns that the statement, an UPDATE, copies as bytes.
-    pub(in crate::dml) copied: Option<CopiedColumns>,
+    pub(crate) copied: Option<CopiedColumns>,
     /// Position of the hidden row id, if there is one.
     pub rowid: Option<usize>,
     /// Position of the stamp, if rows have one.
     pub stamp: Option<usize>,
     /// The number of values that its indexes compute from a row.
-    computed: usize,
-    pub(crate) leaves: crate::dml::partition::LeafLayouts,
-    pub(in crate::dml) is_published: crate::dml::record::IsPublished,
+    pub(crate) computed: usize,
+    pub(crate) leaves: LeafLayouts,
+    pub(crate) is_published: IsPublished,
 }
 
 impl TableLayout {
@@ -112,29 +119,6 @@ impl TableLayout {
         TableLayout { copied, ..self }
     }
 
-    /// Appends to a row the values of the predicates and expressions of the indexes. All keys are made of such rows.
-    pub fn compute(&self, env: &mut Env, indexes: &[BoundIndex], row: &mut Row) -> Result<()> {
-        self.append_computed(env, indexes, row, false)
-    }
-
-    /// Like [`TableLayout::compute`], for a row that is being written. Keys that may be new need EXECUTE.
-    pub(crate) fn compute_new(&self, env: &mut Env, rules: &WriteRules, row: &mut Row) -> Result<()> {
-        self.append_computed(env, &rules.indexes, row, rules.has_new_keys)
-    }
-
-    fn append_computed(&self, env: &mut Env, indexes: &[BoundIndex], row: &mut Row, is_new: bool) -> Result<()> {
-        if self.computed == 0 {
-            return Ok(());
-        }
-        // An entry is located by recomputing it, possibly in a session with other output settings.
-        let style = std::mem::take(&mut env.types.style);
-        let done = env.execute_if(is_new, || indexes.iter().try_for_each(|index| append_values(env, index, row)));
-        env.types.style = style;
-        done?;
-        let is_whole = row.len() == self.table.columns.len() + self.computed;
-        if is_whole { Ok(()) } else { Err(Error::internal("the expressions of an index are not bound")) }
-    }
-
     /// Sets `pair` to the key and value of a row in an index (`None` is the primary one). Returns whether the row has
     /// an entry there.
     pub fn set_pair(&self, pair: &mut PairBuffer, index: Option<usize>, row: &[Value]) -> bool {
@@ -154,7 +138,7 @@ impl TableLayout {
     }
 
     /// Puts the stored form of a change's new row, whole or partial, into the empty `out`. Returns the write that it needs.
-    pub(in crate::dml) fn encode_new(&self, client: &Client, new: &[Value], out: &mut Vec<u8>) -> Result<NewEntry> {
+    pub(crate) fn encode_new(&self, client: &Client, new: &[Value], out: &mut Vec<u8>) -> Result<NewEntry> {
         match PartialRow::of(self, new) {
             Some(partial) => partial.encode(out)?,
             None => self.encode(new, out),
@@ -165,7 +149,7 @@ impl TableLayout {
 
     /// Adds the value of the column with this id and position to a stored row.
     #[inline]
-    pub(super) fn push_column(&self, writer: &mut row::RowWriter<'_>, (id, place): (u32, usize), value: &Value) {
+    fn push_column(&self, writer: &mut row::RowWriter<'_>, (id, place): (u32, usize), value: &Value) {
         match value {
             Value::Null if !self.table.columns[place].missing.is_null() => writer.push_null(id),
             value => writer.push(id, value),
@@ -173,7 +157,7 @@ impl TableLayout {
     }
 
     /// The effect of a change on its old entry in an ordered index. The key of one that goes is left in `before`.
-    pub(in crate::dml) fn old_entry(
+    pub(crate) fn old_entry(
         &self,
         index: Option<usize>,
         change: &RowChange,
@@ -192,7 +176,7 @@ impl TableLayout {
     }
 
     /// The write that a change needs in an ordered index, whose pair is left in `after`.
-    pub(in crate::dml) fn new_entry(
+    pub(crate) fn new_entry(
         &self,
         client: &Client,
         index: Option<usize>,
@@ -283,20 +267,11 @@ fn is_identical(one: &Value, other: &Value) -> bool {
     }
 }
 
-/// If the predicate excludes a row, its keys are NULL and are not evaluated, since the predicate may guard against
-/// errors.
-fn append_values(env: &Env, index: &BoundIndex, row: &mut Row) -> Result<()> {
-    let is_unread = &mut |part: &Expr| matches!(part, Expr::Column { slot, .. } if row::is_unread(&row[*slot]));
-    if row.iter().any(row::is_unread) && index.predicate.iter().chain(&index.keys).any(|expr| expr.any(is_unread)) {
-        // The statement leaves this index as it is, so the old row and the new one only have to agree.
-        row.extend(index.predicate.iter().chain(&index.keys).map(|_| Value::Null));
-        return Ok(());
-    }
-    let has_entry = index.predicate.as_ref().map(|predicate| env.holds(predicate, row)).transpose()?;
-    row.extend(has_entry.map(Value::Bool));
-    for key in &index.keys {
-        let value = if has_entry == Some(false) { Value::Null } else { env.eval(key, row)? };
-        row.push(value);
-    }
-    Ok(())
-}
+/// The layouts of a table's partitions, by index. Each is built when its partition is first written.
+#[derive(Debug, Default)]
+pub struct LeafLayouts(pub(crate) OnceLock<Vec<OnceLock<Box<TableLayout>>>>);
+
+/// Caches whether a table is published. Plans outlive changes of publications, so it holds the version of the catalog, plus
+/// one, above the bit of the answer.
+#[derive(Debug, Default)]
+pub struct IsPublished(pub(crate) AtomicU64);

@@ -1,24 +1,29 @@
 //! `Program`: a plan in the form in which it is run, made once and shared by executions.
 //!
 //! A [`ProgramNode`] is a plan node whose inputs are shared (`Arc`), so that an operator can own its part of the plan, and
-//! with the layout of keys and rows worked out.
+//! with the layout of keys and rows worked out. `suitability.rs` finds the nodes that run in columns, and `uses.rs` the values
+//! that a scan need not parse or fetch.
 
-use crate::dml::{CarriedColumns, CopiedColumns, SingleWriter, TableLayout};
-use crate::eval::CalledRoutines;
+mod suitability;
+mod uses;
+
+pub use suitability::ColumnarSuitability;
+
 use crate::keys::{IndexLayout, ScanLayout};
-use crate::operator::{ColumnarSuitability, adapt_scans};
+use crate::layout::{CarriedColumns, CopiedColumns, TableLayout};
 use quorate_planner::catalog::{ColumnId, VirtualTable};
 use quorate_planner::plan::node::Memoize;
 use quorate_planner::plan::partition::PartitionSelector;
 use quorate_planner::plan::{
-    AggregateCall, ApplyKind, CteId, Delete, Expr, JoinKind, LockRows, Node, NodeKind, Plan, PlanBody, RowMark, Scan,
-    SetOperation, SortKey, TableFunction, Window, actual,
+    AggregateCall, ApplyKind, CteId, Delete, Expr, JoinKind, LockRows, Node, NodeKind, Plan, PlanBody,
+    RequiredPrivilege, RowMark, Scan, SetOperation, SortKey, TableFunction, Window, WriteRules, actual,
 };
 use quorate_txn::{CARRIED, LockMode};
 use quorate_types::error::{Error, Result, SqlState};
 use quorate_types::meter::{self, MemoryFootprint};
 use quorate_types::{Type, stack};
 use std::sync::Arc;
+use uses::adapt_scans;
 
 /// A plan ready to run.
 #[derive(Debug, quorate_derive::SendSync)]
@@ -47,7 +52,7 @@ pub struct Program {
 pub(crate) struct PointLayout {
     /// See [`PointPlan::is_repeatable`](quorate_planner::plan::point::PointPlan::is_repeatable).
     pub is_repeatable: bool,
-    /// See [`SingleWriter::parents_of`].
+    /// See [`parents_of`].
     pub parents: Vec<IndexLayout>,
 }
 
@@ -219,10 +224,10 @@ impl Program {
         };
         let target = target.map(|table| TableLayout::new(table.clone()).loading(|_, it| !carried.has(it)));
         let target = target.map(|layout| Arc::new(layout.copying(copied)));
-        let point = plan.point().filter(|_| calls == CalledRoutines::None).map(|point| PointLayout {
-            is_repeatable: point.is_repeatable,
-            parents: SingleWriter::parents_of(&plan.body),
-        });
+        let point = plan
+            .point()
+            .filter(|_| calls == CalledRoutines::None)
+            .map(|point| PointLayout { is_repeatable: point.is_repeatable, parents: parents_of(&plan.body) });
         let parts = match &plan.body {
             PlanBody::With(parts) => {
                 let mut programs =
@@ -419,4 +424,48 @@ fn step(kind: &NodeKind) -> Result<ProgramOp> {
         NodeKind::OuterValues => ProgramOp::OuterValues,
         NodeKind::WorkTableScan { rows, .. } => ProgramOp::WorkTableScan(rows.clone()),
     })
+}
+
+/// The routines that the expressions of a plan call.
+#[derive(Clone, Copy, Debug, Default, PartialEq, Eq)]
+pub enum CalledRoutines {
+    #[default]
+    None,
+    /// Only routines that write nothing.
+    Stable,
+    /// At least one routine that may write.
+    Volatile,
+}
+
+impl CalledRoutines {
+    pub fn of(plan: &Plan) -> CalledRoutines {
+        let call = |need: &RequiredPrivilege| {
+            if let RequiredPrivilege::Call { is_volatile } = need { Some(*is_volatile) } else { None }
+        };
+        match plan.needs.iter().filter_map(call).max() {
+            None => CalledRoutines::None,
+            Some(false) => CalledRoutines::Stable,
+            Some(true) => CalledRoutines::Volatile,
+        }
+    }
+
+    pub fn may_write(self) -> bool {
+        self == CalledRoutines::Volatile
+    }
+}
+
+/// The rules of an INSERT, UPDATE or DELETE.
+pub(crate) fn rules_of(body: &PlanBody) -> Option<&WriteRules> {
+    match body {
+        PlanBody::Insert(insert) => Some(&insert.rules),
+        PlanBody::Update(update) => Some(&update.rules),
+        PlanBody::Delete(delete) => Some(&delete.rules),
+        _ => None,
+    }
+}
+
+/// The layouts that the writer of a plan for one key needs to look up parents.
+fn parents_of(body: &PlanBody) -> Vec<IndexLayout> {
+    let links = rules_of(body).and_then(WriteRules::of_sole_store).into_iter().flat_map(|it| &it.foreign_keys);
+    links.map(|link| IndexLayout::new(&link.parent, &link.parent_index)).collect()
 }

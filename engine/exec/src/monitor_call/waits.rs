@@ -1,7 +1,8 @@
 //! The locks of all nodes, and the sessions that wait for each other.
 
-use super::{MonitorRequest, ask};
+use super::ask;
 use crate::eval::Env;
+use crate::monitor::MonitorRequest;
 use quorate_txn::Attempt;
 use quorate_txn::inspect::Contention;
 use std::collections::{BTreeMap, BTreeSet};

@@ -1,7 +1,7 @@
 //! The keys and spans that the bounds of a scan stand for.
 
-use super::{IndexLayout, KeyColumn};
 use crate::eval::Env;
+use crate::keys::{IndexLayout, KeyColumn};
 use quorate_planner::plan::{Expr, IndexSpan, SpanBound};
 use quorate_storage::Span;
 use quorate_storage::keys::prefix_end;

@@ -18,7 +18,7 @@ pub struct CarriedColumns<'r>(BTreeSet<&'r str>);
 
 /// The use that a statement or a cascade makes of its table, by the positions of columns.
 #[derive(Default)]
-pub(in crate::dml) struct ColumnUsage {
+pub(crate) struct ColumnUsage {
     pub read: BTreeSet<usize>,
     pub set: BTreeSet<usize>,
     pub deletes: bool,
@@ -137,7 +137,7 @@ impl<'r> CarriedColumns<'r> {
     }
 
     /// `None` if the change needs whole rows.
-    pub(in crate::dml) fn of(rules: &'r WriteRules, mut usage: ColumnUsage) -> Option<CarriedColumns<'r>> {
+    pub(crate) fn of(rules: &'r WriteRules, mut usage: ColumnUsage) -> Option<CarriedColumns<'r>> {
         let columns = &rules.table.columns;
         if !columns.iter().any(may_be_large) || rules.table.view.is_some() {
             return None;

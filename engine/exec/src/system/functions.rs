@@ -1,17 +1,20 @@
 //! Functions of the catalog that tools call.
 
-use super::definition::{
-    FunctionPart, column_name, constraint_definition, function_definition, shown_expression, type_name,
+use crate::cluster::call::TableCounter;
+use crate::eval::HostedCall;
+use crate::function::definition::{FunctionPart, column_name, constraint_definition, function_definition, type_name};
+use crate::function::routine_definition::trigger_definition;
+use crate::function::{
+    description, index_definition, key_texts, monitor, parameter_default, partition, publication, session,
+    shown_expression, statistics_definition,
 };
-use super::index_definition::{index_definition, key_texts};
-use super::routine_definition::{parameter_default, trigger_definition};
-use super::{HostedCall, monitor, text_value};
-use crate::monitor::call::TableCounter;
 use crate::system::{ObjectDescriber, type_fact, user_views};
+use quorate_function::value::text_value;
 use quorate_planner::binder::{ShownExpression, view_text};
 use quorate_planner::catalog::names::parse_qualified;
-use quorate_planner::catalog::quote_ident;
-use quorate_planner::catalog::{CatalogView, ColumnId, Index, IndexMethod, Relation, RoleId, Table, TableId, system};
+use quorate_planner::catalog::{
+    CatalogView, ColumnId, Index, IndexMethod, Relation, RoleId, Table, TableId, quote_ident, system,
+};
 use quorate_planner::plan::CatalogFn;
 use quorate_types::error::{Error, Result, SqlState};
 use quorate_types::{ObjectKind, ObjectNames, Type, Value};
@@ -59,13 +62,13 @@ pub fn call(function: CatalogFn, call: &HostedCall<'_>) -> Result<Value> {
         function @ (F::GetStatisticsobjdef
         | F::GetStatisticsobjdefColumns
         | F::GetStatisticsobjdefExpressions
-        | F::StatisticsIsVisible) => Ok(super::statistics_definition::call(function, call.env, oid(call, 0))),
+        | F::StatisticsIsVisible) => Ok(statistics_definition::call(function, call.env, oid(call, 0))),
         F::GetPartkeydef
         | F::PartitionConstraint
         | F::PartitionAncestors
         | F::PartitionRoot
         | F::PartitionTree
-        | F::PartitionOf => super::partition::call(function, call),
+        | F::PartitionOf => partition::call(function, call),
         F::GetUserbyid => Ok(text_value(role_name(call, 0))),
         F::GetSerialSequence => serial_sequence(call),
         F::ObjDescription => Ok(object_description(call)),
@@ -102,9 +105,9 @@ pub fn call(function: CatalogFn, call: &HostedCall<'_>) -> Result<Value> {
         F::MyTempSchema => {
             Ok(Value::Oid(catalog(call).temporary_schema(&call.env.facts.search_path).unwrap_or_default().0))
         }
-        F::RelationIsPublishable => Ok(super::publication::is_publishable(call, oid(call, 0))),
-        F::GetPublicationTables => super::publication::tables(call),
-        F::GetReplicaIdentityIndex => Ok(super::publication::identity_index(call, oid(call, 0))),
+        F::RelationIsPublishable => Ok(publication::is_publishable(call, oid(call, 0))),
+        F::GetPublicationTables => publication::tables(call),
+        F::GetReplicaIdentityIndex => Ok(publication::identity_index(call, oid(call, 0))),
         F::RelationSize | F::TableSize | F::IndexesSize | F::TotalRelationSize => {
             monitor::relation_size(call, function)
         }
@@ -156,7 +159,7 @@ pub fn call(function: CatalogFn, call: &HostedCall<'_>) -> Result<Value> {
             let method = IndexMethod::ALL.into_iter().find(|method| method.oid() == oid(call, 0));
             Ok(method.map(|method| able.contains(&method.name())).into())
         }
-        F::SequenceLastValue => super::session::reserved_value(call),
+        F::SequenceLastValue => session::reserved_value(call),
         // One bit each for UPDATE, INSERT and DELETE.
         F::IsUpdatable => {
             Ok(Value::Int4(updatable(call).map_or(0, |columns| if columns.contains(&true) { 28 } else { 16 })))
@@ -214,7 +217,7 @@ fn object_description(call: &HostedCall<'_>) -> Value {
         },
         None => None,
     };
-    super::description(call.env, oid(call, 0), class).map_or(Value::Null, text_value)
+    description(call.env, oid(call, 0), class).map_or(Value::Null, text_value)
 }
 
 fn type_is_visible(call: &HostedCall<'_>, oid: u32) -> Value {

@@ -15,8 +15,8 @@
 //!
 //! Invariant: no index, constraint, policy, trigger or expression of the statement reads a column that is not decoded.
 
+use super::TableLayout;
 use super::carried::ColumnUsage;
-use crate::dml::TableLayout;
 use crate::keys::{PartialDecoding, ScanLayout};
 use quorate_planner::plan::{Scan, Update};
 use quorate_types::error::Result;
@@ -60,7 +60,7 @@ impl CopiedColumns {
 
 /// A row whose copied columns are still bytes.
 #[derive(Clone, Copy)]
-pub(in crate::dml) struct PartialRow<'r> {
+pub(crate) struct PartialRow<'r> {
     layout: &'r TableLayout,
     copied: &'r CopiedColumns,
     values: &'r [Value],

@@ -3,7 +3,7 @@
 //! ```text
 //!   a jsonb that is only searched by paths      stays text (`quorate_function::jsonb_text`)
 //!   a jsonb that is used whole above a filter   is parsed for the rows that pass
-//!   no column but the primary key               a search whose terms decide reads no rows (inverted.rs)
+//!   no column but the primary key               a search whose terms decide reads no rows (operator/scan/inverted.rs)
 //! ```
 //! Invariant: an operator or expression that is not named here uses all of its input whole. So an unparsed document is never
 //! compared, stored or returned.

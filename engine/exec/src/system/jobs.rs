@@ -3,9 +3,9 @@
 //!
 //! Invariant: a role without `pg_read_all_stats` sees only the sessions of users whose rights it has.
 
-use super::{ClusterTableColumns, number};
 use crate::Row;
 use crate::backup::records;
+use crate::cluster::{ClusterTableColumns, number};
 use crate::eval::SessionFacts;
 use quorate_sort::IndirectSort;
 use quorate_storage::NodeId;

@@ -28,14 +28,15 @@ mod withdrawn;
 
 pub use template::copy_database;
 
-use super::image::CatalogImage;
+use crate::backup::image::CatalogImage;
 use crate::catalog::store;
 use crate::cells::VectorSpace;
 use crate::ddl::readmit::PendingConstraints;
 use crate::ddl::writer::CatalogWriter;
 use crate::ddl::{CatalogChange, object, user_type};
-use crate::eval::{Context, Notice};
-use crate::sequence::SequenceState;
+use crate::eval::Context;
+use crate::notice::Notice;
+use crate::state::sequences::SequenceState;
 use async_trait::async_trait;
 use bytes::Bytes;
 use quorate_planner::catalog::access::acl::ObjectClass;

@@ -1,0 +1,104 @@
+//! The top layer's implementation of [`Upcalls`].
+
+use crate::Row;
+use crate::cluster::call::ClusterCall;
+use crate::cluster::{text, txn_status};
+use crate::eval::{CallHost, Context, Env, HostedCall, NestedFuture, TriggerCall, Upcalls};
+use crate::function::{privilege, session};
+use crate::routine::{self, Invocation};
+use crate::sequence;
+use crate::system;
+use futures::future::BoxFuture;
+use quorate_function::hosted::HostedTag;
+use quorate_planner::catalog::{CatalogView, SequenceId};
+use quorate_planner::plan::{Expr, RoutineCall};
+use quorate_types::Value;
+use quorate_types::error::Result;
+use std::sync::Arc;
+
+/// The whole executor, as its lower layers see it. A session puts it in its [`SessionFacts`](crate::SessionFacts).
+pub struct Executor;
+
+impl Upcalls for Executor {
+    fn call_hosted(&self, tag: HostedTag, call: &HostedCall<'_>) -> Result<Value> {
+        match tag {
+            HostedTag::Session(function) => session::call(function, call),
+            HostedTag::Catalog(function) => system::functions::call(function, call),
+            HostedTag::Privilege(function) => privilege::call(function, call),
+        }
+    }
+
+    fn perform<'a>(&self, context: &'a mut Context<'_>, call: &'a ClusterCall) -> BoxFuture<'a, Result<Value>> {
+        Box::pin(call.perform(context))
+    }
+
+    fn refill<'a>(&self, context: &'a mut Context<'_>, id: SequenceId, earlier: u32) -> BoxFuture<'a, Result<()>> {
+        Box::pin(sequence::refill(context.txn, context.client, &context.env.facts, id, earlier))
+    }
+
+    fn value<'a>(
+        &self,
+        context: &'a mut Context<'_>,
+        expr: &'a Expr,
+        row: &'a [Value],
+    ) -> NestedFuture<'a, Result<Value>> {
+        routine::value(context, expr, row)
+    }
+
+    fn values<'a>(
+        &self,
+        context: &'a mut Context<'_>,
+        exprs: &'a [Expr],
+        row: &'a [Value],
+    ) -> BoxFuture<'a, Result<Row>> {
+        routine::values(context, exprs, row)
+    }
+
+    fn call_detached(&self, env: &Env, call: &Arc<RoutineCall>, args: &[Expr], row: &[Value]) -> Result<Value> {
+        routine::call_detached(env, call, args, row)
+    }
+
+    fn begin_trigger(
+        &self,
+        env: &mut Env,
+        call: &Arc<RoutineCall>,
+        variables: Vec<Value>,
+        tables: Vec<Value>,
+    ) -> Result<Box<dyn TriggerCall>> {
+        Ok(Box::new(Invocation::new(env, call, variables)?.with_tables(tables)))
+    }
+
+    fn check_body(&self, env: &Env, catalog: &Arc<CatalogView>, call: RoutineCall) -> Result<()> {
+        routine::check_body(env, catalog, call)
+    }
+}
+
+impl TriggerCall for Invocation {
+    fn compute<'a>(&'a mut self, host: CallHost<'a>, caller: &'a mut Env) -> NestedFuture<'a, Result<Option<Value>>> {
+        Invocation::compute(self, host, caller)
+    }
+
+    fn run<'a>(&'a mut self, host: CallHost<'a>, caller: &'a mut Env) -> NestedFuture<'a, Result<Value>> {
+        Invocation::run(self, host, caller)
+    }
+}
+
+impl ClusterCall {
+    /// Performs the call.
+    async fn perform(&self, context: &mut Context<'_>) -> Result<Value> {
+        let (cluster, client) = (context.env.facts.cluster.clone(), context.client);
+        match self {
+            ClusterCall::Session(call) => call.perform(context).await,
+            ClusterCall::History(call) => call.perform(context).await,
+            ClusterCall::Monitor(call) => call.perform(context).await,
+            ClusterCall::CreateJoinToken => cluster.create_join_token().await.map(text),
+            ClusterCall::RevokeJoinToken(id) => cluster.revoke_join_token(id).await.map(Value::Bool),
+            ClusterCall::Decommission(node, leaves) => cluster.decommission(*node, *leaves).await.map(|()| text("")),
+            ClusterCall::RemoveNode(node) => cluster.remove_node(*node).await.map(|()| text("")),
+            ClusterCall::DrainNode(node) => cluster.drain(*node).await.map(|()| text("")),
+            ClusterCall::SetSetting(name, value) => cluster.set_cluster_setting(name, value).await.map(|()| text("")),
+            ClusterCall::CaCertificate => cluster.authority().await.map(text),
+            ClusterCall::TxnStatus(token) => txn_status(client, token).await.map(|status| text(status.to_string())),
+        }
+    }
+}
